@@ -20,12 +20,15 @@ export function addDockerServices(rig: RigDescription, services: string): void {
       'version = 2',
       `root = "${rig.stateDir}/containerd"`,
       `state = "${run}/state"`,
-      'disabled_plugins = ["io.containerd.grpc.v1.cri"]',
+      'disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]',
       '[grpc]',
       `address = "${socket}"`,
       '',
     ].join('\n'),
   );
+  // Replaces /etc/docker/daemon.json, which configures the user's engine. Docker 20.10 would also write its key to /etc/docker.
+  const engineConfig = join(rig.runDir, 'dockerd.json');
+  writeFileSync(engineConfig, JSON.stringify({ 'deprecated-key-path': join(rig.runDir, 'docker-key.json') }));
   addService(services, rig.logDir, { name: 'containerd', command: ['containerd', '--config', config, '--log-level', 'warn'] });
   addService(services, rig.logDir, {
     name: 'dockerd',
@@ -35,7 +38,12 @@ export function addDockerServices(rig: RigDescription, services: string): void {
       `until [ -S ${socket} ]; do sleep 0.05; done`,
     ],
     command: [
+      // With --bridge=none dockerd deletes the docker0 of its network namespace, so it gets an empty namespace.
+      'unshare',
+      '--net',
       'dockerd',
+      '--config-file',
+      engineConfig,
       '--containerd',
       socket,
       '--data-root',
