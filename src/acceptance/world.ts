@@ -70,7 +70,7 @@ export interface World {
   endpoints(): Promise<readonly SeenEndpoint[]>;
   /** Addresses that Calico's IPAM has given to containers. */
   allocations(): Promise<readonly { readonly address: string; readonly containerId: string }[]>;
-  /** What listens around the containers, outside of their network: the machine, its agents, other clusters. */
+  /** What containers must not reach: this cluster's control ports, and a canary on the host that listens until `close`. */
   listeners(): Promise<readonly SeenListener[]>;
   /** Runs a command in the container with that address, logged in as root, as an operator may. */
   asRoot(address: string, command: string): Promise<ExecResult>;

@@ -10,7 +10,7 @@ import { connect } from '../adapters/ssh/connection.ts';
 import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { cutOff } from '../rig/cut-off.ts';
 import { servicesFolder } from '../rig/description.ts';
-import { listenersAround } from '../rig/listeners.ts';
+import { Canary, controlListeners } from '../rig/listeners.ts';
 import { partStates } from '../rig/part-states.ts';
 import { serviceNames, servicePid } from '../rig/services.ts';
 import { keyPath, readCluster, socketPath } from './cluster-files.ts';
@@ -31,6 +31,7 @@ export async function openRigWorld(name: string): Promise<World> {
   const { rig, settings } = readCluster(name);
   const services = servicesFolder(rig);
   const frozen = new Frozen();
+  const canary = new Canary(rig.hostAddress);
   const access = readMesosAccess({
     mesos: settings['mesos'] ?? rig.mesosMaster,
     mesosPrincipal: settings['mesos-principal'],
@@ -69,7 +70,7 @@ export async function openRigWorld(name: string): Promise<World> {
     agents: () => activeAgents(access),
     endpoints: () => calico.endpoints(),
     allocations: () => calico.allocations(rig.network),
-    listeners: () => listenersAround(rig),
+    listeners: async () => [...(await controlListeners(rig)), await canary.open()],
     async asRoot(address, command) {
       const { daemonKeys } = await readAuthority(name, store);
       const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
@@ -84,6 +85,7 @@ export async function openRigWorld(name: string): Promise<World> {
     exposure: () => store.readExposure(),
     async close() {
       frozen.thaw();
+      canary.close();
       registers.close();
       engine.close();
       await Promise.all([etcd.close(), store.close(), outside.close()]);

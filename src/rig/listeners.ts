@@ -1,68 +1,75 @@
-/** What listens around a rig's containers, outside of their network. */
-import { existsSync, readdirSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
-import { createCalicoDatastore } from '../adapters/calico/datastore.ts';
-import { isClusterName } from '../domain/settings.ts';
-import { tryCommand } from './command.ts';
+/** The targets of the isolation check (C9): the cluster's own control ports and a canary. Other programs are never targets. */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { membersOf } from './cgroups.ts';
+import { command } from './command.ts';
 import { openToContainers } from './control-plane.ts';
-import { readRig, type RigDescription } from './description.ts';
+import type { RigAgent, RigDescription } from './description.ts';
 
 export interface Listener {
   readonly address: string;
   readonly port: number;
-  /** Whose it is, in words that fit after "of". */
+  /** The owner, as a phrase that follows "of". */
   readonly of: string;
 }
 
-/** What the containers of a cluster listen at: sshd, etcd, Jupyter. */
-const containerPorts = [22, 2379, 2380, 8888];
-
-/**
- * TCP over IPv4: the machine on all its addresses, the agents of all its rigs, and the containers of the other ones; without what the
- * rig's containers are let to.
- */
-export async function listenersAround(rig: RigDescription): Promise<readonly Listener[]> {
-  const others = readdirSync('/run/regent').flatMap((name) => (name === rig.name || !isClusterName(name) ? [] : (readRig(name) ?? [])));
-  const machine = Object.values(networkInterfaces()).flatMap((links) =>
-    (links ?? []).filter(({ family, internal }) => family === 'IPv4' && !internal).map(({ address }) => address),
-  );
-  const listed = await Promise.all([
-    listenersIn('/proc/self/ns/net', machine, 'this machine'),
-    ...[rig, ...others].flatMap(({ name, agents }) =>
-      agents.map((agent) => listenersIn(agent.netns, [agent.address], name === rig.name ? agent.name : `${agent.name} of ${name}`)),
-    ),
-    ...others.map(containersOf),
-  ]);
+/** The cluster's TCP listeners on its bridge address and in its agents' namespaces, except those that containers may use. */
+export async function controlListeners(rig: RigDescription): Promise<readonly Listener[]> {
+  const listed = await Promise.all([hostListeners(rig), ...rig.agents.map(agentListeners)]);
   const open = openToContainers(rig);
   return listed.flat().filter(({ address, port }) => !open.some((service) => service.address === address && service.port === port));
 }
 
-async function listenersIn(netns: string, addresses: readonly string[], of: string): Promise<readonly Listener[]> {
-  if (!existsSync(netns)) return [];
-  const { stdout } = await tryCommand('nsenter', [`--net=${netns}`, 'ss', '-Hltn']);
-  return parseListeners(stdout, addresses).map((listener) => ({ ...listener, of }));
+/** The host's namespace is shared with other programs, so a socket counts only if a process in the cluster's cgroup holds it. */
+async function hostListeners({ name, hostAddress }: RigDescription): Promise<readonly Listener[]> {
+  const ports = listeningPorts(await command('ss', ['-Hltnp']), hostAddress, membersOf(name));
+  return ports.map((port) => ({ address: hostAddress, port, of: 'this machine' }));
 }
 
-/** A rig that is just being made, or goes, has none that could be named. */
-async function containersOf({ name, infraEtcd }: RigDescription): Promise<readonly Listener[]> {
-  const endpoints = await createCalicoDatastore(infraEtcd, 1_000)
-    .endpoints()
-    .catch(() => []);
-  return endpoints
-    .flatMap(({ addresses }) => addresses)
-    .flatMap((address) => containerPorts.map((port) => ({ address, port, of: `a container of ${name}` })));
+async function agentListeners({ name, netns, address }: RigAgent): Promise<readonly Listener[]> {
+  if (!existsSync(netns)) return [];
+  const ports = listeningPorts(await command('nsenter', [`--net=${netns}`, 'ss', '-Hltn']), address);
+  return ports.map((port) => ({ address, port, of: name }));
 }
 
 /**
- * @param text what `ss -Hltn` prints: state, two queues, the local address, the peer's
- * @param addresses those that a listener on all addresses has
+ * The ports that accept connections at `address`.
+ *
+ * @param text the output of `ss -Hltn`, with `-p` if `owners` is given
+ * @param owners only sockets held by one of these processes count
  */
-export function parseListeners(text: string, addresses: readonly string[]): readonly Omit<Listener, 'of'>[] {
-  const found = text.split('\n').flatMap((line) => {
+export function listeningPorts(text: string, address: string, owners?: readonly number[]): readonly number[] {
+  const hosts = ['0.0.0.0', '*', '[::]', address, `[::ffff:${address}]`];
+  const ports = text.split('\n').flatMap((line) => {
     const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(line.trim().split(/\s+/)[3] ?? '') ?? [];
-    if (['0.0.0.0', '*', '[::]'].includes(host)) return addresses.map((address) => `${address}:${port}`);
-    const address = host.replace(/^\[::ffff:(.*)\]$/, '$1');
-    return addresses.includes(address) ? [`${address}:${port}`] : [];
+    const isOwned = owners?.some((pid) => line.includes(`",pid=${pid},fd=`)) ?? true;
+    return isOwned && hosts.includes(host) ? [Number(port)] : [];
   });
-  return [...new Set(found)].map((item) => ({ address: item.split(':')[0] ?? '', port: Number(item.split(':')[1]) }));
+  return [...new Set(ports)];
+}
+
+/** Stands in for the host's other services: a container that reaches this arbitrary port could reach those too. */
+export class Canary {
+  readonly #server = createServer((socket) => socket.destroy()).unref();
+  readonly #address: string;
+  #listening: Promise<unknown> | undefined;
+
+  constructor(address: string) {
+    this.#address = address;
+  }
+
+  /** Starts listening on the first call. Rejects if the host lacks the address; the next call tries again. */
+  async open(): Promise<Listener> {
+    this.#listening ??= once(this.#server.listen(0, this.#address), 'listening').catch((error: unknown) => {
+      this.#listening = undefined;
+      throw error;
+    });
+    await this.#listening;
+    return { address: this.#address, port: (this.#server.address() as AddressInfo).port, of: 'the canary on this machine' };
+  }
+
+  close(): void {
+    this.#server.close();
+  }
 }

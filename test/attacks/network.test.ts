@@ -6,7 +6,7 @@ import { openRigWorld } from '../../src/cli/rig-world.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/clients/etcd-json.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { tableOf } from '../../src/rig/firewall.ts';
-import { listenersAround } from '../../src/rig/listeners.ts';
+import { controlListeners } from '../../src/rig/listeners.ts';
 import { loginFile } from '../../src/rig/infra-etcd-users.ts';
 import { mesosCredentials } from '../../src/rig/mesos-credentials.ts';
 import { withLock } from '../../src/rig/lock.ts';
@@ -31,9 +31,7 @@ const answered = ({ out }: Ran): readonly string[] =>
 async function controlPlane(): Promise<readonly string[]> {
   const rig = attackedRig();
   const own = [rig.hostAddress, ...rig.agents.map(({ address }) => address)];
-  const found = (await listenersAround(rig))
-    .filter(({ address }) => own.includes(address))
-    .map(({ address, port }) => `${address}:${port}`);
+  const found = (await controlListeners(rig)).map(({ address, port }) => `${address}:${port}`);
   for (const needed of [`${rig.hostAddress}:2379`, `${rig.hostAddress}:5050`, ...[24_007, 5_051].map((port) => `${own[1]}:${port}`)])
     assert.ok(found.includes(needed), `${needed} does not listen`);
   return found.toSorted();
