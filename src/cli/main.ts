@@ -1,9 +1,10 @@
-/** The command line: one command a file, loaded only when it is asked for, because importing costs time. */
+/** The command line. Each command is imported on demand, to keep start-up fast. */
 import { Command, CommanderError, Option } from 'commander';
 import { environmentName, readSetting, settingSpecs, type SettingsCommand } from '../domain/settings.ts';
 import { UsageError } from '../domain/errors.ts';
 import { faultNames } from '../domain/fault-names.ts';
 import { leave } from './leave.ts';
+import { namedOutput } from './named-output.ts';
 import { createOutput, describeError, errorDocument, exitStatusOf, printable, type Output } from './output.ts';
 import { conditionTitles } from '../acceptance/titles.ts';
 
@@ -25,11 +26,11 @@ function withSettings(command: Command, which: SettingsCommand): Command {
       placeholder === '' ? new Option(`--${flag}`, help) : new Option(`--${flag} <${placeholder}>`, `${help}: ${allowed}${standard}`);
     command.addOption(option);
   }
-  return command.option('--config <FILE>', 'a YAML file with the same settings, keys as the options are called');
+  return command.option('--config <FILE>', 'read settings from a YAML file whose keys are the option names');
 }
 
 function withName(command: Command): Command {
-  return command.addOption(new Option('--name <NAME>', 'the name of the cluster').default('regent').env('REGENT_NAME'));
+  return command.addOption(new Option('--name <NAME>', 'cluster name').default('regent').env('REGENT_NAME'));
 }
 
 /** Commands that take no other settings take the name by themselves; what is allowed is the table's to say. */
@@ -40,7 +41,7 @@ function checkName(command: Command, { name }: Options): void {
 }
 
 function common(command: Command): Command {
-  return command.option('--json', 'one JSON document on stdout').option('--quiet', 'no progress');
+  return command.option('--json', 'print one JSON document on stdout').option('--quiet', 'do not print progress');
 }
 
 const conditionLines = (): string =>
@@ -54,13 +55,14 @@ export function makeProgram(finish: (status: number) => void): Command {
     async (...given: unknown[]): Promise<void> => {
       const command = given.at(-1) as Command;
       const options = command.opts<Options>();
-      const output = outputOf(options);
+      const output = await namedOutput(outputOf(options), options, process.env);
       try {
         checkName(command, options);
         finish(await run(command.args, options, output));
       } catch (error) {
         if (output.json) output.out(errorDocument(error));
-        throw error;
+        output.err(describeError(error));
+        finish(exitStatusOf(error));
       }
     };
   const program = new Command('regent')
@@ -70,146 +72,51 @@ export function makeProgram(finish: (status: number) => void): Command {
     .configureHelp({ helpWidth: 110 })
     .addHelpText('after', '\nExample:\n  ./regent up && ./regent verify');
 
+  program.commandsGroup('Start, use and stop:');
   common(withSettings(program.command('up'), 'up'))
-    .description('make the rig, start the daemon, wait until the cluster is whole and serves Jupyter')
+    .description('start a local cluster and wait until it serves Jupyter')
     .addHelpText('after', '\nExample:\n  ./regent up --nodes 3 --listen 127.0.0.1:8888')
     .action(act(async (_, options, output) => (await import('./commands/up.ts')).up(options, output)));
 
   common(withName(program.command('status')))
-    .description('the state of the cluster and of each container, and the latest decisions')
-    .option('--watch', 'again at every change, until interrupted')
+    .description('show health, URL, leader, containers and recent events')
+    .option('--watch', 'refresh on every change until interrupted')
     .addHelpText('after', '\nExample:\n  ./regent status --json')
     .action(act(async (_, options, output) => (await import('./commands/status.ts')).status(options, output)));
 
-  common(withName(program.command('verify')))
-    .description('probe the conditions C1–C9 on the running cluster')
-    .addHelpText('after', `\nConditions:\n${conditionLines()}\n\nExample:\n  ./regent verify --json`)
-    .action(act(async (_, options, output) => (await import('./commands/verify.ts')).verify(options, output)));
-
-  common(withName(program.command('chaos')))
-    .description('cause a fault, watch the service from outside until it is mended, then verify')
-    .argument('<fault>', `${faultNames.join(', ')}; or mix: many of them at random, one upon another, while programs use the cluster`)
-    .option('--count <N>', 'how many rounds', '1')
-    .option('--seed <S>', 'seed for the choice of the containers that it strikes', '1')
-    .addHelpText('after', '\nExample:\n  ./regent chaos kill-leader --count 5')
-    .action(act(async (args, options, output) => (await import('./commands/chaos.ts')).chaos(args[0] ?? '', options, output)));
-
   withName(program.command('ssh'))
-    .description('a shell, or a command, in a container, as the user regent')
+    .description('open a shell or run a command in a container, as the user regent')
     .argument('<container>', 'NAME-k, such as regent-0')
-    .argument('[command...]', 'what to run there instead of a shell')
-    .option('--root', 'as root')
+    .argument('[command...]', 'command to run (default: a shell)')
+    .option('--root', 'log in as root')
     .passThroughOptions()
     .addHelpText('after', '\nExample:\n  ./regent ssh --root regent-1 -- etcdctl member list')
     .action(act(async (args, options, output) => (await import('./commands/ssh.ts')).ssh(args, options, output)));
 
-  common(withName(program.command('rotate')))
-    .description('renew the keys of all logins, while the cluster goes on serving')
-    .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
-    .action(act(async (_, options, output) => (await import('./commands/rotate.ts')).rotate(options, output)));
-
-  common(withName(program.command('pause')))
-    .description('change and repair nothing, while you work by hand; what runs goes on')
-    .addHelpText('after', '\nExample:\n  ./regent pause')
-    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).pause(options, output)));
-
-  common(withName(program.command('resume')))
-    .description('look after the cluster again')
-    .addHelpText('after', '\nExample:\n  ./regent resume')
-    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).resume(options, output)));
-
-  common(withName(program.command('drain')))
-    .description('empty a Mesos agent: the leadership goes first, then one container after the other')
-    .argument('<agent>', 'its host name, such as agent1')
-    .addHelpText('after', '\nExample:\n  ./regent drain agent1')
-    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).drain(args[0] ?? '', options, output)));
-
-  common(withName(program.command('undrain')))
-    .description('let containers be launched on a Mesos agent again')
-    .argument('<agent>', 'its host name, such as agent1')
-    .addHelpText('after', '\nExample:\n  ./regent undrain agent1')
-    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).undrain(args[0] ?? '', options, output)));
-
-  common(withName(program.command('scale')))
-    .description('have more or fewer containers, one after the other, while Jupyter goes on')
-    .argument('<containers>', 'how many, from 3 to 9; an odd number bears as many losses as the even one after it')
-    .addHelpText('after', '\nExample:\n  ./regent scale 5')
-    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).scale(args[0] ?? '', options, output)));
-
-  common(withName(program.command('rebalance')))
-    .description('spread containers that share a Mesos agent, one after the other; it happens by itself within a minute or two')
-    .addHelpText('after', '\nExample:\n  ./regent rebalance')
-    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).rebalance(options, output)));
-
-  common(withName(program.command('snapshot')))
-    .description("copy all that the cluster's etcd holds into the shared storage, now")
-    .addHelpText('after', '\nExample:\n  ./regent snapshot')
-    .action(act(async (_, options, output) => (await import('./commands/recover.ts')).snapshot(options, output)));
-
-  common(withName(program.command('recover')))
-    .description('go on with one member of etcd where its quorum is lost for good, or get back the keys of a snapshot')
-    .option('--from <NAME-k>', 'the member that goes on alone; the one that knows most where absent')
-    .option(
-      '--snapshot <FILE>',
-      'the snapshot whose keys etcd gets back; "newest"; or "former", the last one of the etcd cluster before this one',
-    )
-    .option('--yes', 'without it, it is only said what would be lost')
-    .addHelpText('after', '\nExample:\n  ./regent recover --snapshot newest --yes')
-    .action(act(async (_, options, output) => (await import('./commands/recover.ts')).recover(options, output)));
-
-  withName(program.command('docker'))
-    .description("the rig's own Docker engine, as `docker …`")
-    .argument('[args...]', 'what docker takes')
-    .allowUnknownOption()
-    .passThroughOptions()
-    .helpOption(false)
-    .addHelpText('after', '\nExample:\n  ./regent docker ps')
-    .action(act(async (args, options) => (await import('./commands/docker.ts')).docker(args, options)));
-
-  withName(program.command('logs'))
-    .description('the logs of daemon, Mesos master, agents, Felix and the other parts')
-    .argument('[part]', 'such as daemon, gateway, mesos-master, mesos-agent-agent1; all where absent')
-    .option('--follow', 'go on with new lines')
-    .addHelpText('after', '\nExample:\n  ./regent logs daemon --follow')
-    .action(act(async (args, options, output) => (await import('./commands/logs.ts')).logs(args[0], options, output)));
-
   common(withName(program.command('down')))
-    .description('end daemon, containers and rig; keep what users wrote')
-    .option('--purge', 'delete that, too')
-    .option('--force', 'take the rig away also where your own Mesos did not end the framework')
+    .description('stop the cluster; keep its data, settings and logs')
+    .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
+    .option('--yes', 'do not ask before --purge')
+    .option('--force', 'stop even if the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
     .action(act(async (_, options, output) => (await import('./commands/down.ts')).down(options, output)));
 
-  const rig = program.command('rig').description('the rig without a daemon: namespaces, storage, Calico and image for a Mesos of your own');
-  common(withSettings(rig.command('up'), 'rig'))
-    .description('make the rig, and print how a Mesos agent is started in each of its places')
-    .addHelpText('after', '\nExample:\n  ./regent rig up --mesos http://10.50.0.1:5050')
-    .action(act(async (_, options, output) => (await import('./commands/rig.ts')).rigUp(options, output)));
-  common(withName(rig.command('down')))
-    .description('end all that runs in the rig, and the rig; keep what users wrote')
-    .option('--purge', 'delete that, too')
-    .option('--force', 'take the rig away also where your own Mesos did not end the framework')
-    .addHelpText('after', '\nExample:\n  ./regent rig down --purge')
-    .action(act(async (_, options, output) => (await import('./commands/rig.ts')).rigDown(options, output)));
-
-  withSettings(program.command('run'), 'run')
-    .description('the daemon in the foreground, against Mesos, Calico and storage that exist already')
-    .addHelpText('after', '\nExample:\n  ./regent run --config regent.yaml')
-    .action(act(async (_, options) => (await import('./commands/run.ts')).run(options)));
-
-  common(program.command('image'))
-    .description('the image that containers are made from, and when it was made')
-    .option('--renew', "make it anew with Debian's updates; the next `up` takes it")
-    .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent down && ./regent up')
-    .action(act(async (_, _options, output) => (await import('./commands/image.ts')).image(output)));
+  program.commandsGroup('Monitor and troubleshoot:');
+  // Log files are printed as they were written, so their hints are not rewritten.
+  withName(program.command('logs'))
+    .description('print the logs of the daemon, gateway, Mesos and other services')
+    .argument('[part]', 'a service, such as daemon, gateway, mesos-master or mesos-agent-agent1 (default: all)')
+    .option('--follow', 'keep printing new lines')
+    .addHelpText('after', '\nExample:\n  ./regent logs daemon --follow')
+    .action(act(async (args, options) => (await import('./commands/logs.ts')).logs(args[0], options, outputOf(options))));
 
   common(withName(program.command('inspect')))
-    .description('print the address of the live inspector, or open a recording')
-    .argument('[file]', 'a recording (Export in the inspector, or a simulated run): needs no cluster')
-    .option('--open', 'in a browser')
-    .option('--control', 'print an address that also lets you send events; needs a cluster started with --allow-control')
-    .option('--programs', 'without a cluster: for XState programs that connect by themselves')
-    .option('--watch <URL>', 'without a cluster: for an XState 4 program with @xstate/inspect/server at that address')
+    .description('print the URL of the live inspector, or open a recording')
+    .argument('[file]', 'a recording exported from the inspector or written by a simulation; needs no cluster')
+    .option('--open', 'open the URL in a browser')
+    .option('--control', 'print a URL that also lets you send events; needs a cluster started with --allow-control')
+    .option('--programs', 'start a standalone inspector that XState programs connect to')
+    .option('--watch <URL>', 'inspect the XState 4 program that runs @xstate/inspect/server at this URL')
     .addHelpText(
       'after',
       '\nExamples:\n  ./regent inspect --open\n  ./regent inspect regent-1234.inspector.jsonl.gz\n  ./regent inspect --watch ' +
@@ -217,56 +124,160 @@ export function makeProgram(finish: (status: number) => void): Command {
     )
     .action(act(async (args, options, output) => (await import('./commands/inspect.ts')).inspect(args[0], options, output)));
 
-  common(program.command('statecharts'))
-    .description('write every statechart to statecharts/, as JSON for other tools and as a picture')
-    .option('--check', 'write nothing, say what differs')
-    .addHelpText('after', '\nExample:\n  ./regent statecharts --check')
-    .action(act(async (_, options, output) => (await import('./commands/statecharts.ts')).statecharts(options, output)));
+  common(withName(program.command('verify')))
+    .description('check conditions C1–C9 on the running cluster')
+    .addHelpText('after', `\nConditions:\n${conditionLines()}\n\nExample:\n  ./regent verify --json`)
+    .action(act(async (_, options, output) => (await import('./commands/verify.ts')).verify(options, output)));
 
-  common(program.command('settings'))
-    .description('write what docs/ says of the settings: a page, a JSON Schema and an example of regent.yaml')
-    .option('--check', 'write nothing, say what differs')
-    .addHelpText('after', '\nExample:\n  ./regent settings --check')
-    .action(act(async (_, options, output) => (await import('./commands/settings.ts')).settings(options, output)));
+  common(withName(program.command('chaos')))
+    .description('inject a fault, measure downtime and recovery, then verify')
+    .argument('<fault>', `${faultNames.join(', ')}; or mix: random, overlapping faults under a workload`)
+    .option('--count <N>', 'number of rounds', '1')
+    .option('--seed <S>', 'random seed for choosing targets', '1')
+    .addHelpText('after', '\nExample:\n  ./regent chaos kill-leader --count 5')
+    .action(act(async (args, options, output) => (await import('./commands/chaos.ts')).chaos(args[0] ?? '', options, output)));
 
+  withName(program.command('docker'))
+    .description("run a docker command against the cluster's own Docker engine")
+    .argument('[args...]', 'arguments for docker')
+    .allowUnknownOption()
+    .passThroughOptions()
+    .helpOption(false)
+    .addHelpText('after', '\nExample:\n  ./regent docker ps')
+    .action(act(async (args, options) => (await import('./commands/docker.ts')).docker(args, options)));
+
+  program.commandsGroup('Maintain:');
+  common(withName(program.command('scale')))
+    .description('change the number of containers while Jupyter keeps serving')
+    .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
+    .addHelpText('after', '\nExample:\n  ./regent scale 5')
+    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).scale(args[0] ?? '', options, output)));
+
+  common(withName(program.command('pause')))
+    .description('suspend automatic repair and failover; containers keep running')
+    .addHelpText('after', '\nExample:\n  ./regent pause')
+    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).pause(options, output)));
+
+  common(withName(program.command('resume')))
+    .description('resume automatic repair and failover')
+    .addHelpText('after', '\nExample:\n  ./regent resume')
+    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).resume(options, output)));
+
+  common(withName(program.command('drain')))
+    .description('move all containers off a Mesos agent, one at a time')
+    .argument('<agent>', 'agent hostname, such as agent1')
+    .addHelpText('after', '\nExample:\n  ./regent drain agent1')
+    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).drain(args[0] ?? '', options, output)));
+
+  common(withName(program.command('undrain')))
+    .description('allow containers on a drained agent again')
+    .argument('<agent>', 'agent hostname, such as agent1')
+    .addHelpText('after', '\nExample:\n  ./regent undrain agent1')
+    .action(act(async (args, options, output) => (await import('./commands/orders.ts')).undrain(args[0] ?? '', options, output)));
+
+  common(withName(program.command('rebalance')))
+    .description('spread containers across agents now (automatic within two minutes)')
+    .addHelpText('after', '\nExample:\n  ./regent rebalance')
+    .action(act(async (_, options, output) => (await import('./commands/orders.ts')).rebalance(options, output)));
+
+  common(withName(program.command('rotate')))
+    .description('rotate all SSH keys without downtime')
+    .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
+    .action(act(async (_, options, output) => (await import('./commands/rotate.ts')).rotate(options, output)));
+
+  common(program.command('image'))
+    .description('show the node image and its build date')
+    .option('--renew', "rebuild it with Debian's updates; a cluster uses it after `down` and `up`")
+    .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent down && ./regent up')
+    .action(act(async (_, _options, output) => (await import('./commands/image.ts')).image(output)));
+
+  program.commandsGroup('Back up and recover:');
+  common(withName(program.command('snapshot')))
+    .description('save an etcd snapshot to the shared storage')
+    .addHelpText('after', '\nExample:\n  ./regent snapshot')
+    .action(act(async (_, options, output) => (await import('./commands/recover.ts')).snapshot(options, output)));
+
+  common(withName(program.command('recover')))
+    .description('recover etcd from a permanent quorum loss, or restore a snapshot')
+    .option('--from <NAME-k>', 'member to force a new cluster from (default: the most up-to-date survivor)')
+    .option('--snapshot <FILE>', 'snapshot to restore: a file name, "newest", or "former" (the last snapshot of the previous etcd cluster)')
+    .option('--yes', 'confirm the recovery (default: dry run)')
+    .addHelpText('after', '\nExample:\n  ./regent recover --snapshot newest --yes')
+    .action(act(async (_, options, output) => (await import('./commands/recover.ts')).recover(options, output)));
+
+  program.commandsGroup('Use your own Mesos:');
+  const rig = program.command('rig').description('manage local networking, storage and the image for your own Mesos');
+  common(withSettings(rig.command('up'), 'rig'))
+    .description('create the local infrastructure and print the command for each Mesos agent')
+    .addHelpText('after', '\nExample:\n  ./regent rig up --mesos http://10.50.0.1:5050')
+    .action(act(async (_, options, output) => (await import('./commands/rig.ts')).rigUp(options, output)));
+  common(withName(rig.command('down')))
+    .description('stop the local infrastructure and everything in it; keep the data')
+    .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
+    .option('--yes', 'do not ask before --purge')
+    .option('--force', 'stop even if the framework cannot be removed from your own Mesos')
+    .addHelpText('after', '\nExample:\n  ./regent rig down --purge')
+    .action(act(async (_, options, output) => (await import('./commands/rig.ts')).rigDown(options, output)));
+
+  withSettings(program.command('run'), 'run')
+    .description('run the daemon in the foreground against existing Mesos, Calico and storage')
+    .addHelpText('after', '\nExample:\n  ./regent run --config regent.yaml')
+    .action(act(async (_, options) => (await import('./commands/run.ts')).run(options)));
+
+  program.commandsGroup('Learn (no root or Docker needed):');
   common(program.command('demo'))
-    .description('the same daemon on a simulated world, with the inspector and a button for every fault: no root, no Docker')
-    .option('--speed <X>', 'speed of its time: 0 stands still, 1 is real time', '1')
-    .option('--nodes <N>', 'containers, 3 to 9', '3')
-    .option('--seed <S>', 'seed of the simulated world; a new one where absent')
-    .option('--port <P>', 'of the inspector, on 127.0.0.1; 0 for any that is free', '0')
+    .description('run a simulated cluster and inject faults from the inspector')
+    .option('--speed <X>', 'simulation speed: 0 (paused), 1 (real time) or 10', '1')
+    .option('--nodes <N>', 'number of containers, 3 to 9', '3')
+    .option('--seed <S>', 'simulation seed (default: random)')
+    .option('--port <P>', 'inspector port on 127.0.0.1; 0 picks a free port', '0')
     .addHelpText('after', '\nExample:\n  ./regent demo --speed 10')
     .action(act(async (_, options, output) => (await import('./commands/demo.ts')).demo(options, output)));
 
   common(withName(program.command('lab')))
-    .description('a consensus protocol, played step by step: no root, no Docker')
+    .description('step through a consensus protocol')
     .argument('<protocol>', 'raft, paxos or exposure')
-    .option('--scenario <NAME>', 'what is played; the first of --list where absent')
-    .option('--list', 'its scenarios and planted faults')
-    .option('--auto', 'all steps at once, where there is a terminal')
-    .option('--brief', 'what happens, without a table of the nodes after each step')
-    .option('--free', 'any move that is possible, by its number; without a terminal the numbers are read from standard input, one a line')
-    .option('--inspect', 'in the browser: statecharts, messages and a button for every move')
-    .option('--port <P>', 'of the inspector, on 127.0.0.1; 0 for any that is free', '0')
-    .option('--mutant <NAME>', 'search for the shortest way in which that planted fault breaks a property, and play it')
-    .option('--compare-etcd', "kill the running cluster's leader as the scenario does, and show etcd's terms and times beside it")
-    .option('--check', 'check every state that small instances can reach')
+    .option('--scenario <NAME>', 'scenario to play (default: the first in --list)')
+    .option('--list', 'list scenarios and mutants')
+    .option('--auto', 'play all steps without prompting')
+    .option('--brief', 'omit the node table after each step')
+    .option('--free', 'choose each move by number; without a terminal, read one number per line from stdin')
+    .option('--inspect', 'play in the browser, with statecharts, messages and a button for each move')
+    .option('--port <P>', 'inspector port on 127.0.0.1; 0 picks a free port', '0')
+    .option('--mutant <NAME>', 'find and play the shortest run in which this mutant violates an invariant')
+    .option('--compare-etcd', "kill the running cluster's leader as the scenario does, and compare etcd's terms and timing")
+    .option('--check', 'model-check all reachable states of small instances')
     .addHelpText('after', '\nExample:\n  ./regent lab raft --scenario election')
     .action(act(async (args, options, output) => (await import('./commands/lab.ts')).lab(args[0], options, output)));
 
+  program.commandsGroup('Develop:');
   program
     .command('test')
-    .description('the tests; the launcher runs them, so that they need nothing that is not there yet')
-    .argument('[suite...]', 'unit, contract, model, sim, lab, rig, attacks, browser; all where absent')
+    .description('run the tests, installing what they need')
+    .argument('[suite...]', 'unit, contract, model, sim, lab, rig, attacks, browser (default: all)')
     .addHelpText('after', '\nExample:\n  ./regent test unit')
     .action(() => {
       throw new UsageError('the tests are run by the launcher', { next: 'Run: ./regent test' });
     });
 
+  common(program.command('statecharts'))
+    .description('generate statecharts/: every statechart as JSON and as a diagram')
+    .option('--check', 'list outdated files without writing them')
+    .addHelpText('after', '\nExample:\n  ./regent statecharts --check')
+    .action(act(async (_, options, output) => (await import('./commands/statecharts.ts')).statecharts(options, output)));
+
+  common(program.command('settings'))
+    .description('generate the settings reference, JSON Schema and example file in docs/')
+    .option('--check', 'list outdated files without writing them')
+    .addHelpText('after', '\nExample:\n  ./regent settings --check')
+    .action(act(async (_, options, output) => (await import('./commands/settings.ts')).settings(options, output)));
+
+  program.commandsGroup('Help:').helpCommand('help [command]', 'show help for a command');
+
   for (const command of [program, ...program.commands, ...rig.commands]) {
     command.exitOverride();
     command.configureOutput({ writeErr: (text) => void process.stderr.write(text) });
-    command.showHelpAfterError(`Run \`./${pathOf(command)} --help\` for what is allowed.`);
+    command.showHelpAfterError(`Run \`./${pathOf(command)} --help\` for usage.`);
   }
   return program;
 }
@@ -298,7 +309,7 @@ if (import.meta.main) {
   // A reader that has seen enough (`| head`) is no error.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(0);
-    process.stderr.write(`regent: the answer cannot be written: ${error.message}\n`);
+    process.stderr.write(`regent: cannot write to stdout: ${error.message}\n`);
     process.exit(1);
   });
   // Progress that is read no more: the work goes on, and its exit status tells how it ended.

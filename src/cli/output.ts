@@ -126,9 +126,7 @@ export function describeError(error: unknown): string {
     const said = wordsOf(error);
     // Any other error is a bug in Regent: REGENT_TRACE=1 shows where.
     const stack = process.env['REGENT_TRACE'] === '1' && error instanceof Error ? `\n${error.stack ?? ''}` : '';
-    return (
-      `regent: something went wrong that should not: ${said}${stack}\n  Run it again with REGENT_TRACE=1, ` + 'and report what it prints.\n'
-    );
+    return `regent: unexpected error: ${said}${stack}\n  Run the command again with REGENT_TRACE=1 and report the output.\n`;
   }
   const cause = error.cause instanceof Error && !error.message.includes(error.cause.message) ? `\n  because: ${error.cause.message}` : '';
   const next = error.next === undefined ? '' : `\n  ${error.next}`;

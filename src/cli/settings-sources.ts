@@ -92,10 +92,16 @@ function isSame(flag: string, read: (text: string) => unknown, now: string, give
   return String(read(given)) === String(read(now));
 }
 
-function fileSource(file: string): GivenSource {
+/** A pipe such as /dev/stdin can be read only once. */
+const fileTexts = new Map<string, string>();
+
+/** @throws {UsageError} if the file is not a YAML mapping of known settings */
+export function fileSource(file: string): GivenSource {
   let document: unknown;
   try {
-    document = parse(readFileSync(file, 'utf8'));
+    const text = fileTexts.get(file) ?? readFileSync(file, 'utf8');
+    fileTexts.set(file, text);
+    document = parse(text);
   } catch (error) {
     throw new UsageError(`${file} is no readable YAML file`, { cause: error, next: 'Write one setting a line, such as `nodes: 3`.' });
   }

@@ -24,6 +24,8 @@ export interface AttachOptions extends Pick<InspectorOptions, 'tls' | 'hostNames
   /** Names of actors that do the same over and over. */
   readonly routine?: readonly string[];
   readonly facts?: (events: readonly unknown[]) => object | null;
+  /** Applied to the texts of this program, but not to those of other programs that connect. */
+  readonly rewrite?: (text: string) => string;
   /** Told once of each kind of trouble; the program goes on. */
   readonly onTrouble: (message: string, error: unknown) => void;
 }
@@ -55,10 +57,12 @@ export function attachInspector({
   control,
   routine,
   facts,
+  rewrite,
   onTrouble,
   ...reached
 }: AttachOptions): Inspector {
-  const redactor = createRedactor([token, ...(control === null ? [] : [control.token]), ...secrets]);
+  const hidden = [token, ...(control === null ? [] : [control.token]), ...secrets];
+  const redactor = createRedactor(hidden, rewrite);
   const feed = createFeed({ clock, run, title: redactor.text(title), source, pack: deflated, ...(routine !== undefined && { routine }) });
   const told = new Set<string>();
   const tell = (message: string, error: unknown): void => {
@@ -90,7 +94,7 @@ export function attachInspector({
       server = await startInspector({
         feed,
         clock,
-        redactor,
+        redactor: createRedactor(hidden),
         host,
         port,
         ...reached,

@@ -50,8 +50,11 @@ export interface SecretKeys {
   readonly show: readonly string[];
 }
 
-/** @param secrets values that must never leave: whole texts; each line of them that is long enough is looked for, too */
-export function createRedactor(secrets: readonly string[] = []): Redactor {
+/**
+ * @param secrets values that must never leave: whole texts; each line of them that is long enough is looked for, too
+ * @param rewrite applied before redaction to every text that is not a name
+ */
+export function createRedactor(secrets: readonly string[] = [], rewrite: (text: string) => string = (text) => text): Redactor {
   const known = knownPattern(secrets);
   const withoutKnown = (text: string): string => (known === null ? text : text.replaceAll(known, redacted));
   const withoutLooks = (text: string): string =>
@@ -66,7 +69,7 @@ export function createRedactor(secrets: readonly string[] = []): Redactor {
     () => false,
   );
   const knowing = (keys: SecretKeys): Redactor => ({
-    ...plainerOf((text) => cut(withoutLooks(withoutKnown(text))), secretKeys(keys)),
+    ...plainerOf((text) => cut(withoutLooks(withoutKnown(rewrite(text)))), secretKeys(keys)),
     names,
     knowing,
   });

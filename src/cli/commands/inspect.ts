@@ -15,7 +15,7 @@ import { hint } from '../../domain/hint.ts';
 export async function inspect(file: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const watch = typeof options['watch'] === 'string' ? options['watch'] : undefined;
   if (watch !== undefined && !/^wss?:\/\/[^\s]+$/.test(watch))
-    throw new UsageError(`--watch: "${watch}" is not allowed`, { next: 'Give the address of a WebSocket, such as ws://127.0.0.1:8888.' });
+    throw new UsageError(`--watch: "${watch}" is not allowed`, { next: 'Use a WebSocket URL, such as ws://127.0.0.1:8888.' });
   const isAlone = file !== undefined || watch !== undefined || options['programs'] === true;
   const opened = options['open'] === true;
   if (!isAlone) {
@@ -36,7 +36,7 @@ export async function inspect(file: string | undefined, options: Readonly<Record
     output.out(
       file === undefined ? `${url}\nXState 5 programs connect with createWebSocketInspector({ url: '${programUrl}' })\n` : `${url}\n`,
     );
-  if (!output.quiet && !output.json) output.err('Ctrl-C ends it.\n');
+  if (!output.quiet && !output.json) output.err('Press Ctrl-C to stop.\n');
   if (opened) openBrowser(url);
   await new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve());
@@ -55,22 +55,22 @@ function recordingIn(file: string, output: Output): Promise<Feed> {
 export async function inspectorUrl(name: string, purpose: 'look' | 'control' = 'look'): Promise<string> {
   const { rig, settings } = readCluster(name);
   if (purpose === 'control' && settings['allow-control'] !== 'true')
-    throw new UsageError(`--control: the daemon of ${name} takes no events from its inspector`, {
-      next: `Run ${hint('down', name)} and ${hint('up --allow-control', name)}, or leave --control out.`,
+    throw new UsageError(`--control: the cluster ${name} was started without --allow-control`, {
+      next: `Run ${hint('down', name)} and ${hint('up --allow-control', name)}, or omit --control.`,
     });
   const status = await readStatus(socketPath(name));
   if (status === null)
-    throw new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} does not answer`, {
-      next: `Run ${hint('up', name)} to start it, or ${hint('logs daemon', name)}.`,
+    throw new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is not responding`, {
+      next: `Run ${hint('up', name)} to start it, or check ${hint('logs daemon', name)}.`,
     });
   if (status.inspector === null)
-    throw new RegentError('REGENT_NO_INSPECTOR', `the daemon of ${name} serves no inspector`, {
-      next: `Look at ${hint('logs daemon', name)}, or run ${hint('down', name)} and ${hint('up --inspect 127.0.0.1:0', name)}.`,
+    throw new RegentError('REGENT_NO_INSPECTOR', `the inspector of ${name} is not running`, {
+      next: `Check ${hint('logs daemon', name)}, or run ${hint('down', name)} and ${hint('up --inspect 127.0.0.1:0', name)}.`,
     });
   const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name) });
   try {
     const token = await store.secret(purpose === 'look' ? 'inspector-token' : 'control-token', () =>
-      Promise.reject(new RegentError('REGENT_NOT_UP', 'the inspector has no token yet', { next: 'Run: ./regent up' })),
+      Promise.reject(new RegentError('REGENT_NOT_UP', 'the inspector has no token yet', { next: 'Run `./regent up`.' })),
     );
     return `${status.inspector}?token=${token}`;
   } finally {

@@ -258,7 +258,7 @@ async function awaitWhole(rig: RigDescription, progress: Progress): Promise<Clus
 export async function readToken(rig: RigDescription, keyFile: string): Promise<string> {
   const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile });
   return store.secret('jupyter-token', () =>
-    Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run: ./regent up' })),
+    Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
   );
 }
 

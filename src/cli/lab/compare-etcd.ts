@@ -55,7 +55,7 @@ export async function compareEtcd(world: World, lab: Comparison['lab'], withinMs
     const [next] = elected.leaders();
     if (next === undefined) {
       throw new RegentError('REGENT_CHAOS', `etcd elected no other leader within ${withinMs / 1_000} s of the kill`, {
-        next: 'Run: ./regent status',
+        next: 'Run `./regent status`.',
       });
     }
     return { did, lab, etcd: { before: told(scene.leadership), after: { ...told(next), afterMs: Math.round(next.atMs - killedMs) } } };

@@ -70,7 +70,7 @@ function Silence({ isRefused, atMs }: { readonly isRefused: boolean; readonly at
         <p className="headline-why">
           What is shown is how it stood at {sayTime(atMs).slice(0, 8)}.{' '}
           {isRefused
-            ? 'Open the address anew that “./regent inspect”, or whatever serves it, prints.'
+            ? `Get a new URL from “${session.hello?.command}”, or from the program that serves this page.`
             : 'The containers run on without it; this page tries again by itself.'}
         </p>
       </div>
