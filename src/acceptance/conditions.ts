@@ -8,6 +8,7 @@ import { probeClosed } from './closed-probe.ts';
 import { probeJupyter } from './jupyter-probe.ts';
 import { patient } from './patience.ts';
 import { Probes } from './probes.ts';
+import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
 import { look, inside, shellQuote, whyNot, type Sight, type World } from './world.ts';
 
@@ -209,54 +210,6 @@ const ssh: Condition = async (world, sight, probes) => {
   );
 };
 
-/** Its kind, its device, and the device of the folder above: the same where nothing is mounted there (stat(2), mountpoint(1)). */
-const describeShare =
-  'at=$(readlink -f /shared) && kind=$(stat -f -c %T "$at") && devices=$(stat -c %d "$at" "$at/.." | tr "\\n" " ") && echo ' +
-  '"$kind $devices"';
-
-const storage: Condition = async (world, sight, probes) => {
-  const round = `${Date.now().toString(36)}${Math.floor(Math.random() * 1e6)}`;
-  // As the user of notebooks, where that user works: root may write where users may not.
-  const files = `/shared/notebooks/.verify-${round}`;
-  const written = await Promise.all(
-    sight.containers.map(async ({ id }) => {
-      const file = `${files}-${short(id)}`;
-      const { exitCode, stdout, stderr } = await inside(
-        world,
-        id,
-        `${describeShare} && head -c 65536 /dev/urandom > ${file} && sync ${file} && sha256sum < ${file}`,
-        { timeoutMs: 12_000 },
-      );
-      const [share = '', sum] = stdout.trim().split('\n');
-      const [type, device, beneath] = share.split(' ');
-      probes.check(exitCode === 0 && sum !== undefined, `${short(id)} cannot write to /shared/notebooks: ${whyNot(exitCode, stderr)}`);
-      probes.check(
-        device !== undefined && beneath !== undefined && device !== beneath,
-        `in ${short(id)} /shared is no mount of its own, but a folder of what is beneath`,
-      );
-      return { id, file, type, sum };
-    }),
-  );
-  const types = new Set(written.map(({ type }) => type));
-  probes.check(types.size === 1, `/shared is of different kinds: ${[...types].join(', ')}`);
-  await Promise.all(
-    sight.containers.map(async ({ id }) => {
-      const others = written.filter((other) => other.id !== id && other.sum !== undefined);
-      const script = others.map(({ file }) => `echo "${file} $(sha256sum < ${file} 2>&1)"`).join('\n');
-      const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs: 12_000 });
-      for (const { file, sum, id: writer } of others) {
-        const why = exitCode === 0 ? lastLine(stdout, file) : whyNot(exitCode, stderr);
-        probes.check(
-          sum !== undefined && stdout.includes(`${file} ${sum}`),
-          `${short(id)} does not read what ${short(writer)} wrote: ${why}`,
-        );
-      }
-    }),
-  );
-  const cleaner = sight.containers[0];
-  if (cleaner !== undefined) await inside(world, cleaner.id, `rm -f ${files}-*`);
-};
-
 /** Prints the sockets that listen at Jupyter's port, or nothing; fails where that cannot be told (ss(8), proc(5): state 0A is LISTEN). */
 const jupyterListeners = [
   `ss -Hltn 'sport = :${jupyterPort}' 2>/dev/null ||`,
@@ -300,7 +253,7 @@ const probesOf: Readonly<Record<ConditionId, Condition>> = {
   C3: etcd,
   C4: names,
   C5: ssh,
-  C6: storage,
+  C6: probeStorage,
   C7: jupyter,
   C8: outside,
   C9: probeClosed,

@@ -1,16 +1,19 @@
-/** What the rig's masters, agents and ZooKeeper servers say that they are at this moment. */
+/** What the rig's masters, agents, ZooKeeper servers and bricks say that they are at this moment. */
 import { readFileSync } from 'node:fs';
+import { brickStates, type BrickState } from './bricks.ts';
 import { masterName } from './control-plane.ts';
 import type { RigDescription } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
 import { zooKeeperMode } from './zookeeper.ts';
 
-export type PartKind = 'master' | 'agent' | 'zookeeper';
+export type PartKind = 'master' | 'agent' | 'zookeeper' | 'brick';
 
 export interface PartState {
   /** Name of its service. */
   readonly role: string;
-  readonly state: 'leads' | 'stands by' | 'follows' | 'is registered' | 'does not answer';
+  readonly state: 'leads' | 'stands by' | 'follows' | 'is registered' | 'does not answer' | BrickState['state'];
+  /** Set for an online brick, which is a child of glusterd and not a service. */
+  readonly pid?: number;
 }
 
 const answersWithinMs = 1_000;
@@ -18,6 +21,8 @@ const answersWithinMs = 1_000;
 /** Those of the embedded Mesos; none where the rig was made for a Mesos of its user's. */
 export async function partStates(rig: RigDescription, kind: PartKind): Promise<readonly PartState[]> {
   switch (kind) {
+    case 'brick':
+      return brickStates(rig);
     case 'master':
       return Promise.all(rig.masters.map(async (url, k) => ({ role: masterName(k), state: await masterState(rig, url) })));
     case 'agent':

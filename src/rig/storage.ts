@@ -1,22 +1,21 @@
 /** GlusterFS over the agents: one brick each, one volume, mounted on each agent for its containers. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError, UsageError } from '../domain/errors.ts';
+import { hint } from '../domain/hint.ts';
 import { agentFolders } from './agent-mounts.ts';
+import { accepts, brickOf, bricksOf, countOnlineBricks, maxReplica, volume } from './bricks.ts';
 import { tryCommand, type CommandResult } from './command.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 import { giveFolder } from './give-folder.ts';
 import { isMountPoint } from './mounts.ts';
 import { endAll, processesIn, programOf } from './processes.ts';
 import { addService, awaitReady, isRunning, servicePid, startService, stopService, waitUntil } from './services.ts';
+import { mountOptions, volumeOptions } from './storage-options.ts';
 
-const volume = 'share';
 const glusterdPort = 24007;
 /** uid of `regent` in the node image. */
 const regentUid = 1000;
-/** More bricks than this cost writes without adding safety that three do not give. */
-const maxReplica = 3;
 
 /** What a volume was made of; written when all of it was made. */
 interface Made {
@@ -24,51 +23,14 @@ interface Made {
   readonly options: Readonly<Record<string, string>>;
 }
 
-const bricksOf = (rig: RigDescription): readonly RigAgent[] => rig.agents.slice(0, maxReplica);
-const brickOf = (rig: RigDescription, agent: RigAgent): string => join(agentFolders(rig, agent).brick, 'data');
 const markerOf = (rig: RigDescription): string => join(rig.stateDir, 'storage.json');
 
 function wanted(rig: RigDescription): Made {
   const bricks = bricksOf(rig);
   return {
     bricks: bricks.map((agent) => `${agent.address}:${brickOf(rig, agent)}`),
-    options: {
-      // A lost brick blocks clients for so many seconds; the default is 42.
-      'network.ping-timeout': '4',
-      // One of three lost: readable and writable. Two lost: neither, so that no two halves differ.
-      'cluster.quorum-type': bricks.length > 2 ? 'auto' : 'none',
-      'cluster.self-heal-daemon': 'on',
-      // GlusterFS' daemon heals a brick that comes back; a client that opens a file before that heals it, too.
-      'cluster.data-self-heal': 'on',
-      'cluster.metadata-self-heal': 'on',
-      'cluster.entry-self-heal': 'on',
-      'cluster.heal-timeout': '30',
-      // What one agent wrote is read on another at once: nothing is answered or kept back from memory.
-      'performance.quick-read': 'off',
-      'performance.io-cache': 'off',
-      'performance.stat-prefetch': 'off',
-      'performance.read-ahead': 'off',
-      'performance.readdir-ahead': 'off',
-      'performance.open-behind': 'off',
-      'performance.flush-behind': 'off',
-      'performance.write-behind': 'off',
-      // Containers share the agents' networks: only agents may mount.
-      'auth.allow': rig.agents.map(({ address }) => address).join(','),
-      // Nothing more is written when so much of the disk is left: it is the machine's, too.
-      'storage.reserve': `${reserveMib(bricks.map((agent) => agentFolders(rig, agent).brick))}MB`,
-      'diagnostics.brick-log-level': 'WARNING',
-      'diagnostics.client-log-level': 'WARNING',
-    },
+    options: volumeOptions(rig),
   };
-}
-
-/** 2 GiB, and a tenth of a disk that has less than ten times that; of several disks the smallest. */
-function reserveMib(folders: readonly string[]): number {
-  const sizes = folders.map((folder) => {
-    const { blocks, bsize } = statfsSync(folder);
-    return (blocks * bsize) / 1024 ** 2;
-  });
-  return Math.floor(Math.min(2_048, ...sizes.map((size) => size / 10)));
 }
 
 export function addStorageServices(rig: RigDescription, services: string): void {
@@ -100,11 +62,7 @@ export function addStorageServices(rig: RigDescription, services: string): void 
         '--no-daemon',
         '--log-level=WARNING',
         '--log-file=-',
-        // In seconds. A path has six folders or so, and each would be asked for again at each look at a file in it. What another agent
-        // changes is seen so much later; a file that was not there is always looked for anew.
-        '--attribute-timeout=0.05',
-        '--entry-timeout=0.05',
-        '--negative-timeout=0',
+        ...mountOptions,
         ...[agent, ...bricks.filter((other) => other !== agent)]
           .filter((server) => bricks.includes(server))
           .map(({ address }) => `--volfile-server=${address}`),
@@ -138,7 +96,7 @@ export function refuseOtherBricks(rig: RigDescription): void {
   const bricks = readMarker(rig)?.bricks.length ?? bricksOf(rig).length;
   if (bricks === bricksOf(rig).length) return;
   throw new UsageError(`--agents: the shared storage of ${rig.name} lies on ${bricks} agents, not on ${bricksOf(rig).length}`, {
-    next: `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, or give its files up with \`./regent down --purge\`.`,
+    next: `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, or give its files up with ${hint('down --purge', rig.name)}.`,
   });
 }
 
@@ -153,13 +111,17 @@ export async function makeStorage(rig: RigDescription, services: string): Promis
     await createVolume(rig, plan);
     await awaitBricks(rig);
   };
+  const isInUse = rig.agents.some((agent) => isMountPoint(agentFolders(rig, agent).share));
+  // A recreated volume would treat an emptied brick as a valid replica, so the existing volume runs degraded instead.
+  const intact = bricksOf(rig).filter((agent) => existsSync(join(brickOf(rig, agent), '.glusterfs'))).length;
+  const mustKeepVolume = isInUse || (intact > 0 && intact < plan.bricks.length);
   const goOn = async (): Promise<void> => {
     await startGlusterd(rig, services);
+    await awaitBricks(rig, mustKeepVolume ? Math.ceil(plan.bricks.length / 2) : plan.bricks.length);
+    // After the bricks are up, the peers are connected and all receive the change.
     if (isSame && JSON.stringify(made.options) !== JSON.stringify(plan.options)) await setOptions(rig, plan.options);
-    await awaitBricks(rig);
   };
-  const isInUse = rig.agents.some((agent) => isMountPoint(agentFolders(rig, agent).share));
-  if (isSame && isInUse) await goOn();
+  if (isSame && mustKeepVolume) await goOn();
   // A glusterd that was killed in the middle may be left with half a volume: once more, from the start, over the same files.
   else await (isSame ? goOn() : remake()).catch(remake);
 
@@ -215,7 +177,8 @@ async function createVolume(rig: RigDescription, plan: Made): Promise<void> {
     20_000,
     100,
   );
-  if (!joined) throw new MachineError('the GlusterFS peers do not find each other', { next: 'Run `./regent logs glusterd-agent1`.' });
+  if (!joined)
+    throw new MachineError('the GlusterFS peers do not find each other', { next: `Run ${hint('logs glusterd-agent1', rig.name)}.` });
   const replica = plan.bricks.length > 1 ? ['replica', String(plan.bricks.length)] : [];
   await mustGluster(rig, ['volume', 'create', volume, ...replica, ...plan.bricks, 'force']);
   await setOptions(rig, plan.options);
@@ -280,24 +243,25 @@ async function prepareShare(rig: RigDescription): Promise<void> {
     30_000,
     50,
   );
-  if (!usable) throw new MachineError('the shared storage cannot be written', { next: 'Run `./regent logs share-agent1`.' });
+  if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share-agent1', rig.name)}.` });
 }
 
-/** Safe only when every brick is there. */
-async function awaitBricks(rig: RigDescription): Promise<void> {
+/** Waits for every brick. After the deadline, `required` bricks are enough. */
+async function awaitBricks(rig: RigDescription, required = bricksOf(rig).length): Promise<void> {
   const count = bricksOf(rig).length;
   let online = 0;
-  const whole = await waitUntil(
+  await waitUntil(
     async () => {
-      const { stdout } = await gluster(rig, ['volume', 'status', volume, '--xml']);
-      // Nodes of the volume that are bricks, not its daemons.
-      online = (stdout.match(/<path>\/[^<]*<\/path>[\s\S]*?<status>1<\/status>/g) ?? []).length;
+      online = countOnlineBricks((await gluster(rig, ['volume', 'status', volume, '--xml'])).stdout);
       return online >= count;
     },
     20_000,
     50,
   );
-  if (!whole) throw new MachineError(`${online} of ${count} GlusterFS bricks are there`, { next: 'Run `./regent logs glusterd-agent1`.' });
+  if (online < required)
+    throw new MachineError(`only ${online} of ${count} GlusterFS bricks are online`, {
+      next: `Run ${hint('logs glusterd-agent1', rig.name)}.`,
+    });
 }
 
 function gluster(rig: RigDescription, args: readonly string[]): Promise<CommandResult> {
@@ -310,22 +274,8 @@ async function mustGluster(rig: RigDescription, args: readonly string[]): Promis
   const { exitCode, stdout, stderr } = await gluster(rig, args);
   if (exitCode !== 0)
     throw new MachineError(`gluster ${args.slice(0, 2).join(' ')} failed: ${(stderr.trim() || stdout.trim()).slice(-400)}`, {
-      next: 'Run `./regent logs glusterd-agent1`.',
+      next: `Run ${hint('logs glusterd-agent1', rig.name)}.`,
     });
-}
-
-/** Whether a program listens there. */
-function accepts(address: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: address, port, timeout: 1_000 });
-    const end = (answer: boolean) => (): void => {
-      socket.destroy();
-      resolve(answer);
-    };
-    socket.once('connect', end(true));
-    socket.once('timeout', end(false));
-    socket.once('error', end(false));
-  });
 }
 
 function readMarker(rig: RigDescription): Made | null {

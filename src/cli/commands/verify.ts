@@ -1,5 +1,7 @@
 import { starvedIn } from '../../acceptance/starvation.ts';
 import { verifyWorld, type ConditionResult } from '../../acceptance/conditions.ts';
+import { storageWarnings } from '../../rig/storage-health.ts';
+import { readCluster } from '../cluster-files.ts';
 import { openRigWorld } from '../rig-world.ts';
 import type { Output } from '../output.ts';
 
@@ -8,7 +10,9 @@ export async function verify(options: Readonly<Record<string, unknown>>, output:
   try {
     const [conditions, starved] = await Promise.all([verifyWorld(world), starvedIn(world)]);
     const ok = conditions.every((condition) => condition.ok);
-    output.out(output.json ? `${JSON.stringify({ ok, conditions, starved })}\n` : `${[...conditions.map(line), ...starved].join('\n')}\n`);
+    const warnings = storageWarnings(readCluster(world.name).rig);
+    const lines = [...conditions.map(line), ...starved, ...warnings.map((warning) => `warning: ${warning}`)];
+    output.out(output.json ? `${JSON.stringify({ ok, conditions, starved, warnings })}\n` : `${lines.join('\n')}\n`);
     return ok ? 0 : 1;
   } finally {
     await world.close();

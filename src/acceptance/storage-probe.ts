@@ -1,0 +1,74 @@
+/** C6: every container reads what any other wrote or overwrote, and every brick is online. */
+import { randomUUID } from 'node:crypto';
+import { describeOffline } from '../rig/storage-health.ts';
+import type { Probes } from './probes.ts';
+import { inside, whyNot, type Sight, type World } from './world.ts';
+
+const timeoutMs = 12_000;
+
+/** Prints the file system type, its device and its parent's device. The devices are equal if nothing is mounted (mountpoint(1)). */
+const describeShare =
+  'at=$(readlink -f /shared) && kind=$(stat -f -c %T "$at") && devices=$(stat -c %d "$at" "$at/.." | tr "\\n" " ") && echo ' +
+  '"$kind $devices"';
+
+interface Written {
+  readonly writer: string;
+  readonly file: string;
+  readonly checksum: string;
+}
+
+const short = (id: string): string => id.slice(0, 12);
+
+export async function probeStorage(world: World, { containers }: Sight, probes: Probes): Promise<void> {
+  const ids = containers.map(({ id }) => id);
+  const [first] = ids;
+  if (first === undefined) return;
+  // The probe runs as the notebook user in that user's folder, because root can write where users cannot.
+  const prefix = `/shared/notebooks/.verify-${randomUUID()}`;
+  const writeAndRead = async (verb: string): Promise<boolean> => {
+    const written = (await Promise.all(ids.map((id) => write(world, id, `${prefix}-${short(id)}`, probes)))).flat();
+    await Promise.all(ids.map((id) => readBack(world, id, written, verb, probes)));
+    return written.length === ids.length;
+  };
+  const [isWritable] = await Promise.all([writeAndRead('wrote'), probeMounts(world, ids, probes), probeBricks(world, probes)]);
+  // Every reader has the files cached now. The overwrite keeps their size, because a size change alone invalidates the cache.
+  if (isWritable) await writeAndRead('overwrote');
+  await inside(world, first, `rm -f ${prefix}-*`);
+}
+
+async function write(world: World, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
+  const script = `dd if=/dev/urandom of=${file} bs=64k count=1 iflag=fullblock conv=fsync status=none && sha256sum < ${file}`;
+  const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
+  const checksum = stdout.trim();
+  const isWritten = exitCode === 0 && checksum !== '';
+  probes.check(isWritten, `${short(id)} cannot write to /shared/notebooks: ${whyNot(exitCode, stderr)}`);
+  return isWritten ? [{ writer: id, file, checksum }] : [];
+}
+
+async function readBack(world: World, id: string, written: readonly Written[], verb: string, probes: Probes): Promise<void> {
+  const others = written.filter(({ writer }) => writer !== id);
+  const script = others.map(({ file }) => `echo "${file} $(sha256sum < ${file})"`).join('\n');
+  const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
+  const reason = exitCode === 0 && stderr === '' ? 'the content differs' : whyNot(exitCode, stderr);
+  for (const { writer, file, checksum } of others)
+    probes.check(stdout.includes(`${file} ${checksum}`), `${short(id)} does not read what ${short(writer)} ${verb}: ${reason}`);
+}
+
+async function probeMounts(world: World, ids: readonly string[], probes: Probes): Promise<void> {
+  const types = new Set<string>();
+  await Promise.all(
+    ids.map(async (id) => {
+      const { exitCode, stdout, stderr } = await inside(world, id, describeShare, { timeoutMs });
+      if (!probes.check(exitCode === 0, `${short(id)} cannot access /shared: ${whyNot(exitCode, stderr)}`)) return;
+      const [type = '', device, parentDevice] = stdout.trim().split(' ');
+      probes.check(device !== parentDevice, `in ${short(id)} /shared is no mount of its own, but a folder of what is beneath`);
+      types.add(type);
+    }),
+  );
+  probes.check(types.size <= 1, `/shared is of different kinds: ${[...types].join(', ')}`);
+}
+
+async function probeBricks(world: World, probes: Probes): Promise<void> {
+  const bricks = await world.parts.states('brick');
+  for (const brick of bricks) probes.check(brick.state === 'online', describeOffline(brick, bricks));
+}

@@ -1,0 +1,51 @@
+/** Warnings about the shared storage, for `up`, `status` and `verify`. */
+import { readFileSync } from 'node:fs';
+import { hint } from '../domain/hint.ts';
+import { brickStates, maxReplica } from './bricks.ts';
+import { servicesFolder, type RigDescription } from './description.ts';
+import type { PartState } from './part-states.ts';
+import { servicePid } from './services.ts';
+import { mountOptions } from './storage-options.ts';
+
+/** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
+export async function storageProblems(rig: RigDescription): Promise<readonly string[]> {
+  const bricks = await brickStates(rig);
+  const offline = bricks.filter(({ state }) => state === 'offline').map((brick) => describeOffline(brick, bricks));
+  return [...offline, ...storageWarnings(rig)];
+}
+
+export function describeOffline({ role }: PartState, bricks: readonly PartState[]): string {
+  const online = bricks.filter(({ state }) => state === 'online').length;
+  return `shared storage: ${role} is offline (${online} of ${bricks.length} replicas online)`;
+}
+
+/** Risks that come from the configuration and remain while every brick is online. */
+export function storageWarnings(rig: RigDescription): readonly string[] {
+  const outdated = `shared storage: mounted by an earlier release, so reads can be stale. Run ${hint('down', rig.name)}, then ${hint('up', rig.name)}`;
+  return [...redundancyWarnings(rig.agents.length), ...(hasOutdatedMount(rig) ? [outdated] : [])];
+}
+
+export function redundancyWarnings(agents: number): readonly string[] {
+  if (agents >= maxReplica) return [];
+  const risk =
+    agents === 1
+      ? '1 replica has no redundancy, so the files are lost with their agent'
+      : '2 replicas have no quorum, so a network partition can cause stale reads and conflicting copies (split brain)';
+  return [`shared storage: ${risk}. Use a cluster with --agents ${maxReplica} or more for important files`];
+}
+
+/** `up` does not restart a running client, because that invalidates every open file. */
+function hasOutdatedMount(rig: RigDescription): boolean {
+  return rig.agents.some(({ name }) => {
+    const args = argumentsOf(servicePid(servicesFolder(rig), `share-${name}`));
+    return args[0] === 'glusterfs' && !mountOptions.every((option) => args.includes(option));
+  });
+}
+
+function argumentsOf(pid: number | null): readonly string[] {
+  try {
+    return pid === null ? [] : readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,75 @@
+/** The GlusterFS volume and mount options that the share's consistency guarantee rests on. */
+import { statfsSync } from 'node:fs';
+import { agentFolders } from './agent-mounts.ts';
+import { bricksOf } from './bricks.ts';
+import type { RigDescription } from './description.ts';
+
+/**
+ * The kernel revalidates names and attributes on every access, and drops a file's cached pages if its size or mtime changed. Direct I/O
+ * would be coherent too, but it rules out shared mmap.
+ */
+export const mountOptions: readonly string[] = [
+  // Off unless given, although `glusterfs --help` lists it as the default.
+  '--auto-invalidation=yes',
+  '--attribute-timeout=0',
+  '--entry-timeout=0',
+  '--negative-timeout=0',
+];
+
+/** Drops the connection to an unreachable peer after 3 s. The peer's kernel answers these probes, so a busy peer stays connected. */
+const deadPeerDetection = (side: 'client' | 'server'): Readonly<Record<string, string>> => ({
+  [`${side}.tcp-user-timeout`]: '3',
+  [`${side}.keepalive-time`]: '1',
+  [`${side}.keepalive-interval`]: '1',
+  [`${side}.keepalive-count`]: '2',
+});
+
+/** `up` also applies these to an existing volume. */
+export function volumeOptions(rig: RigDescription): Readonly<Record<string, string>> {
+  const bricks = bricksOf(rig);
+  return {
+    // A lost brick blocks clients for so many seconds; the default is 42.
+    'network.ping-timeout': '4',
+    ...deadPeerDetection('client'),
+    // A brick releases a client's locks when it drops the connection.
+    ...deadPeerDetection('server'),
+    // A process that lost its lock in this way gets an error on that file descriptor instead of writing without the lock.
+    'client.strict-locks': 'on',
+    // One of three lost: readable and writable. Two lost: neither, so that no two halves differ.
+    'cluster.quorum-type': bricks.length > 2 ? 'auto' : 'none',
+    'cluster.self-heal-daemon': 'on',
+    // GlusterFS' daemon heals a brick that comes back; a client that opens a file before that heals it, too.
+    'cluster.data-self-heal': 'on',
+    'cluster.metadata-self-heal': 'on',
+    'cluster.entry-self-heal': 'on',
+    'cluster.heal-timeout': '30',
+    // What one agent wrote is read on another at once: nothing is answered or kept back from memory.
+    'performance.quick-read': 'off',
+    'performance.io-cache': 'off',
+    'performance.read-ahead': 'off',
+    'performance.readdir-ahead': 'off',
+    'performance.open-behind': 'off',
+    'performance.flush-behind': 'off',
+    'performance.write-behind': 'off',
+    // With a timeout of 0 md-cache serves nothing. It invalidates cached pages when ctime changes, which covers an overwrite that
+    // preserves size and mtime (`cp -p`).
+    'performance.stat-prefetch': 'on',
+    'performance.md-cache-timeout': '0',
+    'performance.global-cache-invalidation': 'on',
+    // Containers share the agents' networks: only agents may mount.
+    'auth.allow': rig.agents.map(({ address }) => address).join(','),
+    // Nothing more is written when so much of the disk is left: it is the machine's, too.
+    'storage.reserve': `${reserveMib(bricks.map((agent) => agentFolders(rig, agent).brick))}MB`,
+    'diagnostics.brick-log-level': 'WARNING',
+    'diagnostics.client-log-level': 'WARNING',
+  };
+}
+
+/** 2 GiB, and a tenth of a disk that has less than ten times that; of several disks the smallest. */
+function reserveMib(folders: readonly string[]): number {
+  const sizes = folders.map((folder) => {
+    const { blocks, bsize } = statfsSync(folder);
+    return (blocks * bsize) / 1024 ** 2;
+  });
+  return Math.floor(Math.min(2_048, ...sizes.map((size) => size / 10)));
+}
