@@ -9,9 +9,46 @@ export interface Snapshot {
   readonly bytes: number;
   /** Of an etcd cluster before the present one: all members of that one ended, and nothing but its snapshots has its keys. */
   readonly isFormer: boolean;
+  /** Taken just before a restore, to undo it. */
+  readonly isUndo?: boolean;
 }
 
-/** The last snapshot of the etcd cluster before the present one. @param snapshots newest first */
-export function lastOfFormer(snapshots: readonly Snapshot[]): Snapshot | undefined {
-  return snapshots.find(({ isFormer }) => isFormer);
+/** The data from which a new etcd cluster started. */
+export interface EtcdSeed {
+  /** `null` if it started empty. */
+  readonly snapshot: Snapshot | null;
+  /** Why newer snapshots were not used, one sentence each. */
+  readonly skipped: readonly string[];
 }
+
+/** A seed, and when it was used, in milliseconds since the epoch. */
+export interface EtcdRestore extends EtcdSeed {
+  readonly atMs: number;
+}
+
+/** What an operator needs to know about it; empty for a first start. */
+export function describeRestore({ snapshot, skipped, atMs }: EtcdRestore): readonly string[] {
+  const warnings = skipped.map((why) => `an etcd snapshot was not restored: ${why}`);
+  if (snapshot === null) return warnings;
+  const age = describeAge(Math.max(0, atMs - Date.parse(snapshot.takenAt)) / 1_000);
+  return [...warnings, `etcd was restored from the snapshot of ${snapshot.takenAt} (${age} old)`];
+}
+
+function describeAge(seconds: number): string {
+  if (seconds < 120) return `${Math.round(seconds)} s`;
+  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
+}
+
+/**
+ * Resolves a file name, `newest`, or `former` (the last snapshot of the previous etcd cluster). The aliases skip undo snapshots, so
+ * repeating an interrupted restore chooses the same snapshot.
+ *
+ * @param snapshots newest first
+ */
+export function findSnapshot(wanted: string, snapshots: readonly Snapshot[]): Snapshot | undefined {
+  return snapshots.find(({ file, isFormer, isUndo = false }) =>
+    wanted === 'newest' ? !isUndo : wanted === 'former' ? isFormer && !isUndo : file === wanted,
+  );
+}
+
+export const lastOfFormer = (snapshots: readonly Snapshot[]): Snapshot | undefined => findSnapshot('former', snapshots);

@@ -1,5 +1,5 @@
 import type { ElectionTimes } from './election-times.ts';
-import type { Snapshot } from './snapshots.ts';
+import type { EtcdRestore, Snapshot } from './snapshots.ts';
 
 /** What the daemon says of itself on its socket (`GET /v1/status`): what it believes, for `regent status`. */
 export interface ClusterStatus {
@@ -22,6 +22,12 @@ export interface ClusterStatus {
   readonly electionTimes: ElectionTimes;
   /** Of the cluster's etcd, newest first; empty until they are known. */
   readonly snapshots: readonly Snapshot[];
+  /** Whether snapshots are being listed, taken or restored, so that the list may be outdated. Absent in earlier releases. */
+  readonly isSnapshotting?: boolean;
+  /** The data from which this daemon started etcd; absent if it found etcd running. */
+  readonly etcdRestore?: EtcdRestore;
+  /** Problems of etcd that do not affect Jupyter, each with its fix. Absent in earlier releases. */
+  readonly etcdWarnings?: readonly string[];
   /** Containers whose etcd waits for a CPU for long, one sentence each; empty where there is none. */
   readonly starved: readonly string[];
   /** The inspector's address without its token; `null` while it is not served. */
