@@ -110,7 +110,7 @@ describe("a rig for a Mesos of one's own", () => {
       layers.push(layer);
       id = layer['parent'];
     }
-    assert.equal(layers.length, 2);
+    assert.equal(layers.length, 3);
     const [top] = layers as { config?: { Entrypoint: string[] } }[];
     assert.deepEqual(top?.config?.Entrypoint, imageConfig.Entrypoint);
   });

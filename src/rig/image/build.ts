@@ -1,19 +1,19 @@
 /**
  * Makes the node image from packages, in steps that each end in a rename, so that an interrupted build goes on where it
- * was: wheels, base (Debian and JupyterLab), our own files on top, and the infra etcd taken out of it.
+ * was: etcd, wheels, base (Debian and JupyterLab), and our own files on top.
  *
  *     node src/rig/image/build.ts            builds what is missing; prints {tag, path} as JSON
  *     node src/rig/image/build.ts --print    only prints it
  *     node src/rig/image/build.ts --renew    fetches Debian's packages again, with what is repaired in them
  */
 import { createHash } from 'node:crypto';
-import { spawn } from 'node:child_process';
 import { createReadStream, existsSync } from 'node:fs';
-import { chmod, copyFile, cp, link, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { MachineError } from '../../domain/errors.ts';
 import { planArchive } from './archive.ts';
+import { buildEtcdLayer, installEtcd } from './etcd-layer.ts';
 import {
   cacheDirectory,
   imageConfig,
@@ -26,12 +26,12 @@ import {
   type NotebookPackages,
 } from './image.ts';
 import { pythonOf, resolvePackages } from './packages.ts';
+import { fromSource, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
 
 const here = import.meta.dirname;
-const tries = 3;
 
 /**
- * Builds what is missing of the image and of `bin/etcd`, `bin/etcdctl` in the cache. Needs root, mmdebstrap and pip.
+ * Builds what is missing of the image and of etcd's programs in the cache's `bin/`. Needs root, mmdebstrap and pip.
  * @param say told of each part before it is made, and afterwards how long that took
  * @param renewed the moment for which Debian's packages are fetched again; what is there stays until that is done
  * @throws {MachineError} when a package source does not answer three times; the next call goes on from there
@@ -48,6 +48,8 @@ export async function buildImage(
     await timed(say, 'versions of your packages', () => resolvePackages(cache, packages, addedLock));
   const image = nodeImage(cache, packages, renewed);
   await mkdir(dirname(image.path), { recursive: true });
+  if (!existsSync(image.etcdPath)) await buildEtcdLayer(cache, image.etcdPath, say);
+  await installEtcd(cache, image.etcdPath);
   if (!image.exists) {
     if (!existsSync(image.basePath)) {
       const wheels = await timed(say, 'JupyterLab from PyPI', () => fetchWheels(cache, pythonLocks(packages.kind)));
@@ -56,9 +58,6 @@ export async function buildImage(
     const { addedPath } = image;
     if (addedPath !== null && !existsSync(addedPath)) await timed(say, 'your packages', () => addPackages(cache, image, addedPath));
     await timed(say, `node image ${image.tag}`, () => layOver(cache, image, renewed));
-  }
-  if (renewed !== undefined || !existsSync(join(cache, 'bin/etcdctl'))) {
-    await timed(say, 'infra etcd out of the node image', () => takeEtcd(cache, image.basePath));
   }
   return image;
 }
@@ -126,26 +125,13 @@ async function makeBase(cache: string, wheels: string, target: string): Promise<
 }
 
 /**
- * Packs base and rootfs/ as two layers into what `docker load` takes (half the time of `docker import`, and the way to start
+ * Packs base, etcd and rootfs/ as layers into what `docker load` takes (half the time of `docker import`, and the way to start
  * is in it), and Mesos' containerizer, too. Our files' modes are set here, whatever the checkout's umask made of them.
  */
 async function layOver(cache: string, image: NodeImage, renewed: string | undefined): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
-    await run('tar', [
-      '--create',
-      '--file',
-      join(folder, 'rootfs.tar'),
-      '--directory',
-      rootfsDirectory,
-      '--sort=name',
-      '--mtime=@0',
-      '--owner=0',
-      '--group=0',
-      '--numeric-owner',
-      '--mode=u=rwX,go=rX',
-      '.',
-    ]);
-    const tars = [image.basePath, ...(image.addedPath === null ? [] : [image.addedPath]), join(folder, 'rootfs.tar')];
+    await packLayer(rootfsDirectory, join(folder, 'rootfs.tar'));
+    const tars = [image.basePath, image.etcdPath, ...(image.addedPath === null ? [] : [image.addedPath]), join(folder, 'rootfs.tar')];
     const digests = await Promise.all(tars.map((tar) => sha256(tar)));
     const { layers, texts } = planArchive({
       tag: image.tag,
@@ -177,71 +163,6 @@ async function sha256(file: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(file, { highWaterMark: 1 << 20 })) hash.update(chunk as Buffer);
   return hash.digest('hex');
-}
-
-async function takeEtcd(cache: string, tar: string): Promise<void> {
-  await inTemporaryFolder(cache, async (folder) => {
-    await run('tar', ['--extract', '--file', tar, '--directory', folder, './usr/bin/etcd', './usr/bin/etcdctl']);
-    await mkdir(join(cache, 'bin'), { recursive: true });
-    for (const program of ['etcd', 'etcdctl']) {
-      await chmod(join(folder, 'usr/bin', program), 0o755);
-      await rename(join(folder, 'usr/bin', program), join(cache, 'bin', program));
-    }
-  });
-}
-
-async function inTemporaryFolder(cache: string, work: (folder: string) => Promise<void>): Promise<void> {
-  await mkdir(join(cache, 'tmp'), { recursive: true });
-  const folder = await mkdtemp(join(cache, 'tmp/image-'));
-  try {
-    // apt inside mmdebstrap reads it as a user of its own.
-    await chmod(folder, 0o755);
-    await work(folder);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
-}
-
-async function fromSource(source: string, program: string, args: string[], environment: Record<string, string> = {}): Promise<void> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await run(program, args, environment);
-    } catch (cause) {
-      // A step of our own that fails would fail again: only downloads are tried again.
-      if (String(cause).includes('customize.sh')) throw cause;
-      if (attempt < tries) continue;
-      throw new MachineError(`${source}: failed ${tries} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
-        cause,
-        next: 'Look at the network and the package sources of this machine, then run the same command again; it goes on from here.',
-      });
-    }
-  }
-}
-
-/** Runs a program to its end; what it printed is shown only when it failed. */
-function run(program: string, args: string[], environment: Record<string, string> = {}): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...environment } });
-    let output = '';
-    const keep = (chunk: Buffer): void => {
-      output = (output + chunk.toString()).slice(-4000);
-    };
-    child.stdout.on('data', keep);
-    child.stderr.on('data', keep);
-    child.once('error', reject);
-    child.once('close', (code, signal) => {
-      if (code === 0) resolve();
-      else reject(new Error(`${basename(program)} ended with ${signal ?? code}: ${output.trim()}`));
-    });
-  });
-}
-
-async function timed<T>(say: (line: string) => void, what: string, work: () => Promise<T>): Promise<T> {
-  say(`${what} …`);
-  const start = performance.now();
-  const result = await work();
-  say(`${what}: ${((performance.now() - start) / 1000).toFixed(1)} s`);
-  return result;
 }
 
 if (import.meta.main) {

@@ -12,6 +12,9 @@ const here = import.meta.dirname;
 /** What the Debian and Python part is made from; changing one of them costs a whole build. */
 const baseInputs = ['base.sh', 'customize.sh', 'packages.txt'];
 
+/** The checksums that determine the etcd layer. */
+const etcdPins = ['etcd/debian.sha256', 'etcd/go.sum'];
+
 /** What people have in a notebook, beside JupyterLab. */
 export interface NotebookPackages {
   /** With numpy, pandas and matplotlib, or without. */
@@ -37,7 +40,9 @@ export interface NodeImage {
   readonly path: string;
   /** The root file system without our own files, from which `path` is made in a second. */
   readonly basePath: string;
-  /** The user's own packages as a layer between the two; `null` where there are none beside what the base has. */
+  /** The layer with the pinned etcd, which replaces the base's programs. */
+  readonly etcdPath: string;
+  /** The user's own packages as a layer below our own files; `null` where there are none beside what the base has. */
   readonly addedPath: string | null;
   /** The same as a list with versions and hashes: what was resolved once for a user's list is what it stands for. */
   readonly addedLock: string;
@@ -67,7 +72,11 @@ export function nodeImage(
   for (const file of inputs) base.update(`${basename(file)}\0`).update(readFileSync(file));
   const baseHash = shortOf(base);
 
-  const whole = createHash('sha256').update(`${baseHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
+  const etcd = createHash('sha256');
+  for (const file of etcdPins) etcd.update(readFileSync(join(here, file)));
+  const etcdHash = shortOf(etcd);
+
+  const whole = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
   for (const file of filesUnder(rootfsDirectory)) {
     const executable = (statSync(file).mode & 0o100) !== 0;
     whole.update(`\0${relative(rootfsDirectory, file)}\0${executable ? 'x' : '-'}\0`).update(readFileSync(file));
@@ -84,6 +93,7 @@ export function nodeImage(
     tag: `regent-node:${hash}`,
     path,
     basePath: join(cache, 'image', `base-${baseHash}.tar`),
+    etcdPath: join(cache, `etcd-${etcdHash}.tar`),
     addedPath: added === '' ? null : join(cache, 'image', `added-${shortOf(createHash('sha256').update(`${baseHash} ${added}`))}.tar`),
     addedLock,
     exists: isResolved && existsSync(path),

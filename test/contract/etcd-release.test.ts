@@ -1,0 +1,68 @@
+/** The etcd that Regent ships has the fixes that fencing needs, and opens the data of Debian 13's etcd, which earlier releases ran. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { installEtcd } from '../../src/rig/image/etcd-layer.ts';
+import { cacheDirectory, nodeImage } from '../../src/rig/image/image.ts';
+import { until } from '../patience.ts';
+import { freePort, start } from './own.ts';
+import { noNode, NodeRoot } from './ports/real-node.ts';
+
+const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });
+
+function assertPatched(bin: string): void {
+  for (const program of ['etcd', 'etcdctl', 'etcdutl']) {
+    const version = run(join(bin, program), program === 'etcd' ? '--version' : 'version');
+    assert.ok(Number(/version: 3\.5\.(\d+)/i.exec(version)?.[1]) >= 28, version);
+  }
+}
+
+async function withEtcd<T>(bin: string, data: string, use: (client: EtcdJsonClient, url: string) => Promise<T>): Promise<T> {
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, '--listen-peer-urls=http://127.0.0.1:0'];
+  const etcd = start(join(bin, 'etcd'), [`--data-dir=${data}`, ...urls]);
+  const client = createEtcdJsonClient([url], 5_000);
+  try {
+    await until('etcd answers', () => client.list('/').catch(() => null));
+    return await use(client, url);
+  } finally {
+    etcd.child.kill('SIGKILL');
+    await etcd.ended;
+  }
+}
+
+describe('the shipped etcd', { skip: noNode }, () => {
+  const shipped = join(cacheDirectory(), 'bin');
+  const folder = mkdtempSync(join(tmpdir(), 'regent-etcd-release-'));
+  after(() => rmSync(folder, { recursive: true, force: true }));
+
+  test('is 3.5.28 or later in the containers and for the infra etcd', (t) => {
+    const image = new NodeRoot();
+    t.after(() => image.remove());
+    assertPatched(join(image.folder, 'root/usr/bin'));
+    assertPatched(shipped);
+  });
+
+  test('replaces the programs that an earlier release left in the cache', async () => {
+    mkdirSync(join(folder, 'bin'));
+    for (const program of ['etcd', 'etcdctl']) writeFileSync(join(folder, 'bin', program), 'outdated');
+    await installEtcd(folder, nodeImage().etcdPath);
+    assertPatched(join(folder, 'bin'));
+  });
+
+  test("opens a data directory and a snapshot written by Debian 13's etcd", async () => {
+    run('tar', '-xf', nodeImage().basePath, '-C', folder, './usr/bin/etcd', './usr/bin/etcdctl');
+    const [data, snapshot, restored] = [join(folder, 'data'), join(folder, 'snapshot.db'), join(folder, 'restored')];
+    await withEtcd(join(folder, 'usr/bin'), data, async (client, url) => {
+      await client.put('/key', 'value');
+      run(join(folder, 'usr/bin/etcdctl'), `--endpoints=${url}`, 'snapshot', 'save', snapshot);
+    });
+    run(join(shipped, 'etcdutl'), 'snapshot', 'restore', snapshot, `--data-dir=${restored}`);
+    for (const directory of [data, restored])
+      assert.equal((await withEtcd(shipped, directory, (client) => client.get('/key')))?.value, 'value');
+  });
+});
