@@ -1,26 +1,33 @@
 import { request } from 'node:http';
+import { basename, dirname } from 'node:path';
 import { RegentError } from '../domain/errors.ts';
+import { hint } from '../domain/hint.ts';
 import type { Order } from '../domain/orders.ts';
 import type { ClusterStatus } from '../domain/status.ts';
+import { completeStatus, upgradeRequired, type ReportedStatus } from './earlier-release.ts';
+
+/** A daemon's socket is in the run folder that is named after its cluster. */
+const clusterOf = (socketPath: string): string => basename(dirname(socketPath));
 
 /** Asks the daemon at its socket; `null` where none answers in time. */
 export async function readStatus(socketPath: string, timeoutMs = 3_000): Promise<ClusterStatus | null> {
-  const body = await ask(socketPath, 'GET', '/v1/status', timeoutMs);
-  return body === null ? null : (JSON.parse(body) as ClusterStatus);
+  const answer = await ask(socketPath, 'GET', '/v1/status', timeoutMs);
+  return answer?.status === 200 ? completeStatus(JSON.parse(answer.body) as ReportedStatus) : null;
 }
 
 /** Has the daemon end its framework and containers; false where none answers. */
 export async function tearDown(socketPath: string): Promise<boolean> {
-  return (await ask(socketPath, 'POST', '/v1/tear-down', 30_000)) !== null;
+  return (await ask(socketPath, 'POST', '/v1/tear-down', 30_000))?.status === 200;
 }
 
 /** @throws {RegentError} `REGENT_NOT_NOW` where the daemon cannot take it in its state, `REGENT_NO_DAEMON` where none answers */
 export async function giveOrder(socketPath: string, order: Order): Promise<void> {
   const answer = await ask(socketPath, 'POST', '/v1/orders', 5_000, JSON.stringify(order));
-  if (answer === null) throw new RegentError('REGENT_NO_DAEMON', 'the daemon does not answer', { next: 'Run `./regent status`.' });
-  const { state, isTaken } = JSON.parse(answer) as { readonly state: string; readonly isTaken: boolean };
-  if (!isTaken)
-    throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next: 'Run `./regent status`.' });
+  const next = `Run ${hint('status', clusterOf(socketPath))}.`;
+  if (answer?.status === 404) throw upgradeRequired(clusterOf(socketPath));
+  if (answer?.status !== 200) throw new RegentError('REGENT_NO_DAEMON', 'the daemon does not answer', { next });
+  const { state, isTaken } = JSON.parse(answer.body) as { readonly state: string; readonly isTaken: boolean };
+  if (!isTaken) throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next });
 }
 
 /**
@@ -29,6 +36,7 @@ export async function giveOrder(socketPath: string, order: Order): Promise<void>
  * @throws {RegentError} what the daemon said, or `REGENT_NO_DAEMON` where none answers or it ended meanwhile
  */
 export function rotate(socketPath: string, tell: (sentence: string) => void): Promise<void> {
+  const goOn = `Run ${hint('rotate', clusterOf(socketPath))} again: it goes on where it stopped.`;
   return new Promise((resolve, reject) => {
     const silent = (): void => reject(new RegentError('REGENT_NO_DAEMON', 'the daemon did not answer to the end', { next: goOn }));
     const take = ({ sentence, done, error }: RotationLine): void => {
@@ -37,6 +45,7 @@ export function rotate(socketPath: string, tell: (sentence: string) => void): Pr
       if (error !== undefined) reject(new RegentError(error.code, error.message, error.next === undefined ? {} : { next: error.next }));
     };
     const outgoing = request({ socketPath, method: 'POST', path: '/v1/rotate' }, (response) => {
+      if (response.statusCode === 404) reject(upgradeRequired(clusterOf(socketPath)));
       let rest = '';
       response.setEncoding('utf8');
       response.on('data', (chunk: string) => {
@@ -53,8 +62,6 @@ export function rotate(socketPath: string, tell: (sentence: string) => void): Pr
   });
 }
 
-const goOn = 'Run `./regent rotate` again: it goes on where it stopped.';
-
 /** One of them a line. */
 interface RotationLine {
   readonly sentence?: string;
@@ -62,13 +69,18 @@ interface RotationLine {
   readonly error?: { readonly code: `REGENT_${string}`; readonly message: string; readonly next?: string };
 }
 
-function ask(socketPath: string, method: string, path: string, timeoutMs: number, body = ''): Promise<string | null> {
+interface Answer {
+  readonly status: number | undefined;
+  readonly body: string;
+}
+
+function ask(socketPath: string, method: string, path: string, timeoutMs: number, body = ''): Promise<Answer | null> {
   return new Promise((resolve) => {
     const outgoing = request({ socketPath, method, path, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
       let answer = '';
       response.setEncoding('utf8');
       response.on('data', (chunk: string) => (answer += chunk));
-      response.on('end', () => resolve(response.statusCode === 200 ? answer : null));
+      response.on('end', () => resolve({ status: response.statusCode, body: answer }));
       response.on('error', () => resolve(null));
     });
     outgoing.on('error', () => resolve(null));

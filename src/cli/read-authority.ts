@@ -1,8 +1,17 @@
 import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
 import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
+import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { RegentError } from '../domain/errors.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import { hint } from '../domain/hint.ts';
+import { formatOf, readRig, type RigDescription } from '../rig/description.ts';
+import { keyPath } from './cluster-files.ts';
+import { upgradeRequired } from './earlier-release.ts';
+
+/** The store of a local cluster, for commands. Only the daemon creates or migrates the key file and the secrets. */
+export function openReadOnlyStore({ name, infraEtcd }: RigDescription): ClusterStore {
+  return createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
+}
 
 /** The keys that a cluster has; a command that looks for them makes none. */
 export function readAuthority(clusterName: string, store: ClusterStore): Promise<Authority> {
@@ -10,6 +19,8 @@ export function readAuthority(clusterName: string, store: ClusterStore): Promise
 }
 
 export function readEtcdAuthority(clusterName: string, store: ClusterStore): Promise<EtcdAuthority> {
+  const rig = readRig(clusterName);
+  if (rig !== null && formatOf(rig) === 1) return Promise.reject(upgradeRequired(clusterName));
   return openEtcdAuthority(clusterName, onlyRead(clusterName, store));
 }
 

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../adapters/calico/datastore.ts';
 import { RegentError } from '../domain/errors.ts';
+import { formats, requireKnownFormat } from '../domain/formats.ts';
 import { isClusterName } from '../domain/settings.ts';
 
 const stateRoot = '/var/lib/regent';
@@ -20,6 +21,8 @@ export interface RigAgent {
 }
 
 export interface RigDescription {
+  /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
+  readonly format?: number;
   readonly name: string;
   readonly runDir: string;
   readonly stateDir: string;
@@ -75,6 +78,17 @@ export function readFormerRig(name: string): RigDescription | null {
   return readDescription(join(rigPaths(name).state, 'rig.json'));
 }
 
+/** Version of the state folder. Without a stored version, format 1 is recognized by its plain list of infra etcd endpoints. */
+export function formatOf(rig: RigDescription): number {
+  return rig.format ?? (Array.isArray(rig.infraEtcd) ? 1 : 2);
+}
+
+/** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` if a newer release wrote the state of that cluster */
+export function requireKnownState(name: string): void {
+  for (const rig of [readRig(name), readFormerRig(name)])
+    if (rig !== null) requireKnownFormat('stateFolder', formatOf(rig), `the state folder ${rigPaths(name).state}`);
+}
+
 function readDescription(file: string): RigDescription | null {
   try {
     const rig = JSON.parse(readFileSync(file, 'utf8')) as Omit<RigDescription, 'masters' | 'zookeeper'>;
@@ -88,7 +102,7 @@ function readDescription(file: string): RigDescription | null {
 export function writeRig(rig: RigDescription): void {
   for (const folder of [rig.runDir, rig.stateDir]) {
     mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, 'rig.json.new'), `${JSON.stringify(rig, null, 1)}\n`);
+    writeFileSync(join(folder, 'rig.json.new'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`);
     renameSync(join(folder, 'rig.json.new'), join(folder, 'rig.json'));
   }
 }

@@ -17,6 +17,7 @@ import {
   type Exposure,
   type GatewayReport,
 } from '../../domain/exposure.ts';
+import { formats } from '../../domain/formats.ts';
 import { noOrders } from '../../domain/orders.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/cluster-store.ts';
 import {
@@ -31,7 +32,9 @@ import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { exposureKey } from './exposure-key.ts';
 import { storeFailure } from './failure.ts';
 import { Mirror } from './mirror.ts';
-import { isBoundSecret, markBound, openSecret, readKeyFile, sealSecret, type SealingKey } from './secrets.ts';
+import { ensureKeyFile, markBound, readKeyFile, type SealingKey } from './key-file.ts';
+import { isBoundSecret, openSecret, sealSecret } from './secrets.ts';
+import { formatKey, requireStoreFormat } from './store-format.ts';
 import {
   isCorrupt,
   parseFrameworkId,
@@ -50,6 +53,8 @@ export interface ClusterStoreOptions {
   /** Holds the 32 bytes that the secrets are encrypted with; made, with mode 0600, where it is missing. */
   readonly keyFile: string;
   readonly leaseTtlSeconds?: number;
+  /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
+  readonly readOnly?: boolean;
 }
 
 const betweenTriesMs = 50;
@@ -78,9 +83,10 @@ interface Charge {
 }
 
 export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
-  const { endpoints, clusterName, keyFile, leaseTtlSeconds = 5 } = options;
+  const { endpoints, clusterName, keyFile, leaseTtlSeconds = 5, readOnly = false } = options;
   const prefix = `/regent/${clusterName}/`;
   const key = {
+    format: formatKey(clusterName),
     daemon: `${prefix}daemon`,
     frameworkId: `${prefix}framework-id`,
     names: `${prefix}names`,
@@ -108,10 +114,13 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
     throw storeFailure(endpoints, error);
   };
 
+  const checkFormat = async (): Promise<void> => requireStoreFormat(await etcd.get(key.format).catch(unreachable));
+  const readKey = readOnly ? readKeyFile : ensureKeyFile;
+
   let signing: { readonly own: KeyObject; readonly common: KeyObject } | undefined;
   const signer = (): { readonly own: KeyObject; readonly common: KeyObject } => {
     if (signing === undefined) {
-      const own = exposureKey(keyFile);
+      const own = exposureKey(keyFile, readKey);
       signing = { own, common: createPublicKey(own) };
     }
     return signing;
@@ -279,9 +288,10 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
 
   /** The key of the secrets; those that the version before sealed, bound to nothing, are sealed anew before, all in one write. */
   async function sealingKey(): Promise<SealingKey> {
+    await checkFormat();
     for (;;) {
-      const sealing = readKeyFile(keyFile);
-      if (sealing.isBound) return sealing;
+      const sealing = readKey(keyFile);
+      if (sealing.isBound || readOnly) return sealing;
       const { keys } = await etcd.list(key.secrets).catch(unreachable);
       const loose = keys.filter(({ value }) => !isBoundSecret(value));
       const sealedAnew = loose.map(({ key: path, value }) => {
@@ -296,10 +306,17 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
   }
 
   async function tryToTakeCharge(): Promise<boolean> {
+    await checkFormat();
     const askedMs = performance.now();
     const lease = await etcd.grantLease(leaseTtlSeconds);
     const holder = JSON.stringify({ daemonId: randomUUID(), ...thisProcess(), lease } satisfies Holder);
-    const taken = await etcd.transaction([{ key: key.daemon, absent: true }], [{ put: key.daemon, value: holder, lease }]);
+    const taken = await etcd.transaction(
+      [{ key: key.daemon, absent: true }],
+      [
+        { put: key.daemon, value: holder, lease },
+        { put: key.format, value: String(formats.store) },
+      ],
+    );
     if (!taken) {
       await etcd.revokeLease(lease).catch(() => undefined);
       return false;
@@ -389,6 +406,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
     isInCharge: () => charge !== null && performance.now() < aliveUntilMs - leaseTtlSeconds * 100,
 
     async load(): Promise<StoredCluster> {
+      await checkFormat();
       const [frameworkId, names, exposure, orders, intents, secrets] = await Promise.all([
         etcd.get(key.frameworkId),
         etcd.get(key.names),
@@ -519,6 +537,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
         const known = mirror.get(path);
         if (known !== null) return openSecret(sealing, known, place);
         const made = await create();
+        if (readOnly) throw new RegentError('REGENT_NOT_UP', `${clusterName} has no secret ${name}`);
         await etcd.transaction([{ key: path, absent: true }], [{ put: path, value: sealSecret(sealing, made, place) }]).catch(unreachable);
       }
     },

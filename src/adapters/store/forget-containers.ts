@@ -5,6 +5,7 @@ import { createEtcdJsonClient, type EtcdServers, type Operation } from '../../cl
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { exposureKey } from './exposure-key.ts';
 import { storeFailure } from './failure.ts';
+import { formatKey, requireStoreFormat } from './store-format.ts';
 import { isCorrupt } from './values.ts';
 
 /**
@@ -26,7 +27,7 @@ export async function forgetContainers(
   const etcd = createEtcdJsonClient(endpoints);
   const forget = (standing: { readonly key: string; readonly value: string }): readonly Operation[] => {
     const name = standing.key.slice(prefix.length);
-    if (name.startsWith('secrets/')) return [];
+    if (name.startsWith('secrets/') || standing.key === formatKey(clusterName)) return [];
     if (name === 'framework-id' && keepsFramework && !isCorrupt(standing)) return [];
     // Epochs only grow: a gateway may have heard of this one.
     const signed = name === 'exposure' ? readSigned(createPublicKey(signer), standing.key, standing.value) : null;
@@ -39,6 +40,7 @@ export async function forgetContainers(
   };
   try {
     const { keys } = await etcd.list(prefix);
+    requireStoreFormat(keys.find(({ key }) => key === formatKey(clusterName)));
     const operations = keys.flatMap(forget);
     if (operations.length > 0) await etcd.transaction([], operations);
   } catch (error) {

@@ -3,24 +3,14 @@
  * stands where another one was is not opened.
  */
 import { createCipheriv, createDecipheriv, createHmac, createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { closeSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { RegentError } from '../../domain/errors.ts';
+import type { SealingKey } from './key-file.ts';
 import { isRecord, isText } from './values.ts';
 
-const keyBytes = 32;
 const nonceBytes = 12;
 const tagBytes = 16;
 /** Base64 has no colon, and what was sealed before secrets were bound is only that. */
 const boundForm = /^bound:([0-9a-f]{8}):([A-Za-z0-9+/]+=*)$/;
-/** Behind the key in its file, once no secret is left that is bound to nothing. */
-const boundMark = Buffer.from('b');
-
-export interface SealingKey {
-  readonly bytes: Buffer;
-  /** Whether secrets that are bound to nothing are refused: kept from before, one could be put under another name. */
-  readonly isBound: boolean;
-}
 
 /** Which secret of which cluster. */
 export interface SecretPlace {
@@ -81,38 +71,6 @@ const kinds: Readonly<Record<string, SecretKind>> = {
       'etcd in the containers answers no daemon then, so run `./regent down` before and `./regent up` after it; files in /shared stay',
   },
 };
-
-/** Reads the key, or makes it. Refuses one that others may read. */
-export function readKeyFile(file: string): SealingKey {
-  mkdirSync(dirname(file), { recursive: true });
-  try {
-    writeFileSync(file, Buffer.concat([randomBytes(keyBytes), boundMark]), { mode: 0o600, flag: 'wx' });
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-  }
-  if ((statSync(file).mode & 0o077) !== 0) {
-    throw new RegentError('REGENT_KEY_FILE', `others may read the key file ${file}`, { next: `Run: chmod 600 ${file}` });
-  }
-  const content = readFileSync(file);
-  const isBound = content.subarray(keyBytes).equals(boundMark);
-  if (content.length !== keyBytes && !isBound)
-    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} does not hold ${keyBytes} bytes`);
-  return { bytes: content.subarray(0, keyBytes), isBound };
-}
-
-/** From now on this key opens only secrets that are bound. A file that cannot be written stays as it is. */
-export function markBound(file: string): void {
-  try {
-    const opened = openSync(file, 'r+');
-    try {
-      writeSync(opened, boundMark, 0, boundMark.length, keyBytes);
-    } finally {
-      closeSync(opened);
-    }
-  } catch (error) {
-    if (!['EROFS', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-  }
-}
 
 export function isBoundSecret(stored: string): boolean {
   return boundForm.test(stored);

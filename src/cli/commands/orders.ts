@@ -3,8 +3,10 @@ import { UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
 import { isSize, sizes, type Order } from '../../domain/orders.ts';
+import { formatOf } from '../../rig/description.ts';
 import { noteSize, readCluster, socketPath } from '../cluster-files.ts';
 import { giveOrder } from '../daemon-client.ts';
+import { upgradeRequired } from '../earlier-release.ts';
 import { sayWhenInterrupted } from '../interrupted.ts';
 import type { Output } from '../output.ts';
 import { spread } from '../spread.ts';
@@ -86,6 +88,7 @@ export async function scale(containers: string, options: Options, output: Output
 /** Ends when no agent that has room has two containers fewer than another one. */
 export async function rebalance(options: Options, output: Output): Promise<number> {
   const name = String(options['name']);
+  if (formatOf(readCluster(name).rig) === 1) throw upgradeRequired(name);
   let moved = 0;
   const places = await spread(name, (sentence) => {
     moved += 1;

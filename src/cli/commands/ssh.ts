@@ -3,13 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Authority } from '../../adapters/ssh/authority.ts';
 import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
-import { createClusterStore } from '../../adapters/store/cluster-store.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { keyPath, readCluster, socketPath } from '../cluster-files.ts';
+import { readCluster, socketPath } from '../cluster-files.ts';
 import { readStatus } from '../daemon-client.ts';
 import { withTerminal } from '../interactive.ts';
 import type { Output } from '../output.ts';
-import { readAuthority } from '../read-authority.ts';
+import { openReadOnlyStore, readAuthority } from '../read-authority.ts';
 import { hint } from '../../domain/hint.ts';
 
 /** How long the certificate that this command issues to itself is good for a new login. */
@@ -22,7 +21,7 @@ export async function ssh(args: readonly string[], options: Readonly<Record<stri
   // A program whose name begins so there is none; an option of this command that came too late there often is.
   if (rest[0]?.startsWith('-') === true && rest[0] !== '--') {
     throw new UsageError(`${rest[0]} stands after the container, where the command is`, {
-      next: `Options come before the container: ./regent ssh ${rest[0]} … ${target}`,
+      next: `Options come before the container: ${hint(`ssh ${rest[0]} … ${target}`, name)}`,
     });
   }
   const { rig } = readCluster(name);
@@ -38,7 +37,7 @@ export async function ssh(args: readonly string[], options: Readonly<Record<stri
         .join(', ')}.`,
     });
   }
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name) });
+  const store = openReadOnlyStore(rig);
   try {
     const authority = await readAuthority(name, store);
     return await logIn(authority, `${options['root'] === true ? 'root' : 'regent'}@${node.address}`, command);

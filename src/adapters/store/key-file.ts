@@ -1,0 +1,65 @@
+/**
+ * The key file: 32 random bytes and a version mark. Format 1 has no mark. Later formats have one letter: `b` is 2, `c` is 3, and so on.
+ * Format 2 means that every secret is bound to its cluster and name.
+ */
+import { createHmac, randomBytes } from 'node:crypto';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { RegentError } from '../../domain/errors.ts';
+import { requireKnownFormat } from '../../domain/formats.ts';
+
+const keyBytes = 32;
+const boundMark = Buffer.from('b');
+
+export interface SealingKey {
+  readonly bytes: Buffer;
+  /** Whether unbound secrets are refused. An old one could otherwise be stored under another name. */
+  readonly isBound: boolean;
+}
+
+/** Reads the key, and creates the file first if it is missing. */
+export function ensureKeyFile(file: string): SealingKey {
+  mkdirSync(dirname(file), { recursive: true });
+  try {
+    writeFileSync(file, Buffer.concat([randomBytes(keyBytes), boundMark]), { mode: 0o600, flag: 'wx', flush: true });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  }
+  return readKeyFile(file);
+}
+
+/** @throws {RegentError} `REGENT_KEY_FILE` if it is missing, damaged or readable by others; `REGENT_UNKNOWN_FORMAT` */
+export function readKeyFile(file: string): SealingKey {
+  if (!existsSync(file)) throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is missing`, { next: 'Restore it from a backup.' });
+  if ((statSync(file).mode & 0o077) !== 0) {
+    throw new RegentError('REGENT_KEY_FILE', `others may read the key file ${file}`, { next: `Run: chmod 600 ${file}` });
+  }
+  const content = readFileSync(file);
+  const mark = content.toString('latin1', keyBytes);
+  if (content.length < keyBytes || !/^[b-z]?$/.test(mark))
+    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} does not hold ${keyBytes} bytes`);
+  const format = mark === '' ? 1 : mark.charCodeAt(0) - 'a'.charCodeAt(0) + 1;
+  requireKnownFormat('keyFile', format, `the key file ${file}`);
+  return { bytes: content.subarray(0, keyBytes), isBound: format > 1 };
+}
+
+/** The HMAC key of etcd snapshots. The daemon derives it from the whole file after migrating it, so the mark is always included. */
+export function snapshotKey(file: string): string {
+  return createHmac('sha256', Buffer.concat([readKeyFile(file).bytes, boundMark]))
+    .update('snapshots')
+    .digest('hex');
+}
+
+/** Migrates the file to format 2. A file that cannot be written stays as it is. */
+export function markBound(file: string): void {
+  try {
+    const opened = openSync(file, 'r+');
+    try {
+      writeSync(opened, boundMark, 0, boundMark.length, keyBytes);
+    } finally {
+      closeSync(opened);
+    }
+  } catch (error) {
+    if (!['EROFS', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+}
