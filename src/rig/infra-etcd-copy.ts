@@ -25,6 +25,11 @@ export function forgetInfraEtcd(stateDir: string): void {
   for (const path of Object.values(pathsIn(stateDir))) rmSync(path, { recursive: true, force: true });
 }
 
+/** Makes the next `up` check the files of the infra etcd, as it does after a power loss. */
+export function requestInfraEtcdCheck(stateDir: string): void {
+  rmSync(pathsIn(stateDir).boot, { force: true });
+}
+
 /** Until this program ends. */
 export function keepInfraEtcdCopied(stateDir: string, servers: EtcdServers, etcdctl: string): void {
   const copy = async (): Promise<void> => {

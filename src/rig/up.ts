@@ -1,9 +1,11 @@
 /** Makes a rig, or completes one that is there in part: namespaces, Docker engine, infra etcd, storage, Calico, Mesos. */
-import { chmodSync, mkdirSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { readKeyFile } from '../adapters/store/key-file.ts';
 import { makeAgentFolders } from './agent-mounts.ts';
 import { favour, leaveSomeCpu, makeLimitableCgroup, makeServicesCgroup, membersOf, rigCgroup } from './cgroups.ts';
 import { addControlPlaneServices, awaitControlPlane, mendStore, startCalico, startControlPlane } from './control-plane.ts';
-import { readRig, servicesFolder, writeRig, type RigDescription } from './description.ts';
+import { readRig, requireKnownState, rigPaths, servicesFolder, writeRig, type RigDescription } from './description.ts';
 import { addDockerServices, awaitDocker, loadImage } from './docker.ts';
 import { takeAway } from './down.ts';
 import { forgetTheDead, noteAllDead } from './forget.ts';
@@ -15,6 +17,7 @@ import { makeNetwork } from './network.ts';
 import { makeInMemory } from './mounts.ts';
 import { runQuietly, type Phase } from './phase.ts';
 import { checkBridgePorts, checkKernel, checkMachine } from './preconditions.ts';
+import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, startService, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planRig, type RigSettings } from './settings.ts';
 import { addStorageServices, makeStorage, refuseOtherBricks } from './storage.ts';
@@ -44,6 +47,7 @@ async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: str
   const nothingRan = membersOf(settings.name).length === 0;
   const rig = await phase('agents', async () => {
     await prepare(settings);
+    await unblockReplication(settings.name);
     const { rig: claimed, journal } = await withLock(machineLock, 20_000, () => claim(settings));
     await makeNetwork(claimed, journal);
     await makeAgentFolders(claimed, journal);
@@ -77,6 +81,9 @@ async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: str
 /** Everything that may be refused, before anything is made. */
 async function prepare(settings: RigSettings): Promise<void> {
   const { name } = settings;
+  requireKnownState(name);
+  const keyFile = join(rigPaths(name).state, 'key');
+  if (existsSync(keyFile)) readKeyFile(keyFile);
   await checkMachine(`/var/lib/regent/${name}`);
   if (settings.mesos === 'embedded' && (settings.masters ?? 1) > 1) checkZooKeeper();
   refuseOtherBricks(planRig(settings));

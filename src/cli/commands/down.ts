@@ -1,43 +1,48 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { createClusterStore } from '../../adapters/store/cluster-store.ts';
-import { RegentError } from '../../domain/errors.ts';
-import { readRig, rigPaths, type RigDescription } from '../../rig/description.ts';
-import { tryCommand } from '../../rig/command.ts';
-import { takeAway } from '../../rig/down.ts';
-import { upkeepMs, withLock } from '../../rig/lock.ts';
-import { daemonServices, servicePid, startService, stopService } from '../../rig/services.ts';
-import { servicesFolder } from '../../rig/up.ts';
-import { keyPath, readConfig, requireRoot, socketPath } from '../cluster-files.ts';
-import { readStatus, tearDown } from '../daemon-client.ts';
-import { endFramework } from '../end-framework.ts';
+import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
+import type { Snapshot } from '../../domain/snapshots.ts';
+import { readRig, requireKnownState, rigPaths, servicesFolder, type RigDescription } from '../../rig/description.ts';
+import { takeAway } from '../../rig/down.ts';
+import { noteFrameworkEnded } from '../../rig/forget.ts';
+import { requestInfraEtcdCheck } from '../../rig/infra-etcd-copy.ts';
+import { upkeepMs, withLock } from '../../rig/lock.ts';
+import { blockReplication, containerPids, unblockReplication } from '../../rig/replication-block.ts';
+import { isRunning } from '../../rig/services.ts';
+import { keyPath, readConfig, requireRoot } from '../cluster-files.ts';
+import { confirm } from '../confirm.ts';
+import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
+import { openMembers } from '../final-snapshot/members.ts';
 import { sayWhenInterrupted } from '../interrupted.ts';
 import { phasesOf, type Output } from '../output.ts';
-
-/** How long a daemon that lost its Mesos, or was started for this, may take to subscribe. */
-const subscribesWithinMs = 30_000;
+import { leaveMesos, requireMesosReachable, startDaemons, stopDaemons } from '../stop-daemons.ts';
 
 /**
  * All of it under the rig's lock: nothing is ended while another process makes this rig.
  *
- * @throws {RegentError} `REGENT_FRAMEWORK_LEFT` where a Mesos that stays was not told; nothing is taken away then
+ * @throws {RegentError} `REGENT_KEYS_NOT_SAVED` or `REGENT_FRAMEWORK_LEFT`, unless forced; the cluster then keeps running
  */
 export async function down(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   requireRoot();
   const name = String(options['name']);
   const purge = options['purge'] === true;
+  const force = options['force'] === true;
+  requireKnownState(name);
+  if (purge && options['yes'] !== true) await confirmPurge(name);
   return withLock(name, upkeepMs, async () => {
     sayWhenInterrupted(output.err, `${hint(purge ? 'down --purge' : 'down', name)} goes on from here.`);
     const phase = phasesOf(output);
-    const paths = rigPaths(name);
-    const wasUp = existsSync(paths.run);
-    const forgotten = await phase('daemon and its framework', () => endDaemon(name, options['force'] === true));
-    // A daemon that could not say goodbye left names and intents of containers that are about to end.
-    const { removed, kept } = await takeAway(name, { purge, phase, forgetStore: wasUp && !forgotten });
-    if (output.json) output.out(`${JSON.stringify({ name, removed, kept })}\n`);
+    const rig = readRig(name);
+    // Without the key file the stored secrets cannot be decrypted, and would keep the next daemon from starting.
+    const forgetStore = force && rig !== null && !existsSync(keyPath(name));
+    const hasKeys = rig !== null && readConfig(name) !== null && containerPids(name).length > 0;
+    const snapshot = hasKeys && !purge ? await saveKeys(rig, force, output) : null;
+    if (rig !== null) await phase('daemon and its framework', () => stopFramework(rig, force));
+    const { removed, kept } = await takeAway(name, { purge, phase, forgetStore });
+    if (output.json) output.out(`${JSON.stringify({ name, removed, kept, snapshot })}\n`);
     else {
       output.out(removed ? `The cluster ${name} is down.\n` : `No cluster called ${name} was up.\n`);
+      if (snapshot !== null) output.out(`Its etcd keys are saved in the snapshot ${snapshot.file}.\n`);
       if (kept.length > 0)
         output.out(
           `Kept, so that the next \`up\` goes on from it (${hint('down --purge', name)} takes it ` +
@@ -48,60 +53,55 @@ export async function down(options: Readonly<Record<string, unknown>>, output: O
   });
 }
 
-/** Whether the store has forgotten the cluster. */
-async function endDaemon(name: string, force: boolean): Promise<boolean> {
-  const services = servicesFolder({ runDir: rigPaths(name).run });
-  const rig = readRig(name);
-  const socket = socketPath(name);
-  const daemons = daemonServices(services);
-  // Not again once it has ended: a daemon that comes back would launch again. One that does not run is started (sv(8)).
-  if (daemons.length > 0) await tryCommand('sv', ['once', ...daemons.map((daemon) => join(services, daemon))]);
-  // Nor may one that stands by go on where the one in charge has ended. Where none says that it is in charge, the one that is left will be.
-  const inCharge = daemons.length > 1 ? (await readStatus(socket))?.pid : undefined;
-  const kept = daemons.find((daemon) => servicePid(services, daemon) === inCharge) ?? daemons[0];
-  await Promise.all(daemons.filter((daemon) => daemon !== kept).map((daemon) => stopService(services, daemon)));
-  const forgotten =
-    rig?.mesos === 'external' && readConfig(name) !== null
-      ? await leaveMesos(rig, force)
-      : // The rig's own Mesos ends with it.
-        existsSync(socket) && (await tearDown(socket));
-  await Promise.all([...daemons, 'gateway'].map((service) => stopService(services, service)));
-  return forgotten;
+async function confirmPurge(name: string): Promise<void> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY || !existsSync(rigPaths(name).state)) return;
+  if (await confirm(`Delete the cluster ${name} with all its files, etcd keys and tokens?`)) return;
+  throw new RegentError('REGENT_CANCELLED', 'cancelled: nothing was stopped or deleted', {
+    next: `To stop the cluster and keep its data, run ${hint('down', name)}.`,
+  });
 }
 
-/** Ends the framework in a Mesos that goes on after the rig: that Mesos would keep it for its failover timeout, a week. */
-async function leaveMesos(rig: RigDescription, force: boolean): Promise<boolean> {
-  const socket = socketPath(rig.name);
-  const frameworkId = await knownFramework(rig);
-  // It never subscribed.
-  if (frameworkId === null) return false;
-  const ending = await endFramework({ status: () => readStatus(socket), tearDown: () => tearDown(socket) }, subscribesWithinMs);
-  if (ending.kind === 'ended') return true;
-  if (force) return false;
-  // As it was before: what runs is still looked after.
-  if (ending.kind === 'notTold')
-    await Promise.all(daemonServices(servicesFolder(rig)).map((daemon) => startService(servicesFolder(rig), daemon)));
-  const masters = readConfig(rig.name)?.['mesos'] ?? rig.mesosMaster;
-  throw new RegentError(
-    'REGENT_FRAMEWORK_LEFT',
-    `the framework ${frameworkId} of ${rig.name} is not ended in the Mesos at ${masters}: ${ending.why}`,
-    {
-      next:
-        'Nothing was taken away. See that the masters can be reached, then run the same command again. ' +
-        'With --force the rig is taken away all the same; end the framework there then: ' +
-        `POST /teardown with frameworkId=${frameworkId}.`,
-    },
-  );
-}
-
-/** `null` where there never was one; where the store does not answer, words for that. */
-async function knownFramework(rig: RigDescription): Promise<string | null> {
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile: keyPath(rig.name) });
+/** On success the daemons are stopped and etcd accepts no more writes. */
+async function saveKeys(rig: RigDescription, force: boolean, output: Output): Promise<Snapshot | null> {
+  if (!force) await requireMesosReachable(rig);
+  let hasStoppedDaemons = false;
   try {
-    return (await store.load()).frameworkId;
-  } catch {
-    return '(its id is in the infra etcd, which does not answer)';
-  } finally {
-    await store.close();
+    return await phasesOf(output)('final etcd snapshot', async () => {
+      const members = await openMembers(rig);
+      return takeFinalSnapshot(members, async () => {
+        // A running daemon would restart Jupyter, and treat the block as a loss of quorum.
+        hasStoppedDaemons = true;
+        await stopDaemons(rig);
+        await members.stopJupyter();
+        await blockReplication(rig.name);
+      });
+    });
+  } catch (cause) {
+    const problem = `cannot save all etcd keys of ${rig.name}: ${wordsOf(cause)}`;
+    if (force) {
+      output.err(`regent: warning: ${problem}. Changes since the newest snapshot are lost.\n`);
+      return null;
+    }
+    await unblockReplication(rig.name);
+    if (hasStoppedDaemons) await startDaemons(rig);
+    throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, {
+      cause,
+      next:
+        'The cluster is still running. Fix the cause and try again, ' +
+        `or run ${hint('down --force', rig.name)} and lose the changes since the newest snapshot.`,
+    });
   }
+}
+
+async function stopFramework(rig: RigDescription, force: boolean): Promise<void> {
+  try {
+    await leaveMesos(rig, force);
+  } catch (error) {
+    await unblockReplication(rig.name);
+    throw error;
+  }
+  await stopDaemons(rig);
+  noteFrameworkEnded(rig.name);
+  // Damaged files are one reason why it may not be running.
+  if (!(await isRunning(servicesFolder(rig), 'infra-etcd'))) requestInfraEtcdCheck(rig.stateDir);
 }

@@ -33,6 +33,10 @@ describe('the end of a framework', () => {
     assert.deepEqual([await endFramework(daemon, 20_000), daemon.told], [{ kind: 'ended' }, 1]);
   });
 
+  test('is requested from a paused daemon, which has no subscription', async () => {
+    assert.deepEqual(await endFramework(daemonThat(['paused.holding']), withinMs), { kind: 'ended' });
+  });
+
   test('is not reported where the master cannot be reached, and nothing is asked of the daemon then', async () => {
     const daemon = daemonThat([away]);
     assert.deepEqual(

@@ -1,0 +1,57 @@
+/** The snapshot that `down` takes, which contains every acknowledged write. */
+import { RegentError } from '../../domain/errors.ts';
+import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../domain/snapshot-source.ts';
+import type { Snapshot } from '../../domain/snapshots.ts';
+import { waitUntil } from '../../rig/services.ts';
+import type { Members } from './members.ts';
+
+const wakeTimeoutMs = 10_000;
+const pollEveryMs = 250;
+/** A cluster of one member commits without replication, so its revision may keep growing. */
+const maxSaves = 3;
+
+/**
+ * Saves once while the cluster still serves, so that the usual failures (a full or unavailable share) interrupt nothing. Then stops all
+ * writes, and saves again if the revision has changed.
+ *
+ * @returns the newest snapshot in the share
+ * @throws {RegentError} `REGENT_SNAPSHOT_FAILED` if writes may be missing; what could be saved is in the share
+ */
+export async function takeFinalSnapshot(members: Members, stopWrites: () => Promise<void>): Promise<Snapshot | null> {
+  const before = await surveyAwake(members);
+  const mayLag = !hasLeader(before);
+  let saved = await members.save(rankSources(before), mayLag);
+  requireNone(possiblyAhead(before));
+  await stopWrites();
+  for (let saves = 1; ; saves += 1) {
+    const now = await members.survey();
+    requireNone(possiblyAhead(now, before));
+    const ranked = rankSources(now, before);
+    const latest = ranked[0]?.revision;
+    if (latest === saved.revision) return saved.snapshots[0] ?? null;
+    if (saves === maxSaves) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'a client keeps writing to the only etcd member');
+    const upToDate = ranked.filter(({ revision }) => revision === latest);
+    saved = await members.save(upToDate, mayLag);
+  }
+}
+
+/** Frozen or stopped members are woken only if they may hold the latest writes. */
+async function surveyAwake(members: Members): Promise<Survey> {
+  let survey = await members.survey();
+  if (possiblyAhead(survey).length === 0) return survey;
+  await members.wake(survey.unresponsive);
+  await waitUntil(
+    async () => {
+      survey = await members.survey();
+      return possiblyAhead(survey).length === 0;
+    },
+    wakeTimeoutMs,
+    pollEveryMs,
+  );
+  return survey;
+}
+
+function requireNone(ahead: readonly string[]): void {
+  if (ahead.length > 0)
+    throw new RegentError('REGENT_SNAPSHOT_FAILED', `etcd does not respond in container ${ahead.join(', ')}, which may hold newer keys`);
+}

@@ -1,0 +1,101 @@
+/** Polls and snapshots the etcd members of a local cluster of any release, without its daemon. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { snapshotKey } from '../../adapters/store/key-file.ts';
+import { RegentError, wordsOf } from '../../domain/errors.ts';
+import type { MemberProgress, Survey } from '../../domain/snapshot-source.ts';
+import type { Snapshot } from '../../domain/snapshots.ts';
+import type { RigDescription } from '../../rig/description.ts';
+import { keyPath } from '../cluster-files.ts';
+import { openRootShells, type RootShell } from './root-shells.ts';
+
+const snapshotsKept = 12;
+const commandTimeoutMs = 20_000;
+const saveTimeoutMs = 120_000;
+
+export interface Saved {
+  /** The newest snapshot contains every write up to this revision. */
+  readonly revision: bigint;
+  /** Newest first. */
+  readonly snapshots: readonly Snapshot[];
+}
+
+export interface Members {
+  survey(): Promise<Survey>;
+  /** Resumes or starts these members, as far as possible. */
+  wake(ids: readonly string[]): Promise<void>;
+  /** Stops Jupyter and its kernels gracefully, as far as possible. */
+  stopJupyter(): Promise<void>;
+  /**
+   * Saves a snapshot from the first source that can write to the share.
+   *
+   * @param mayLag whether the sources may be behind the newest snapshot, which then remains the newest
+   * @throws {RegentError} `REGENT_SNAPSHOT_FAILED`
+   */
+  save(sources: readonly MemberProgress[], mayLag: boolean): Promise<Saved>;
+}
+
+export async function openMembers(rig: RigDescription): Promise<Members> {
+  const script = readFileSync(join(import.meta.dirname, 'member.py'), 'utf8');
+  const input = `${snapshotKey(keyPath(rig.name))}\n`;
+  const shells = await openRootShells(rig);
+
+  async function run(shell: RootShell, args: readonly string[], timeoutMs = commandTimeoutMs): Promise<string> {
+    const { exitCode, stdout, stderr } = await shell.run(['/usr/bin/python3', '-ISEB', '-c', script, ...args], { input, timeoutMs });
+    if (exitCode === 0) return stdout;
+    throw new Error(exitCode === -1 ? 'the command timed out' : (stderr.trim().split('\n').at(-1) ?? '').slice(0, 300));
+  }
+
+  async function poll(shell: RootShell): Promise<readonly MemberProgress[]> {
+    const status = JSON.parse(await run(shell, ['status'])) as { revision: string; term: string; isLeader: boolean } | null;
+    return status === null
+      ? []
+      : [{ id: shell.id, revision: BigInt(status.revision), term: BigInt(status.term), isLeader: status.isLeader }];
+  }
+
+  async function saveFrom(shell: RootShell, revision: bigint, mayLag: boolean): Promise<Saved> {
+    const existing = JSON.parse(await run(shell, ['list'])) as readonly Snapshot[];
+    const [newest] = existing;
+    if (mayLag && newest?.isFormer === false && BigInt(newest.revision) > revision) return { revision, snapshots: existing };
+    // Snapshots are ordered by a timestamp in whole seconds.
+    if (newest !== undefined) await delay(Math.max(0, Math.min(1_000, Date.parse(newest.takenAt) + 1_000 - Date.now())));
+    return { revision, snapshots: JSON.parse(await run(shell, ['save', String(snapshotsKept)], saveTimeoutMs)) as readonly Snapshot[] };
+  }
+
+  return {
+    async survey() {
+      const results = await Promise.all(shells.map((shell) => poll(shell).catch(() => null)));
+      return {
+        responding: results.flatMap((result) => result ?? []),
+        unresponsive: shells.filter((_, k) => results[k] === null).map(({ id }) => id),
+      };
+    },
+
+    async wake(ids) {
+      const wake = async (shell: RootShell): Promise<void> => {
+        await shell.unpause?.();
+        await run(shell, ['wake']);
+      };
+      await Promise.allSettled(shells.filter(({ id }) => ids.includes(id)).map(wake));
+    },
+
+    async stopJupyter() {
+      const stop = ['sv', '-w', '5', 'force-stop', 'jupyter'];
+      await Promise.allSettled(shells.map((shell) => shell.run(stop, { input: '', timeoutMs: commandTimeoutMs })));
+    },
+
+    async save(sources, mayLag) {
+      const failures: string[] = [];
+      for (const { id, revision } of sources) {
+        const shell = shells.find((candidate) => candidate.id === id);
+        try {
+          if (shell !== undefined) return await saveFrom(shell, revision, mayLag);
+        } catch (error) {
+          failures.push(`the snapshot failed in container ${id}: ${wordsOf(error)}`);
+        }
+      }
+      throw new RegentError('REGENT_SNAPSHOT_FAILED', failures[0] ?? 'no etcd member responds');
+    },
+  };
+}

@@ -1,0 +1,64 @@
+/** Root access to a local cluster's containers that does not depend on the daemon. */
+import { createDockerEngine } from '../../adapters/docker/engine.ts';
+import { connect } from '../../adapters/ssh/connection.ts';
+import { tryCommand, type CommandResult } from '../../rig/command.ts';
+import type { RigDescription } from '../../rig/description.ts';
+import { containerPids } from '../../rig/replication-block.ts';
+import { quote } from '../../rig/services.ts';
+import { openReadOnlyStore, readAuthority } from '../read-authority.ts';
+
+export interface RootShell {
+  /** Identifies the container in messages. */
+  readonly id: string;
+  run(command: readonly string[], options: { input: string; timeoutMs: number }): Promise<CommandResult>;
+  /** Resumes a container that its engine has paused. */
+  unpause?(): Promise<unknown>;
+}
+
+const engineTimeoutMs = 5_000;
+
+/** Prefers Docker, which needs neither the network nor the infra etcd. SSH covers the Mesos containerizer and an unresponsive engine. */
+export async function openRootShells(rig: RigDescription): Promise<readonly RootShell[]> {
+  const shells = await throughDocker(rig).catch(() => []);
+  return shells.length > 0 ? shells : throughSsh(rig);
+}
+
+async function throughDocker({ name, dockerHost }: RigDescription): Promise<readonly RootShell[]> {
+  const engine = createDockerEngine(dockerHost, engineTimeoutMs);
+  const own = containerPids(name);
+  const containers = await Promise.all((await engine.list()).map(async ({ id }) => ({ id, pid: await engine.pid(id) })));
+  return containers
+    .filter(({ pid }) => own.includes(pid))
+    .map(({ id }) => ({
+      id: id.slice(0, 12),
+      run: (command, options) => tryCommand('docker', ['-H', dockerHost, 'exec', '--interactive', '--user=root', id, ...command], options),
+      unpause: () => tryCommand('docker', ['-H', dockerHost, 'unpause', id], { timeoutMs: engineTimeoutMs }),
+    }));
+}
+
+async function throughSsh(rig: RigDescription): Promise<readonly RootShell[]> {
+  const store = openReadOnlyStore(rig);
+  const [{ intents }, { daemonKeys }] = await Promise.all([store.load(), readAuthority(rig.name, store)]);
+  const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
+  // The store still lists containers that died while no daemon was active.
+  const live = await liveAddresses(rig.name);
+  return intents.flatMap(({ taskId, address, hostKeyFingerprint: fingerprint }): RootShell[] => {
+    if (address === null || !live.includes(address)) return [];
+    const run: RootShell['run'] = async (command, { input, timeoutMs }) => {
+      const connection = await connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint });
+      try {
+        return await connection.run(command.map(quote).join(' '), { stdin: input, signal: AbortSignal.timeout(timeoutMs) });
+      } finally {
+        connection.close();
+      }
+    };
+    return [{ id: taskId, run }];
+  });
+}
+
+async function liveAddresses(name: string): Promise<readonly string[]> {
+  const results = await Promise.all(
+    containerPids(name).map((pid) => tryCommand('nsenter', [`--target=${pid}`, '--net', 'ip', '-4', '-oneline', 'address'])),
+  );
+  return results.flatMap(({ stdout }) => stdout.match(/(?<= inet )[\d.]+/g) ?? []);
+}

@@ -1,0 +1,91 @@
+/** Stops a local cluster's daemons, and has them tear down the framework. */
+import { join } from 'node:path';
+import { RegentError } from '../domain/errors.ts';
+import { tryCommand } from '../rig/command.ts';
+import { servicesFolder, type RigDescription } from '../rig/description.ts';
+import { daemonServices, servicePid, startService, stopService } from '../rig/services.ts';
+import { readConfig, socketPath } from './cluster-files.ts';
+import { readStatus, tearDown } from './daemon-client.ts';
+import { awaitTearDownReady, endFramework, type RunningDaemon } from './end-framework.ts';
+import { openReadOnlyStore } from './read-authority.ts';
+
+/** How long a daemon that lost its Mesos, or was started for this, may take to subscribe. */
+const subscribesWithinMs = 30_000;
+
+export async function stopDaemons(rig: RigDescription): Promise<void> {
+  const services = servicesFolder(rig);
+  await Promise.all(daemonServices(services).map((daemon) => stopService(services, daemon)));
+}
+
+export async function startDaemons(rig: RigDescription): Promise<void> {
+  const services = servicesFolder(rig);
+  await Promise.all(daemonServices(services).map((daemon) => startService(services, daemon)));
+}
+
+/**
+ * Checks that `leaveMesos` can succeed, before anything is stopped.
+ *
+ * @throws {RegentError} `REGENT_FRAMEWORK_LEFT`
+ */
+export async function requireMesosReachable(rig: RigDescription): Promise<void> {
+  const frameworkId = await externalFramework(rig);
+  if (frameworkId === null) return;
+  await startDaemons(rig);
+  const obstacle = await awaitTearDownReady(daemonOf(rig), subscribesWithinMs);
+  if (obstacle !== null) throw frameworkLeft(rig, frameworkId, obstacle);
+}
+
+/**
+ * Tears down the framework in an external Mesos, which would otherwise keep it for its failover timeout, a week. The embedded Mesos stops
+ * with the cluster and needs no teardown.
+ *
+ * @throws {RegentError} `REGENT_FRAMEWORK_LEFT`, unless forced
+ */
+export async function leaveMesos(rig: RigDescription, force: boolean): Promise<void> {
+  const frameworkId = await externalFramework(rig);
+  if (frameworkId === null) return;
+  await runOneDaemonOnce(rig);
+  const ending = await endFramework(daemonOf(rig), subscribesWithinMs);
+  if (ending.kind === 'ended' || force) return;
+  if (ending.kind === 'notTold') await startDaemons(rig);
+  throw frameworkLeft(rig, frameworkId, ending.why);
+}
+
+/** A daemon that restarts or takes over after the teardown would launch containers again. */
+async function runOneDaemonOnce(rig: RigDescription): Promise<void> {
+  const services = servicesFolder(rig);
+  const daemons = daemonServices(services);
+  const activePid = daemons.length > 1 ? (await readStatus(socketPath(rig.name)))?.pid : undefined;
+  const kept = daemons.find((daemon) => servicePid(services, daemon) === activePid) ?? daemons[0];
+  await Promise.all(daemons.filter((daemon) => daemon !== kept).map((daemon) => stopService(services, daemon)));
+  // This also starts a daemon that is not running (sv(8)).
+  if (kept !== undefined) await tryCommand('sv', ['once', join(services, kept)]);
+}
+
+function daemonOf({ name }: RigDescription): RunningDaemon {
+  return { status: () => readStatus(socketPath(name)), tearDown: () => tearDown(socketPath(name)) };
+}
+
+/** `null` if no framework is registered in an external Mesos; a placeholder if the store does not respond. */
+async function externalFramework(rig: RigDescription): Promise<string | null> {
+  if (rig.mesos !== 'external' || readConfig(rig.name) === null) return null;
+  try {
+    return (await openReadOnlyStore(rig).load()).frameworkId;
+  } catch {
+    return '(its id is in the infra etcd, which does not answer)';
+  }
+}
+
+function frameworkLeft(rig: RigDescription, frameworkId: string, reason: string): RegentError {
+  const masters = readConfig(rig.name)?.['mesos'] ?? rig.mesosMaster;
+  return new RegentError(
+    'REGENT_FRAMEWORK_LEFT',
+    `the framework ${frameworkId} of ${rig.name} is not ended in the Mesos at ${masters}: ${reason}`,
+    {
+      next:
+        'Nothing was taken away. See that the masters can be reached, then run the same command again. ' +
+        'With --force the rig is taken away all the same; end the framework there then: ' +
+        `POST /teardown with frameworkId=${frameworkId}.`,
+    },
+  );
+}
