@@ -43,6 +43,7 @@ const suites = new Map<string, Suite>([
   ['sim', { ...pure, folders: ['sim'], program: 'sim/run-histories.ts' }],
   ['rig', { ...onTheMachine, folders: ['rig'] }],
   ['attacks', { ...onTheMachine, folders: ['attacks'], setup: 'attacks/rig.ts' }],
+  ['hosts', { ...onTheMachine, folders: ['hosts'] }],
   ['browser', { ...onTheMachine, folders: ['browser'] }],
 ]);
 

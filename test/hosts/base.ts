@@ -1,0 +1,27 @@
+/** The root file system of test hosts, built once and kept in the cache folder. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { command } from '../../src/rig/command.ts';
+import { cacheDirectory } from '../../src/rig/image/image.ts';
+
+const script = join(import.meta.dirname, 'base.sh');
+let archive: Promise<string> | undefined;
+
+/** Resolves to the path of the tar archive. Hosts that start together share one build. */
+export const baseArchive = (): Promise<string> => (archive ??= build());
+
+async function build(): Promise<string> {
+  const folder = join(cacheDirectory(), 'test-host');
+  const target = join(folder, `${createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 12)}.tar`);
+  if (existsSync(target)) return target;
+  mkdirSync(folder, { recursive: true });
+  const partial = `${target}.${process.pid}`;
+  try {
+    await command(script, [partial], { timeoutMs: 900_000 });
+    renameSync(partial, target);
+  } finally {
+    rmSync(partial, { force: true });
+  }
+  return target;
+}

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Runs a test host under systemd-nspawn.
+#
+#   machine.sh boot FOLDER         boots FOLDER/root and prints nspawn's process id. A line on stdin cuts the power. End of input also
+#                                  deletes FOLDER, so a test process that dies leaves nothing behind.
+#   machine.sh enter PID COMMAND…  runs a command in the namespaces and cgroups of the host whose init is PID
+set -euo pipefail
+
+# Prints the process' cgroup folder in each mounted hierarchy.
+cgroups_of() {
+  local controllers path filter mount
+  while IFS=: read -r _ controllers path; do
+    if [ -z "$controllers" ]; then filter=(--types cgroup2); else filter=(--types cgroup --options "$controllers"); fi
+    if mount=$(findmnt --noheadings --first-only --output TARGET "${filter[@]}"); then echo "$mount${path%/}"; fi
+  done <"/proc/$1/cgroup"
+}
+
+start_nspawn() {
+  local parent file
+  for parent in "${parents[@]}"; do
+    mkdir -p "$parent/$name"
+    # A version 1 cpuset accepts no process until these are set.
+    for file in cpuset.cpus cpuset.mems; do
+      if [ -e "$parent/tasks" ] && [ -e "$parent/$file" ]; then cat "$parent/$file" >"$parent/$name/$file"; fi
+    done
+    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/rig/cgroups.ts).
+    if [ -e "$parent/$name/cpu.shares" ]; then echo 200000 >"$parent/$name/cpu.shares"; fi
+    if [ -e "$parent/$name/cpu.weight" ]; then echo 10000 >"$parent/$name/cpu.weight"; fi
+    echo 0 >"$parent/$name/cgroup.procs"
+  done
+  # nspawn keeps state in /run. With a private one, none of it survives a power cut.
+  # /tmp stays on the host's disk, because a checkout may be installed there.
+  export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network SYSTEMD_SECCOMP=0 SYSTEMD_NSPAWN_TMPFS_TMP=0
+  exec unshare --mount sh -c 'mount -t tmpfs tmpfs /run && exec "$@"' sh \
+    systemd-nspawn --boot --directory="$folder/root" --machine="$name" --register=no --keep-unit --private-network \
+    --capability=all --bind=/dev/fuse --console=read-only --link-journal=no --resolv-conf=off --timezone=off
+}
+
+boot() {
+  folder=$1 name=${1##*/}
+  local nspawn init parent keep=true
+  mapfile -t parents < <(cgroups_of $$)
+  # Version 2 delegates no controllers below a cgroup that has processes, except the root.
+  if [ -e /sys/fs/cgroup/cgroup.controllers ]; then parents=(/sys/fs/cgroup); fi
+  start_nspawn </dev/null >"$folder/console.log" 2>&1 &
+  nspawn=$!
+  echo "$nspawn"
+  read -r || keep=false
+  # The kernel kills every process of a PID namespace when its init dies.
+  while [ -n "$(jobs -rp)" ]; do
+    for init in $(ps -o pid= --ppid "$nspawn"); do kill -KILL "$init" 2>/dev/null || true; done
+    sleep 0.1
+  done
+  for parent in "${parents[@]}"; do
+    if [ -d "$parent/$name" ]; then find "$parent/$name" -depth -type d -delete; fi
+  done
+  $keep || rm -rf --one-file-system "$folder"
+}
+
+enter() {
+  local group
+  while read -r group; do echo 0 >"$group/cgroup.procs"; done < <(cgroups_of "$1")
+  exec nsenter --target "$1" --all env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 "${@:2}"
+}
+
+case $1 in
+  boot) boot "$2" ;;
+  enter) enter "${@:2}" ;;
+  *) echo "machine.sh: unknown action: $1" >&2 && exit 2 ;;
+esac

@@ -1,0 +1,141 @@
+/**
+ * A disposable Debian host: its own root file system, systemd as PID 1, and a network namespace with only loopback. Docker and GlusterFS
+ * are installed but disabled. The real machine sees the host's processes, so cluster names must be unique across both.
+ */
+import { spawn, type ChildProcessByStdio } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import type { Readable, Writable } from 'node:stream';
+import { command, tryCommand, type CommandResult } from '../../src/rig/command.ts';
+import { cacheDirectory } from '../../src/rig/image/image.ts';
+import { until, within } from '../patience.ts';
+import { baseArchive } from './base.ts';
+
+export const thisCheckout: string = resolve(import.meta.dirname, '../..');
+const machine = join(import.meta.dirname, 'machine.sh');
+const cgroupsUnit = 'writable-cgroups.service';
+const slow = { timeoutMs: 600_000 };
+
+export interface RunOptions {
+  /** Default: 10 minutes. */
+  readonly timeoutMs?: number;
+  readonly input?: string;
+}
+
+/** Runs one checkout's `./regent` on a test host. */
+export type Launcher = (args: readonly string[], options?: RunOptions) => Promise<CommandResult>;
+
+export class TestHost {
+  readonly #folder: string;
+  #supervisor: ChildProcessByStdio<Writable, Readable, null> | null = null;
+  #pid: number | null = null;
+
+  private constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /** Creates and boots a host. Its host name is `name` with a unique suffix; `archive` replaces the default root file system. */
+  static async start(name: string, archive?: string): Promise<TestHost> {
+    const base = archive ?? (await baseArchive());
+    // /tmp may be a tmpfs, and Docker and GlusterFS need a disk.
+    const host = new TestHost(mkdtempSync(`/var/tmp/test-host-${name}-`));
+    try {
+      mkdirSync(host.path('/'));
+      await command('tar', ['--extract', '--numeric-owner', '--file', base, '--directory', host.path('/')], slow);
+      const hostname = basename(host.#folder);
+      writeFileSync(host.path('/etc/hostname'), `${hostname}\n`);
+      writeFileSync(host.path('/etc/hosts'), `127.0.0.1 localhost\n127.0.1.1 ${hostname}\n`);
+      copyFileSync(join(import.meta.dirname, cgroupsUnit), host.path(`/etc/systemd/system/${cgroupsUnit}`));
+      await command('systemctl', ['--root', host.path('/'), 'enable', cgroupsUnit]);
+      await host.boot();
+      return host;
+    } catch (error) {
+      await host.destroy();
+      throw error;
+    }
+  }
+
+  /** The process id of the host's init. Each boot has a new network namespace: `ip link set LINK netns PID` connects it. */
+  get pid(): number {
+    if (this.#pid === null) throw new Error('the test host is powered off');
+    return this.#pid;
+  }
+
+  /** A path of the host as this process sees it. While the host is powered off, only its disk is visible. */
+  path(inside: string): string {
+    return join(this.#pid === null ? join(this.#folder, 'root') : `/proc/${this.#pid}/root`, inside);
+  }
+
+  /** Resolves when systemd has started all enabled units. */
+  async boot(): Promise<void> {
+    if (this.#supervisor !== null) throw new Error('the test host is already running');
+    // Detached, so that it survives Ctrl-C and cleans up.
+    this.#supervisor = spawn(machine, ['boot', this.#folder], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+    const nspawn = Number(String(await within('systemd-nspawn starts', once(this.#supervisor.stdout, 'data'))));
+    try {
+      this.#pid = await until('systemd starts', () => initOf(nspawn), 30_000, 100);
+      const isBooted = async (): Promise<boolean> =>
+        /^(running|degraded)/.test((await this.run(['systemctl', 'is-system-running', '--wait'])).stdout);
+      await until('the boot completes', isBooted, 60_000, 200);
+    } catch (cause) {
+      throw new Error(`the test host did not boot:\n${readFileSync(join(this.#folder, 'console.log'), 'utf8')}`, { cause });
+    }
+  }
+
+  /** Runs a program as root. A timeout kills it (exit code 137). */
+  run(argv: readonly string[], { timeoutMs = slow.timeoutMs, input = '' }: RunOptions = {}): Promise<CommandResult> {
+    const limited = ['timeout', '--foreground', '--signal=KILL', String(timeoutMs / 1000), ...argv];
+    return tryCommand(machine, ['enter', String(this.pid), ...limited], { input, timeoutMs: timeoutMs + 10_000 });
+  }
+
+  /** Runs a Bash script as root and resolves to its output. Rejects if any command fails. */
+  async sh(script: string, options?: RunOptions): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.run(['bash', '--norc', '-euo', 'pipefail', '-c', script], options);
+    if (exitCode !== 0) throw new Error(`exit code ${exitCode} from: ${script}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  /** Copies a checkout to the same path on the host. The host is offline, so the modules and the node image must exist already. */
+  async install(
+    checkout = thisCheckout,
+    cache = checkout === thisCheckout ? cacheDirectory() : join(checkout, '.cache'),
+  ): Promise<Launcher> {
+    const target = join(this.#folder, 'root', checkout);
+    mkdirSync(join(target, '.cache'), { recursive: true });
+    const sources = readdirSync(checkout).filter((entry) => !['.git', '.cache', 'node_modules'].includes(entry));
+    await command('cp', ['--archive', ...sources.map((entry) => join(checkout, entry)), target], slow);
+    await linkOrCopy(join(checkout, 'node_modules'), join(target, 'node_modules'));
+    for (const entry of ['image', 'bin']) await linkOrCopy(join(cache, entry), join(target, '.cache', entry));
+    return (args, options) => this.run([join(checkout, 'regent'), ...args], options);
+  }
+
+  /** Kills every process at once. Unlike a real power cut, this loses no data from the page cache. */
+  async powerOff(): Promise<void> {
+    const supervisor = this.#supervisor;
+    this.#supervisor = null;
+    this.#pid = null;
+    if (supervisor === null || supervisor.exitCode !== null) return;
+    supervisor.stdin.end('\n');
+    await once(supervisor, 'exit');
+  }
+
+  async destroy(): Promise<void> {
+    await this.powerOff();
+    await rm(this.#folder, { recursive: true, force: true });
+  }
+}
+
+async function initOf(nspawn: number): Promise<number | null> {
+  if (!existsSync(`/proc/${nspawn}`)) throw new Error('systemd-nspawn exited');
+  const { stdout } = await tryCommand('ps', ['-o', 'pid=,comm=', '--ppid', String(nspawn)]);
+  const pid = /(\d+) systemd$/m.exec(stdout)?.[1];
+  return pid === undefined ? null : Number(pid);
+}
+
+/** Only for files that are never modified in place: hard links share their content with the original. */
+async function linkOrCopy(source: string, target: string): Promise<void> {
+  const args = ['--archive', '--remove-destination', `${source}/.`, target];
+  if ((await tryCommand('cp', ['--link', ...args], slow)).exitCode !== 0) await command('cp', args, slow);
+}
