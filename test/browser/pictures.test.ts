@@ -31,6 +31,25 @@ const pictures: readonly (readonly [name: string, key: string, arrange?: (page: 
   ],
   ['sequence', '3'],
   ['story', '4'],
+  [
+    'container',
+    '2',
+    async (page) => {
+      await page.getByRole('navigation', { name: 'Actors' }).getByRole('button', { name: /sim-0/ }).first().click();
+      await page.locator('.sc-state[data-state="container.launching"]').waitFor();
+      // Unfold the states around the new leader's active state.
+      const folded = page.getByLabel(/^State .*, active, folded$/);
+      while ((await folded.count()) > 0) {
+        const id = await folded.getAttribute('data-state');
+        await folded.dispatchEvent('dblclick');
+        await page.locator(`.sc-state[data-state="${id}"]:not(.collapsed)`).waitFor();
+      }
+      await page.setViewportSize({ width: 1260, height: 1380 });
+      await page.getByRole('button', { name: 'Lanes' }).click();
+      await page.waitForTimeout(300);
+      await page.keyboard.press('0');
+    },
+  ],
 ];
 
 test('pictures of each view, light and dark', async () => {
