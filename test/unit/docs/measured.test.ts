@@ -19,3 +19,13 @@ test('each table of measured figures has a benchmark, and rows as wide as its he
     assert.equal(new Set(rows.map((row) => row.split(' | ').length)).size, 1, `${file}: the table of ${name} is uneven`);
   }
 });
+
+test('a benchmark table on any other page has the same rows as in docs/performance.md', () => {
+  const rowsOn = (file: string): ReadonlyMap<string, readonly string[]> =>
+    new Map(
+      [...readFileSync(join(root, file), 'utf8').matchAll(marker)].map(([, name = '', table = '']) => [name, table.split('\n').slice(2)]),
+    );
+  const published = rowsOn('docs/performance.md');
+  for (const file of globSync(['README*.md', 'docs/**/*.md'], { cwd: root }))
+    for (const [name, rows] of rowsOn(file)) assert.deepEqual(rows, published.get(name), `${file}: ${name}`);
+});
