@@ -9,10 +9,12 @@
  *   written later sees the report.
  * - A lease is trusted from the moment a renewal was asked for, and for a margin less than etcd lets it live.
  *
+ * A draining gateway still acts on the old exposure and still reports it, so these rules also cover the requests that it finishes.
+ *
  * One round is made every quarter of a lease: the key is read, then the lease is renewed. So a gateway that cannot read the key lets its
  * lease run out, and a watch that stays open but says nothing is found out by the next reading.
  */
-import { isSameExposure, nothingExposed, type Exposure, type GatewayReport } from './exposure.ts';
+import { drainTimeoutMs, isSameExposure, nothingExposed, type Exposure, type GatewayReport } from './exposure.ts';
 
 /** So much earlier than etcd the gateway takes its lease for ended: scheduling and two clocks' drift. */
 export const trustMarginMs = 400;
@@ -45,6 +47,8 @@ export interface Following {
   readonly known: Exposure;
   /** What the gateway acts on. */
   readonly acted: Exposure;
+  /** When the drain of `acted` ends at the latest; `null` if it is not draining. */
+  readonly drainUntilMs: number | null;
   readonly isWatching: boolean;
   /** The report that is on its way; one at a time, because two may overtake each other. */
   readonly sending: { readonly lease: string; readonly report: GatewayReport } | null;
@@ -76,11 +80,15 @@ export type FollowerInput =
   | { readonly type: 'report.failed'; readonly lease: string; readonly why: string }
   /** The question of this phase went unanswered. */
   | { readonly type: 'ask.failed'; readonly why: string }
+  /** No request to the exposure of this epoch is in flight any more. */
+  | { readonly type: 'requests.drained'; readonly epoch: number }
   | { readonly type: 'stop' };
 
 export type FollowerCommand =
   /** Let through to this exposure alone; done before the command after it. */
   | { readonly type: 'act'; readonly exposure: Exposure }
+  /** Hold new requests until the next `act`, and answer with `requests.drained`. */
+  | { readonly type: 'drain'; readonly epoch: number }
   | { readonly type: 'grant'; readonly ttlSeconds: number }
   | { readonly type: 'keepAlive'; readonly lease: string }
   | { readonly type: 'revoke'; readonly lease: string }
@@ -110,6 +118,7 @@ export function beginFollowing(id: string, leaseTtlMs: number, nowMs: number, re
     standing: 'unreported',
     known: nothingExposed,
     acted: nothingExposed,
+    drainUntilMs: null,
     isWatching: false,
     sending: null,
     reported: null,
@@ -124,6 +133,7 @@ export function wakeAtMs(state: Following): number {
   return Math.min(
     state.phase === 'resting' ? state.roundAtMs : Number.POSITIVE_INFINITY,
     state.acted.container === null ? Number.POSITIVE_INFINITY : state.trustedUntilMs,
+    state.drainUntilMs ?? Number.POSITIVE_INFINITY,
     owesReport(state) ? state.reportAtMs : Number.POSITIVE_INFINITY,
   );
 }
@@ -206,6 +216,8 @@ function take(
     case 'ask.failed':
       say('the infra etcd is away', { error: input.why });
       return rest(state, nowMs + askAgainMs);
+    case 'requests.drained':
+      return state.drainUntilMs !== null && input.epoch === state.acted.epoch ? { ...state, drainUntilMs: nowMs } : state;
     case 'stop':
       if (state.lease !== null) commands.push({ type: 'revoke', lease: state.lease });
       return { ...state, phase: 'ended' };
@@ -282,10 +294,15 @@ function settle(state: Following, nowMs: number, commands: FollowerCommand[]): S
   const mayOpen = state.phase !== 'ended' && state.lease !== null && state.standing === 'known' && nowMs < state.trustedUntilMs;
   const exposure: Exposure = mayOpen && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
   let next = state;
-  if (!isSameExposure(exposure, state.acted)) {
+  if (mayOpen && mayDrain(state, nowMs)) {
+    if (state.drainUntilMs === null) {
+      commands.unshift({ type: 'drain', epoch: state.acted.epoch });
+      next = { ...next, drainUntilMs: nowMs + drainTimeoutMs };
+    }
+  } else if (!isSameExposure(exposure, state.acted)) {
     // First of all commands: the gateway switches before it reports that it has, and before it asks for more.
     commands.unshift({ type: 'act', exposure });
-    next = { ...next, acted: exposure };
+    next = { ...next, acted: exposure, drainUntilMs: null };
   }
   if (next.lease !== null && owesReport(next) && nowMs >= next.reportAtMs) {
     const report = reportOf(next);
@@ -293,6 +310,12 @@ function settle(state: Following, nowMs: number, commands: FollowerCommand[]): S
     next = { ...next, sending: { lease: next.lease, report }, isReportSettled: false };
   }
   return { state: next, commands };
+}
+
+/** Only the closing that directly follows the open exposure can drain it, and only until the deadline. */
+function mayDrain({ known, acted, drainUntilMs }: Following, nowMs: number): boolean {
+  const isRequested = known.container === null && known.drain === true && acted.container !== null && known.epoch === acted.epoch + 1;
+  return isRequested && (drainUntilMs === null || nowMs < drainUntilMs);
 }
 
 /** What the gateway says of itself. */

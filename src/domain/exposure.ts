@@ -6,13 +6,17 @@
 /** Port on which every container's Jupyter listens. */
 export const jupyterPort = 8888;
 
+/** The longest that a gateway waits for requests in flight during a planned move. */
+export const drainTimeoutMs = 5_000;
+
 /**
  * The value of the exposure key: one Jupyter, or nothing. Epochs only grow. What is closed keeps in mind whose Jupyter may still
- * run, for a daemon that takes over between the closing and its end.
+ * run, for a daemon that takes over between the closing and its end. With `drain`, gateways finish their requests in flight before they
+ * confirm the closing.
  */
 export type Exposure =
   | { readonly epoch: number; readonly container: string; readonly address: string; readonly port: number }
-  | { readonly epoch: number; readonly container: null; readonly last?: Host };
+  | { readonly epoch: number; readonly container: null; readonly last?: Host; readonly drain?: true };
 
 /** A container, as far as its Jupyter is concerned. */
 export interface Host {
@@ -30,10 +34,10 @@ export interface GatewayReport {
 /** Before the first write nothing is exposed, under epoch 0. */
 export const nothingExposed: Exposure = { epoch: 0, container: null };
 
-/** The value that closes whatever is exposed now. */
-export function closing(current: Exposure): Exposure {
+/** The value that closes whatever is exposed now. Closing again cancels a drain. */
+export function closing(current: Exposure, drain = false): Exposure {
   const last = hostOf(current);
-  return { epoch: current.epoch + 1, container: null, ...(last !== null && { last }) };
+  return { epoch: current.epoch + 1, container: null, ...(last !== null && { last }), ...(drain && { drain }) };
 }
 
 /** Where a Jupyter may run that must have ended before another is exposed; `null` where there is none. */
@@ -71,11 +75,11 @@ export function isSameExposure(one: Exposure, other: Exposure): boolean {
 
 /** Parses the key's value; `null` for anything that is not an exposure, or has an address that cannot be connected to. */
 export function parseExposure(text: string): Exposure | null {
-  const { epoch, container, address, port, last } = parseObject(text);
+  const { epoch, container, address, port, last, drain } = parseObject(text);
   if (!isEpoch(epoch)) return null;
   if (container === null) {
     const host = parseHost(last);
-    return { epoch, container, ...(host !== null && { last: host }) };
+    return { epoch, container, ...(host !== null && { last: host }), ...(drain === true && { drain }) };
   }
   if (typeof container !== 'string' || container === '' || typeof address !== 'string' || address === '') return null;
   if (typeof port !== 'number' || !Number.isInteger(port) || port < 1 || port > 65_535) return null;

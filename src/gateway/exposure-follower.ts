@@ -21,14 +21,16 @@ import { wordsOf } from '../domain/errors.ts';
 export interface FollowerOptions {
   readonly endpoints: EtcdServers;
   readonly clusterName: string;
-  /** The public key of what the cluster's daemons write. */
-  readonly signer: KeyObject;
+  /** The public key that routes are signed with; `unsigned` only for a running cluster of a release that did not sign them. */
+  readonly signer: KeyObject | 'unsigned';
   /** Where containers are; an exposure of another address is refused. */
   readonly pool: BlockList;
   readonly id: string;
   readonly leaseTtlSeconds: number;
   /** Acts on an exposure; what it says is true is reported only when it has returned. */
   readonly act: (exposure: Exposure) => void;
+  /** Holds new requests and resolves when those in flight have finished. Default: there are none. */
+  readonly drain?: () => Promise<void>;
   readonly log: (event: string, detail?: Readonly<Record<string, unknown>>) => void;
 }
 
@@ -55,7 +57,7 @@ export class ExposureFollower {
 
   #readExposure(value: string): Exposure | null {
     const { signer, pool } = this.#options;
-    const exposure = parseExposure(readSigned(signer, this.#key, value) ?? '');
+    const exposure = parseExposure(signer === 'unsigned' ? value : (readSigned(signer, this.#key, value) ?? ''));
     return exposure === null || exposure.container === null || pool.check(exposure.address) ? exposure : null;
   }
 
@@ -89,6 +91,8 @@ export class ExposureFollower {
     switch (command.type) {
       case 'act':
         return this.#options.act(command.exposure);
+      case 'drain':
+        return this.#ask(Promise.resolve(this.#options.drain?.()), () => ({ type: 'requests.drained', epoch: command.epoch }));
       case 'log':
         return this.#options.log(command.event, command.detail);
       case 'grant':

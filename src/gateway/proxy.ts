@@ -17,6 +17,7 @@ import { Transform, type Duplex } from 'node:stream';
 import type { Exposure } from '../domain/exposure.ts';
 import { foreign, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
+import { Exchanges, type Exchange } from './exchanges.ts';
 import {
   answerBare,
   askedOf,
@@ -63,7 +64,7 @@ export class Proxy {
   readonly server: Server | SecureServer;
   readonly #options: ProxyOptions;
   readonly #waiting = new Set<() => void>();
-  readonly #open = new Set<{ destroy(): void }>();
+  readonly #open = new Exchanges();
   readonly #connections: Connections;
   readonly #refused = new WeakSet<Duplex>();
   #agent = new Agent({ keepAlive: true });
@@ -127,10 +128,14 @@ export class Proxy {
     return this.#waiting.size;
   }
 
+  /** Holds new requests until `moved`. Resolves when the requests that the next Jupyter cannot take over have finished. */
+  drain(): Promise<void> {
+    return this.#open.drain();
+  }
+
   /** Ends all connections to the former exposure, then lets the waiting requests through, if there is a new one. */
   moved(): void {
-    for (const connection of this.#open) connection.destroy();
-    this.#open.clear();
+    this.#open.destroyAll();
     this.#agent.destroy();
     this.#agent = new Agent({ keepAlive: true });
     if (this.#target() !== null) for (const wake of this.#waiting) wake();
@@ -145,7 +150,7 @@ export class Proxy {
   async #await(endMs: number, after: number, isGone: () => boolean): Promise<Target | null> {
     for (;;) {
       const target = this.#target();
-      if (target !== null && target.epoch > after) return target;
+      if (target !== null && target.epoch > after && !this.#open.isDraining) return target;
       const leftMs = endMs - performance.now();
       if (leftMs <= 0 || isGone() || this.#waiting.size >= this.#options.maxWaiting) return null;
       await new Promise<void>((resolve) => {
@@ -185,11 +190,11 @@ export class Proxy {
       if (target === null) return refuse(incoming, outgoing, 503, notYet);
       const outcome = await this.#forward(incoming, outgoing, target, asked, hasBody);
       if (outcome === 'done') return;
-      const isRepeatable = outcome === 'unsent' || (repeatable.has(incoming.method ?? '') && !hasBody);
+      const isRepeatable = outcome === 'unsent' || canRepeat(incoming, hasBody);
       if (!isRepeatable || performance.now() >= endMs)
         return refuse(incoming, outgoing, 502, 'The Jupyter that served this request went away before it answered.\n');
       // A connection that was refused may be a Jupyter that is about to be moved: the same epoch is asked again after a moment.
-      if (this.#target()?.epoch === target.epoch) await new Promise((resolve) => setTimeout(resolve, 25));
+      if (this.#target()?.epoch === target.epoch && !this.#open.isDraining) await new Promise((resolve) => setTimeout(resolve, 25));
       else after = target.epoch;
     }
   }
@@ -221,7 +226,8 @@ export class Proxy {
         setHost: false,
       });
       // An answer may be complete before the request's body is: what still runs belongs to this epoch until it is closed.
-      const exchange = {
+      const exchange: Exchange = {
+        onDrain: () => (!isConnected || (canRepeat(incoming, hasBody) && !outgoing.headersSent) ? 'retry' : 'finish'),
         destroy: (): void => {
           upstream.destroy();
           if (settled && !incoming.complete) incoming.socket.destroy();
@@ -307,7 +313,8 @@ export class Proxy {
     outgoing.detachSocket(socket);
     this.#connections.tunnels(socket);
     socket.setTimeout(0);
-    const pair = {
+    const pair: Exchange = {
+      onDrain: () => 'keep',
       destroy: (): void => {
         upstream.destroy();
         socket.destroy();
@@ -337,6 +344,10 @@ export class Proxy {
       },
     });
   }
+}
+
+function canRepeat({ method = '' }: IncomingMessage, hasBody: boolean): boolean {
+  return repeatable.has(method) && !hasBody;
 }
 
 /** Jupyter is not bothered with bodies that do not come: it is asked when all is there, or a full buffer. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { nothingExposed, parseExposure, type Exposure, type GatewayReport } from '../../../src/domain/exposure.ts';
+import { closing, nothingExposed, parseExposure, type Exposure, type GatewayReport } from '../../../src/domain/exposure.ts';
 import {
   askAgainMs,
   beginFollowing,
@@ -428,3 +428,33 @@ law(
     }
   }),
 );
+
+describe('a drain', () => {
+  const draining = (): One => {
+    const one = One.opened();
+    assert.deepEqual(one.take({ type: 'key.changed', value: text(closing(open(1), true)) }), [{ type: 'drain', epoch: 1 }]);
+    return one;
+  };
+
+  test('confirms the closing only when the requests of its own epoch have finished', () => {
+    const one = draining();
+    one.take({ type: 'requests.drained', epoch: 0 });
+    assert.deepEqual(one.report, { id: 'g', epoch: 1, state: 'open' });
+    one.take({ type: 'requests.drained', epoch: 1 });
+    assert.deepEqual([one.kinds, one.report], [['act', 'put'], { id: 'g', epoch: 2, state: 'closed' }]);
+  });
+
+  test('ends when the lease can no longer be trusted', () => {
+    const one = draining();
+    one.take({ type: 'time.passed' }, ttlMs - trustMarginMs);
+    assert.deepEqual(one.state.acted, closed(2));
+  });
+
+  test('is cancelled by any later epoch', () => {
+    for (const later of [closed(3), closing(open(3), true)]) {
+      const one = draining();
+      one.take({ type: 'key.changed', value: text(later) });
+      assert.deepEqual(one.state.acted, closed(later.epoch));
+    }
+  });
+});
