@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createCipheriv } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
+import { forgetContainers } from '../../../src/adapters/store/forget-containers.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import { closing, nothingExposed, opening, type GatewayReport } from '../../../src/domain/exposure.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
@@ -605,6 +606,41 @@ describe('what other hands do to the keys in a real etcd', { skip: noEtcd }, () 
         assert.match((await client.get(`/regent/old/secrets/${name}`))?.value ?? '', /^bound:/);
       await put('jupyter-token', sealedBefore(cookie));
       await assert.rejects(open().secret('jupyter-token', never), code('REGENT_SECRET_SPOILT'));
+    });
+
+    test('is read by a read-only store, which migrates and creates nothing', async () => {
+      const store = createClusterStore({ endpoints: [`http://${address}:2379`], clusterName: 'old', keyFile, readOnly: true });
+      const { keys } = await client.list('/regent/old/');
+      assert.equal(await store.secret('jupyter-token', never), token);
+      await assert.rejects(
+        store.secret('new', () => Promise.resolve('x')),
+        code('REGENT_NOT_UP'),
+      );
+      assert.deepEqual((await client.list('/regent/old/')).keys, keys);
+      assert.deepEqual(readFileSync(keyFile), oldKey);
+      rmSync(keyFile);
+      await assert.rejects(store.secret('jupyter-token', never), code('REGENT_KEY_FILE'));
+      assert.equal(existsSync(keyFile), false);
+    });
+
+    test('stays unchanged if the key file has a newer format', async () => {
+      const newer = Buffer.concat([oldKey, Buffer.from('c')]);
+      writeFileSync(keyFile, newer);
+      await assert.rejects(open().secret('jupyter-token', never), code('REGENT_UNKNOWN_FORMAT'));
+      assert.deepEqual(readFileSync(keyFile), newer);
+    });
+
+    test('stays unchanged if the store has a newer format', async (t) => {
+      await client.put('/regent/old/format', '3');
+      t.after(() => client.delete('/regent/old/format'));
+      const { keys } = await client.list('/regent/old/');
+      const refused = code('REGENT_UNKNOWN_FORMAT');
+      await assert.rejects(open().secret('jupyter-token', never), refused);
+      await assert.rejects(open().load(), refused);
+      await assert.rejects(open().takeCharge({ signal: t.signal, onDeposed: () => undefined }), refused);
+      await assert.rejects(forgetContainers([`http://${address}:2379`], 'old', keyFile, false), refused);
+      assert.deepEqual((await client.list('/regent/old/')).keys, keys);
+      assert.deepEqual(readFileSync(keyFile), oldKey);
     });
 
     test('is named where it has not the shape of its name', async () => {

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { takeFinalSnapshot } from '../../../src/cli/final-snapshot/final-snapshot.ts';
+import type { Members } from '../../../src/cli/final-snapshot/members.ts';
+import type { MemberProgress, Survey } from '../../../src/domain/snapshot-source.ts';
+
+const member = (id: string, revision: bigint, term = 2n): MemberProgress => ({ id, revision, term, isLeader: false });
+const leader = (id: string, revision: bigint, term = 2n): MemberProgress => ({ id, revision, term, isLeader: true });
+const survey = (responding: readonly MemberProgress[], ...unresponsive: string[]): Survey => ({ responding, unresponsive });
+
+/** The steps that are taken if the members report these surveys in turn. The last one repeats. */
+async function stepsFor(...surveys: Survey[]): Promise<readonly string[]> {
+  const steps: string[] = [];
+  const record = (step: string): Promise<void> => Promise.resolve(void steps.push(step));
+  const members: Members = {
+    survey: () => Promise.resolve((surveys.length > 1 ? surveys.shift() : surveys[0]) ?? assert.fail()),
+    wake: (ids) => record(`wake ${ids.join()}`),
+    stopJupyter: () => record('stop Jupyter'),
+    async save(sources) {
+      await record(`save ${sources.map(({ id }) => id).join()}`);
+      return { revision: sources[0]?.revision ?? assert.fail(), snapshots: [] };
+    },
+  };
+  await takeFinalSnapshot(members, () => record('stop writes'));
+  return steps;
+}
+
+describe('the final snapshot', () => {
+  test('is saved once if nothing is written meanwhile, and does not wait for a follower', async () => {
+    assert.deepEqual(await stepsFor(survey([member('a', 5n), leader('b', 5n)], 'c')), ['save b,a', 'stop writes']);
+  });
+
+  test('is saved again after a write, only from members that have it', async () => {
+    const steps = await stepsFor(survey([leader('a', 9n), member('b', 9n)]), survey([member('a', 9n), member('b', 10n)]));
+    assert.deepEqual(steps, ['save a,b', 'stop writes', 'save b']);
+  });
+
+  test('ignores the higher revision of a member that a forced new cluster left behind', async () => {
+    const stale = member('b', 900n);
+    assert.deepEqual(await stepsFor(survey([leader('a', 7n, 3n), stale]), survey([member('a', 7n, 3n), stale])), ['save a', 'stop writes']);
+  });
+
+  test('wakes unresponsive members if there is no leader', async () => {
+    const steps = await stepsFor(survey([member('a', 5n)], 'b'), survey([member('a', 5n), member('b', 6n)]));
+    assert.deepEqual(steps, ['wake b', 'save b,a', 'stop writes']);
+  });
+
+  test('fails if the leader stops responding before its last revision is known', async () => {
+    await assert.rejects(stepsFor(survey([leader('a', 5n), member('b', 5n)]), survey([member('b', 5n)], 'a')), /may hold newer keys/);
+  });
+
+  test('fails if the revision never settles', async () => {
+    await assert.rejects(stepsFor(...[1n, 2n, 3n, 4n].map((revision) => survey([leader('a', revision)]))), /keeps writing/);
+  });
+});
