@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=regent.schema.json
-# For `./regent up --config FILE`, with what holds where nothing is said.
+# For `./regent up --config FILE`, with the default values.
 
 # the name of the cluster, and of everything made for it
 # (a DNS label: lower-case letters, digits and hyphens, beginning with a letter, at most 24)

@@ -57,7 +57,7 @@ export function checkCertificate(certFile: string, keyFile: string): void {
   } catch (cause) {
     throw new UsageError(`--tls-cert, --tls-key: ${wordsOf(cause)}`, {
       cause,
-      next: 'Give a certificate and its own private key, both in PEM, or --tls alone.',
+      next: 'Pass a certificate and its private key in PEM, or let Regent create them: --tls --unset tls-cert,tls-key.',
     });
   }
 }

@@ -18,14 +18,30 @@ function outputOf(options: Options): Output {
   return createOutput({ json: options['json'] === true, quiet: options['quiet'] === true, redraw: terminal });
 }
 
+const optionGroups: readonly (readonly [heading: string, flags: RegExp])[] = [
+  ['Cluster and image:', /^(name|nodes|agents|cpus|mem|image|notebook|requirements)$/],
+  ['Access and TLS:', /^(listen|tls.*|insecure|host-names|allow-origin|trusted-proxy)$/],
+  ['Mesos, Calico and storage:', /^(pool|mesos.*|containerizer|calico-bin|network.*|infra-etcd.*|key-file|storage)$/],
+  ['Monitoring:', /^(socket|log-level|inspect|allow-control)$/],
+];
+
 function withSettings(command: Command, which: SettingsCommand): Command {
   for (const { flag, placeholder, help, allowed, fallback, commands } of settingSpecs) {
     if (!(commands as readonly string[]).includes(which)) continue;
+    command.optionsGroup(optionGroups.find(([, flags]) => flags.test(flag))?.[0] ?? 'Availability and etcd:');
     const standard = fallback === undefined ? '' : ` (default ${String(fallback)})`;
     const option =
       placeholder === '' ? new Option(`--${flag}`, help) : new Option(`--${flag} <${placeholder}>`, `${help}: ${allowed}${standard}`);
     command.addOption(option);
+    if (placeholder === '') command.option(`--no-${flag}`, `turn --${flag} off`);
   }
+  command.optionsGroup('General options:').helpOption('-h, --help', 'show this help');
+  if (which !== 'run')
+    command
+      .option('--reset', 'forget the settings saved by earlier runs; data and tokens are kept')
+      .option('--unset <SETTING[,SETTING]>', 'forget these saved settings', (value, before?: string) =>
+        before === undefined ? value : `${before},${value}`,
+      );
   return command.option('--config <FILE>', 'read settings from a YAML file whose keys are the option names');
 }
 
@@ -80,6 +96,7 @@ export function makeProgram(finish: (status: number) => void): Command {
 
   common(withName(program.command('status')))
     .description('show health, URL, leader, containers and recent events')
+    .option('--verbose', 'also show raw state paths, task ids and election timing')
     .option('--watch', 'refresh on every change until interrupted')
     .addHelpText('after', '\nExample:\n  ./regent status --json')
     .action(act(async (_, options, output) => (await import('./commands/status.ts')).status(options, output)));

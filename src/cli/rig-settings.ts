@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
@@ -7,10 +7,16 @@ import { memoryByDefault, type Settings } from '../domain/settings.ts';
 import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from '../rig/image/image.ts';
 import { withLock } from '../rig/lock.ts';
 import type { Phase } from '../rig/phase.ts';
+import type { SavedSettings } from '../rig/saved-settings.ts';
 import type { RigSettings } from '../rig/settings.ts';
 
 /** Root of the checkout. */
 export const sourceDir = resolve(import.meta.dirname, '../..');
+
+interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
+  readonly settings: Settings;
+  readonly runningImage: string | null;
+}
 
 /**
  * The rig that settings ask for. The node image with the packages that they name is built where it is missing.
@@ -19,10 +25,10 @@ export const sourceDir = resolve(import.meta.dirname, '../..');
  * in the image
  * @throws {MachineError} where a source of packages does not answer
  */
-export async function rigSettings(settings: Settings, phase: Phase): Promise<RigSettings> {
+export async function rigSettings(plan: ImagePlan, phase: Phase, warn: (message: string) => void): Promise<RigSettings> {
   const etcdProgram = join(cacheDirectory(), 'bin/etcd');
-  const built = await bringImage(settings, phase);
-  const image = settings.image === undefined ? built : imageArchive(resolve(settings.image));
+  const { settings } = plan;
+  const image = await chooseImage(plan, phase, warn);
   const calicoBinDir = settings.calicoBinDir ?? join(sourceDir, 'src/embedded/calico/bin');
   for (const program of ['calico', 'calico-ipam', 'calico-felix']) {
     if (!existsSync(join(calicoBinDir, program))) throw new UsageError(`--calico-bin: ${calicoBinDir} has no program ${program}`);
@@ -50,12 +56,24 @@ export async function rigSettings(settings: Settings, phase: Phase): Promise<Rig
 /** One build at a time; another one that waits finds it done. */
 const buildsWithinMs = 15 * 60_000;
 
-async function bringImage({ image, notebook, requirements }: Settings, phase: Phase): Promise<NodeImage> {
-  if (image !== undefined && requirements !== undefined)
-    throw new UsageError('--requirements: packages are built into the own node image, not into that of --image', {
-      next: 'Leave one of the two out.',
-    });
-  const packages: NotebookPackages = { kind: notebook, requirements: requirements === undefined ? '' : readRequirements(requirements) };
+/** A running cluster keeps its image, also after an upgrade or `image --renew`, so that its containers never differ. */
+async function chooseImage(
+  { settings, imageInputs, runningImage }: ImagePlan,
+  phase: Phase,
+  warn: (message: string) => void,
+): Promise<Pick<NodeImage, 'path' | 'tag'>> {
+  const { image, notebook } = settings;
+  const packages: NotebookPackages = { kind: notebook, requirements: imageInputs['requirements'] ?? '' };
+  if (runningImage === null) {
+    const built = await bringImage(image, packages, phase);
+    return image === undefined ? built : imageArchive(image);
+  }
+  if (image === undefined && nodeImage(cacheDirectory(), packages).tag !== runningImage)
+    warn('the running cluster keeps its node image; to switch to the current one, run `./regent down` and `./regent up`');
+  return { tag: runningImage, path: image ?? join(cacheDirectory(), 'image', `${runningImage.split(':').at(-1)}.tar`) };
+}
+
+async function bringImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
   const built = nodeImage(cacheDirectory(), packages);
   if (existsSync(join(cacheDirectory(), 'bin/etcdctl')) && (built.exists || image !== undefined)) return built;
   return phase('node image', () =>
@@ -66,26 +84,18 @@ async function bringImage({ image, notebook, requirements }: Settings, phase: Ph
   );
 }
 
-function readRequirements(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (cause) {
-    throw new UsageError(`--requirements: ${file} cannot be read`, { cause, next: 'Give the path of a file with one package a line.' });
-  }
-}
-
 /** An image of the user's own, as `docker save` writes it: its name is in it. */
-export function imageArchive(path: string): { readonly path: string; readonly tag: string } {
-  const next = 'Give the archive that `docker save` wrote of a node image, or leave --image out.';
+export function imageArchive(path: string): { readonly path: string; readonly tag: string; readonly id: string } {
+  const next = 'Pass an archive written by `docker save`, or use the default image with --unset image.';
   if (!existsSync(path)) throw new UsageError(`--image: there is no file ${path}`, { next });
   try {
     const manifest = JSON.parse(
       execFileSync('tar', ['-xOf', path, 'manifest.json'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }),
-    ) as readonly { readonly RepoTags?: readonly string[] }[];
+    ) as readonly { readonly Config?: string; readonly RepoTags?: readonly string[] }[];
     const tag = manifest[0]?.RepoTags?.[0];
     if (tag === undefined) throw new Error('its manifest names no tag');
-    return { path, tag };
+    return { path, tag, id: manifest[0]?.Config ?? tag };
   } catch (cause) {
-    throw new UsageError(`--image: ${path} is no image archive`, { cause, next });
+    throw new UsageError(`--image: ${path} is not an image archive`, { cause, next });
   }
 }

@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parse } from 'yaml';
 import { UsageError } from '../domain/errors.ts';
-import { hint } from '../domain/hint.ts';
 import {
   environmentName,
-  parseInspect,
   settingSpecs,
   readSettings,
   requireSafeAddresses,
@@ -15,31 +13,22 @@ import {
 } from '../domain/settings.ts';
 
 /**
- * Settings from file, environment and options, in rising order of weight.
+ * The settings of `run`, which neither saves settings nor creates a certificate.
  *
- * @param running what runs already: it is used where nothing else is said, and may not be changed
- * @throws {UsageError} where a value is not allowed, differs from that of what runs, or would let other machines read along
+ * @throws {UsageError} if a value is invalid, or traffic that should be encrypted would not be
  */
-export function gatherSettings(
-  options: Readonly<Record<string, unknown>>,
-  environment: Readonly<Record<string, string | undefined>>,
-  running?: (name: string) => SettingSource,
-): Settings {
-  const sources = sourcesOf(options, environment);
-  const asked = readSettings(sources);
-  const standing = running?.(asked.name);
-  if (standing !== undefined) refuseOther(asked.name, standing, sources);
-  const settings = standing === undefined ? asked : readSettings([standing, ...sources]);
+export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings {
+  const settings = readSettings(sourcesOf(...given));
+  if (settings.tls && settings.inspect !== 'off' && (settings.tlsCert === undefined || settings.tlsKey === undefined))
+    throw new UsageError('tls is set, but `run` has no certificate to serve the inspector with', {
+      next: 'Set tls-cert and tls-key (only `up` creates a certificate), or turn the inspector off with --inspect off.',
+    });
   requireSafeAddresses(settings);
   return settings;
 }
 
-/** Whether a setting was given anywhere, be it with the value that it has anyway. */
-export function isGiven(flag: string, ...[options, environment]: Parameters<typeof sourcesOf>): boolean {
-  return sourcesOf(options, environment).some(({ values }) => values[flag] !== undefined);
-}
-
-function sourcesOf(
+/** File, environment and options, in rising precedence. */
+export function sourcesOf(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly GivenSource[] {
@@ -51,7 +40,7 @@ function sourcesOf(
     values: Object.fromEntries(settingSpecs.map(({ flag }) => [flag, environment[environmentName(flag)]])),
   });
   sources.push({
-    place: (flag) => `--${flag}`,
+    place: (flag) => (options[camelCase(flag)] === false ? `--no-${flag}` : `--${flag}`),
     values: Object.fromEntries(settingSpecs.map(({ flag }) => [flag, optionText(options[camelCase(flag)])])),
   });
   for (const { values } of sources) keepPathsWhole(values);
@@ -70,28 +59,6 @@ function keepPathsWhole(values: GivenSource['values']): void {
   }
 }
 
-/** A file or a variable that was changed meanwhile is as wrong as an option: the next start of the daemon would read it. */
-function refuseOther(name: string, standing: SettingSource, sources: readonly SettingSource[]): void {
-  for (const { flag, read, commands } of settingSpecs) {
-    // What only `run` is told, `up` settles by itself.
-    if (commands.every((command) => command === 'run')) continue;
-    const now = standing.values[flag];
-    const source = sources.findLast(({ values }) => values[flag] !== undefined);
-    const given = source?.values[flag];
-    if (now === undefined || source === undefined || given === undefined || isSame(flag, read, now, given)) continue;
-    const scale = flag === 'nodes' ? `Run ${hint(`scale ${given}`, name)} instead. ` : '';
-    throw new UsageError(`${source.place(flag)}: the cluster ${name} runs with ${now}, not ${given}`, {
-      next: `${scale}Say ${flag} ${now} there or leave it out, run \`./regent down\` first, or make another cluster with --name.`,
-    });
-  }
-}
-
-function isSame(flag: string, read: (text: string) => unknown, now: string, given: string): boolean {
-  // "Any port" was chosen once.
-  if (flag === 'inspect' && parseInspect(given)?.port === 0) return parseInspect(given)?.address === parseInspect(now)?.address;
-  return String(read(given)) === String(read(now));
-}
-
 /** A pipe such as /dev/stdin can be read only once. */
 const fileTexts = new Map<string, string>();
 
@@ -103,10 +70,10 @@ export function fileSource(file: string): GivenSource {
     fileTexts.set(file, text);
     document = parse(text);
   } catch (error) {
-    throw new UsageError(`${file} is no readable YAML file`, { cause: error, next: 'Write one setting a line, such as `nodes: 3`.' });
+    throw new UsageError(`cannot read ${file} as YAML`, { cause: error, next: 'Write one setting per line, such as `nodes: 3`.' });
   }
   if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    throw new UsageError(`${file}: not a mapping of settings`, { next: 'Write one setting a line, such as `nodes: 3`.' });
+    throw new UsageError(`${file}: not a mapping of settings`, { next: 'Write one setting per line, such as `nodes: 3`.' });
   }
   const values: Record<string, string> = {};
   for (const [key, value] of Object.entries(document)) {
@@ -121,8 +88,7 @@ export function fileSource(file: string): GivenSource {
 }
 
 function optionText(value: unknown): string | undefined {
-  // A switch that is given.
-  return value === true ? 'true' : typeof value === 'string' ? value : undefined;
+  return typeof value === 'boolean' || typeof value === 'string' ? String(value) : undefined;
 }
 
 function camelCase(flag: string): string {

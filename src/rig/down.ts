@@ -15,6 +15,7 @@ import { restoreMachine } from './machine.ts';
 import { removeFolder, unmountUnder } from './mounts.ts';
 import { runQuietly, type Phase } from './phase.ts';
 import { endAll, processesIn } from './processes.ts';
+import { preserveSettings, savedSettingsFile } from './saved-settings.ts';
 import { endServices, serviceNames, stopService, waitUntil } from './services.ts';
 
 export { leftovers } from './leftovers.ts';
@@ -27,7 +28,7 @@ export interface Removal {
 }
 
 /**
- * Without `purge` the shared storage's bricks, the engine's images, the infra etcd and snapshots stay; with it nothing does.
+ * Without `purge` the shared storage's bricks, the engine's images, the infra etcd, snapshots, settings and logs stay; with it nothing does.
  *
  * @throws {RegentError} `REGENT_BUSY` when another process is at work on this rig, `REGENT_LEFTOVERS` when something could not be
  * taken away; the journal stays then, and the next `down` tries again
@@ -47,8 +48,9 @@ export async function takeAway(
 ): Promise<Removal> {
   const paths = rigPaths(name);
   const rig = readRig(name) ?? readFormerRig(name);
-  const existed =
-    existsSync(paths.run) || (purge && existsSync(paths.state)) || findLeftovers(name).some((what) => what !== `folder ${paths.state}`);
+  const isKept = (leftover: string): boolean => !purge && [paths.state, paths.log].some((path) => leftover === `folder ${path}`);
+  const existed = existsSync(paths.run) || (purge && existsSync(paths.state)) || !findLeftovers(name).every(isKept);
+  if (!purge && rig !== null) preserveSettings(paths, rig);
   const services = servicesFolder({ runDir: paths.run });
 
   await phase('containers', async () => {
@@ -62,15 +64,16 @@ export async function takeAway(
     // Not before its etcd has ended, which would go on writing into what is gone.
     if (forgetStore) forgetInfraEtcd(paths.state);
     const journal = journalOf(name);
-    await journal.undo(purge);
+    // Journals of earlier releases list the log folder as temporary.
+    await journal.undo(purge, paths.log);
     await sweep(name);
     if (purge) await removeImages(paths.state);
     await withLock(machineLock, 20_000, async () => {
-      if (purge) await removeFolder(paths.state);
+      if (purge) await Promise.all([paths.state, paths.log].map(removeFolder));
       else forgetWhatEnded(paths.state, rig?.mesos ?? 'embedded');
-      const left = findLeftovers(name).filter((what) => purge || what !== `folder ${paths.state}`);
+      const left = findLeftovers(name).filter((what) => !isKept(what));
       if (left.length > 0) {
-        throw new RegentError('REGENT_LEFTOVERS', `of the rig ${name} there is still: ${left.join('; ')}`, {
+        throw new RegentError('REGENT_LEFTOVERS', `could not remove these parts of the cluster ${name}: ${left.join('; ')}`, {
           next: 'Run the same command again.',
         });
       }
@@ -78,8 +81,9 @@ export async function takeAway(
       await restoreMachine();
     });
   });
-  const kept = ['agents', 'docker', 'infra-etcd', 'infra-etcd-logins', 'key', 'mesos-master', 'snapshots']
+  const kept = ['agents', 'docker', 'infra-etcd', 'infra-etcd-logins', 'key', 'mesos-master', savedSettingsFile, 'snapshots']
     .map((entry) => join(paths.state, entry))
+    .concat(paths.log)
     .filter((path) => existsSync(path));
   return { removed: existed, kept };
 }

@@ -50,9 +50,9 @@ export class Journal {
     lines.add(line);
   }
 
-  /** Takes everything away, newest first. */
-  async undo(purge: boolean): Promise<void> {
-    for (const entry of [...this.entries].reverse()) await undo(entry, purge);
+  /** Takes everything away, newest first, except `sparedFolder`. */
+  async undo(purge: boolean, sparedFolder?: string): Promise<void> {
+    for (const entry of [...this.entries].reverse()) if (entry.kind !== 'folder' || entry.path !== sparedFolder) await undo(entry, purge);
   }
 
   /** Called when all of it is known to be gone. */

@@ -72,7 +72,7 @@ export async function superviseServices(folder: string, cgroupProcs: readonly st
   const died = new Promise<never>((_, reject) => {
     child.once('error', reject);
     child.once('exit', (code) =>
-      reject(new MachineError(`runsvdir ended at once (${code})`, { next: 'Is the Debian package runit installed?' })),
+      reject(new MachineError(`runsvdir exited immediately (${code})`, { next: 'Is the Debian package runit installed?' })),
     );
   });
   died.catch(() => undefined);
@@ -223,7 +223,7 @@ export async function awaitReady(
 ): Promise<void> {
   if (await waitUntil(isReady, deadlineMs, everyMs)) return;
   throw new MachineError(`${part} is not ready after ${deadlineMs / 1000} s${lastWords(logDir, part)}`, {
-    next: `Look at \`./regent logs ${part}\`, then run the same command again.`,
+    next: `Check \`./regent logs ${part}\`, then run the same command again.`,
   });
 }
 
@@ -240,7 +240,7 @@ export async function waitUntil(holds: () => Promise<boolean> | boolean, deadlin
 export function lastWords(logDir: string, part: string, lines = 5): string {
   try {
     const text = readFileSync(join(logDir, part, 'current'), 'utf8').trimEnd();
-    return text === '' ? '' : `; it wrote last:\n    ${text.split('\n').slice(-lines).join('\n    ')}`;
+    return text === '' ? '' : `; last log lines:\n    ${text.split('\n').slice(-lines).join('\n    ')}`;
   } catch {
     return '';
   }

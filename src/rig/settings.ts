@@ -117,9 +117,9 @@ function refuseOtherSettings(settings: RigSettings, standing: RigDescription): v
   if (accessOf(standing.infraEtcd).login === undefined)
     throw new RegentError(
       'REGENT_OLDER_CONTAINERS',
-      `the rig of ${settings.name} was made by an older version, whose infra etcd obeys every program that reaches it`,
+      `the cluster ${settings.name} was started by an older release, whose infra etcd has no authentication`,
       {
-        next: 'Run `./regent down`, then the same command again. Files in /shared stay.',
+        next: 'Run `./regent down`, then repeat this command. Data and settings are kept.',
       },
     );
   const asked: (readonly [string, string | undefined, string])[] = [
@@ -131,18 +131,18 @@ function refuseOtherSettings(settings: RigSettings, standing: RigDescription): v
   if (settings.mesos === 'embedded') asked.push(['--masters', String(settings.masters ?? 1), String(standing.masters.length)]);
   if (settings.mesos !== standing.mesos) {
     throw new UsageError(
-      `--mesos: the rig of ${settings.name} ${standing.mesos === 'embedded' ? 'has a Mesos of its own' : 'was made for a Mesos of yours'}`,
+      `--mesos: the cluster ${settings.name} ${standing.mesos === 'embedded' ? 'uses the embedded Mesos' : 'was created for an external Mesos'}`,
       {
         next:
-          `${standing.mesos === 'embedded' ? 'Leave --mesos out' : 'Give --mesos URL'}, run \`./regent down\` first, ` +
-          'or make another with --name.',
+          `${standing.mesos === 'embedded' ? 'Omit --mesos' : 'Pass --mesos URL'}, run \`./regent down\` first, ` +
+          'or create another cluster with --name.',
       },
     );
   }
   for (const [flag, wanted, now] of asked) {
     if (wanted !== undefined && wanted !== now) {
-      throw new UsageError(`${flag}: the rig of ${settings.name} has ${now}, not ${wanted}`, {
-        next: `Use ${flag} ${now}, run \`./regent down\` first, or make another with --name.`,
+      throw new UsageError(`${flag}: the cluster ${settings.name} has ${now}, not ${wanted}`, {
+        next: `Use ${flag} ${now}, run \`./regent down\` first, or create another cluster with --name.`,
       });
     }
   }
@@ -156,7 +156,7 @@ function refuseClash(flag: string, cidr: string, taken: readonly TakenNet[]): vo
   const clash = clashOf(cidr, taken);
   if (clash === undefined) return;
   throw new UsageError(`${flag}: ${cidr} overlaps ${formatNet(clash)}, which is ${clash.by}`, {
-    next: `Give a network that nothing here uses, or leave ${flag} out: a free one is chosen.`,
+    next: `Pass an unused network. If ${flag} is neither given nor saved, Regent picks one.`,
   });
 }
 
@@ -164,7 +164,7 @@ function choose(taken: readonly TakenNet[], first: number, bits: number): string
   const net = chooseNet(taken, first, bits);
   if (net === null)
     throw new MachineError(`no private IPv4 network of ${2 ** (32 - bits)} addresses is free on this machine`, {
-      next: 'Look at `ip route`; give --pool.',
+      next: 'Check `ip route`, then pass --pool.',
     });
   return formatNet(net);
 }

@@ -1,16 +1,20 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../domain/errors.ts';
-import { readCluster } from '../cluster-files.ts';
+import { rigPaths } from '../../rig/description.ts';
+import { readCluster, requireRoot } from '../cluster-files.ts';
 import { runInteractively } from '../interactive.ts';
 import type { Output } from '../output.ts';
 
 export async function logs(part: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const { rig } = readCluster(String(options['name']));
-  const parts = readdirSync(rig.logDir).sort();
+  requireRoot();
+  const cluster = String(options['name']);
+  // Logs outlive `down`. If there are none, `readCluster` reports the missing cluster.
+  const logDir = existsSync(rigPaths(cluster).log) ? rigPaths(cluster).log : readCluster(cluster).rig.logDir;
+  const parts = readdirSync(logDir).sort();
   if (part !== undefined && !parts.includes(part))
-    throw new UsageError(`no part is called ${part}`, { next: `There are: ${parts.join(', ')}.` });
-  const folders = (part === undefined ? parts : [part]).map((name) => join(rig.logDir, name));
+    throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });
+  const folders = (part === undefined ? parts : [part]).map((name) => join(logDir, name));
   if (options['follow'] === true)
     return runInteractively(
       'tail',

@@ -6,18 +6,20 @@ import type { RigDescription } from '../../rig/description.ts';
 import { upRig } from '../../rig/up.ts';
 import { phasesOf, type Output } from '../output.ts';
 import { rigSettings } from '../rig-settings.ts';
-import { gatherSettings } from '../settings-sources.ts';
-import { runningSettings } from '../cluster-files.ts';
+import { planStart, savePlan } from '../start-plan.ts';
 import { down } from './down.ts';
 
 export async function rigUp(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const startedMs = performance.now();
-  const given = gatherSettings(options, process.env, runningSettings);
+  const plan = planStart(options, output);
+  const given = plan.settings;
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
   if (options['mesos'] !== undefined && given.mesos !== undefined) refuseLoopback(given.mesos);
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);
-  const wanted = { ...(await rigSettings(given, phases)), mesos: 'external' as const };
-  const rig = await upRig(wanted, phases, (sentence) => output.err(`regent: ${sentence}\n`));
+  const wanted = { ...(await rigSettings(plan, phases, warn)), mesos: 'external' as const };
+  const rig = await upRig(wanted, phases, warn);
+  savePlan(plan);
   const master = masterOf(rig, given);
   const resources = { cpus: wanted.agentCpus, memMib: wanted.agentMemMib };
   const agents = rig.agents.map((agent) => ({ ...agent, command: agentCommand(rig, agent, master, resources) }));
@@ -45,20 +47,15 @@ export async function rigUp(options: Readonly<Record<string, unknown>>, output: 
     [
       '',
       ...(given.mesos === undefined
-        ? [
-            'A master that all agents reach (any other will do, if its address is reached from the bridge):',
-            '',
-            `  ${shellLine(masterCommand(rig))}`,
-            '',
-          ]
+        ? ['Start a master (or use any master that is reachable from the bridge):', '', `  ${shellLine(masterCommand(rig))}`, '']
         : []),
-      'Start these agents, each as one line, as root, with mesos-agent on the PATH:',
+      'Start these agents as root, with mesos-agent on the PATH:',
       ...agents.flatMap(({ command }) => ['', `  ${shellLine(command)}`]),
       ...(given.mesos === undefined
         ? [
             '',
-            'With masters under a ZooKeeper on the bridge, say ' +
-              `--master=zk://${rig.mesosMaster.replace(/^.*\/\/|:\d+$/g, '')}:2181/mesos in each instead.`,
+            'If the masters use a ZooKeeper on the bridge, pass ' +
+              `--master=zk://${rig.mesosMaster.replace(/^.*\/\/|:\d+$/g, '')}:2181/mesos to each agent instead.`,
           ]
         : []),
       '',
@@ -79,7 +76,7 @@ export function refuseLoopback(mesos: string): void {
     .find((place) => /^(?:127\.|localhost\b|\[?::1\b)/.test(place.replace(/^.*@/, '')));
   if (own === undefined) return;
   throw new UsageError(`--mesos: the agents cannot reach ${own} from their network namespaces`, {
-    next: 'Leave --mesos out: an address that all agents reach is printed with the command of a master there.',
+    next: 'Omit --mesos: Regent then prints the command for a master that all agents can reach.',
   });
 }
 

@@ -15,7 +15,7 @@ export async function settings(options: Readonly<Record<string, unknown>>, outpu
   }
   for (const name of differing) writeFileSync(join(docsFolder, name), files.get(name) ?? '');
   if (output.json) output.out(`${JSON.stringify({ files: [...files.keys()], written: differing })}\n`);
-  else output.out(`${files.size} files in docs/, ${differing.length} of them written anew\n`);
+  else output.out(`${files.size} files in docs/, ${differing.length} updated\n`);
   return 0;
 }
 

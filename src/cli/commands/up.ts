@@ -10,7 +10,7 @@ import { lastOfFormer, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
 import type { RigDescription } from '../../rig/description.ts';
 import { readRig, rigPaths } from '../../rig/description.ts';
-import { checkMachine, checkPortFree, freePort, isPortFree } from '../../rig/preconditions.ts';
+import { checkMachine } from '../../rig/preconditions.ts';
 import { addService, isRunning, lastWords, startService, waitUntil, type Service } from '../../rig/services.ts';
 import { infraEtcdOf } from '../../rig/infra-etcd.ts';
 import { mesosCredentials } from '../../rig/mesos-credentials.ts';
@@ -18,14 +18,14 @@ import { daemonNames } from '../../rig/settings.ts';
 import { measureStalls } from '../../rig/stalls.ts';
 import { servicesFolder, upRig } from '../../rig/up.ts';
 import { checkCertificate, makeCertificate, ownCertificate } from '../certificate.ts';
-import { configPath, keyPath, noteSize, readConfig, runningSettings, socketPath, writeConfig } from '../cluster-files.ts';
+import { configPath, keyPath, noteSize, socketPath, writeConfig } from '../cluster-files.ts';
 import { readStatus } from '../daemon-client.ts';
 import { phasesOf, Progress, type Output } from '../output.ts';
 import { findMaster, joinMesos } from '../join-mesos.ts';
 import { rigSettings, sourceDir } from '../rig-settings.ts';
-import { shownHost } from '#inspector/shown-host.ts';
+import { inspectAddress, labUrl, listenAddress } from '../addresses.ts';
 import { inspectorUrl } from './inspect.ts';
-import { gatherSettings, isGiven } from '../settings-sources.ts';
+import { planStart, savePlan } from '../start-plan.ts';
 import { hint } from '../../domain/hint.ts';
 import { sayWhenInterrupted } from '../interrupted.ts';
 
@@ -35,28 +35,31 @@ const wholeWithinMs = 120_000;
 export async function up(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const startedMs = performance.now();
   const startedAtMs = Date.now();
-  const settings = { ...gatherSettings(options, process.env, runningSettings) };
+  const plan = planStart(options, output);
+  const settings = { ...plan.settings };
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const { name } = settings;
   // Wrong files are named before anything is made.
   const access = readMesosAccess({ ...settings, mesos: settings.mesos ?? '' });
   const { tlsCert, tlsKey } = settings;
   if (!hasOwnCertificate(settings) && tlsCert !== undefined && tlsKey !== undefined) checkCertificate(tlsCert, tlsKey);
   if (settings.mesos !== undefined && settings.masters > 1) {
-    throw new UsageError('--masters: the masters of --mesos are started by their operator', { next: 'Leave one of the two out.' });
+    throw new UsageError('--masters cannot be combined with --mesos', { next: 'Omit one of them, or drop a saved one with --unset.' });
   }
   if (settings.mesos === undefined && settings.containerizer === 'mesos') {
-    throw new UsageError('--containerizer: the embedded Mesos has Docker make its containers', {
-      next: 'Leave --containerizer out, or give --mesos URL of a Mesos whose agents make them.',
+    throw new UsageError('--containerizer: the embedded Mesos supports only docker', {
+      next: 'Use --containerizer docker, or your own Mesos with --mesos URL.',
     });
   }
   if (settings.mesos !== undefined) await findMaster(access);
   await checkMachine(`/var/lib/regent/${name}`);
   const standing = readRig(name);
   const gatewayRuns = standing !== null && (await isRunning(servicesFolder(standing), 'gateway'));
-  if (!gatewayRuns) settings.listen = await listenAddress(settings, isGiven('listen', options, process.env));
+  const isListenFixed = 'listen' in plan.explicit || plan.runningImage !== null;
+  if (!gatewayRuns) settings.listen = await listenAddress(settings.listen, isListenFixed, plan.addresses['listen']);
 
   // The services that were started go on by themselves: an interrupt says what to do about them.
-  sayWhenInterrupted(output.err, `${hint('up', name)} goes on from here, ${hint('down', name)} takes away what was made.`);
+  sayWhenInterrupted(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
   const progress = new Progress(output);
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
@@ -64,12 +67,12 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
     settings.electionMs === 'auto' && settings.stallMs === undefined
       ? measureStalls(rigPaths(name).state, settings.etcdFsync === 'always')
       : null;
-  const rig = await upRig(await rigSettings(settings, phases), phases, (sentence) => output.err(`regent: ${sentence}\n`));
+  const rig = await upRig(await rigSettings(plan, phases, warn), phases, warn);
   const { mesos } = settings;
   const containerizer =
     mesos === undefined
       ? (settings.containerizer ?? 'docker')
-      : await phases('agents of that Mesos', () => joinMesos(rig, access, settings.containerizer));
+      : await phases('Mesos agents', () => joinMesos(rig, access, settings.containerizer));
   const infra = infraEtcdOf(rig, 'daemon');
   const own = mesosCredentials(rig.runDir);
   const daemonSettings: Settings = {
@@ -90,16 +93,17 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
     infraEtcdLogin: infra.login,
     keyFile: keyPath(name),
     socket: socketPath(name),
-    inspect: await inspectAddress(settings),
+    inspect: await inspectAddress(settings.inspect, plan.addresses['inspect']),
     calicoBinDir: rig.calicoBinDir,
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };
+  savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
   writeConfig(name, daemonSettings);
   await startDaemon(rig, daemonSettings);
 
   progress.begin('cluster');
   const status = await awaitWhole(rig, progress);
-  // After a power loss the infra etcd still has what `scale` ordered, and this machine has forgotten it.
+  // The size can also be changed through the daemon's socket or the inspector.
   if (status.size !== settings.nodes) noteSize(name, status.size);
   progress.end();
   const token = await readToken(rig, keyPath(name));
@@ -117,26 +121,6 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
 /** The snapshot of an etcd cluster that ended before this `up`, as in a power loss; none where that cluster goes on. */
 function keysLeftBehind({ containers, snapshots }: ClusterStatus, sinceMs: number): Snapshot | undefined {
   return containers.every((container) => container.sinceMs >= sinceMs) ? lastOfFormer(snapshots) : undefined;
-}
-
-/** Where Jupyter is served: as asked; or, where no address was given and the usual port is in use, at any port that is free. */
-async function listenAddress({ name, listen: asked }: Settings, isAsked: boolean): Promise<string> {
-  const listen = parseListen(asked);
-  if (listen === null) throw new UsageError(`--listen: "${asked}" is not allowed`);
-  if (isAsked || readConfig(name) !== null || (await isPortFree(listen.address, listen.port))) {
-    await checkPortFree(listen.address, listen.port);
-    return asked;
-  }
-  return `${listen.address}:${await freePort(listen.address)}`;
-}
-
-/** A daemon that was killed must be found again where it was, so "any port" is chosen once. */
-async function inspectAddress({ name, inspect }: Settings): Promise<string> {
-  const asked = parseInspect(inspect);
-  if (asked === null || asked.port !== 0) return inspect;
-  const before = parseInspect(readConfig(name)?.['inspect'] ?? '');
-  if (before?.address === asked.address && before.port !== 0) return `${before.address}:${before.port}`;
-  return `${asked.address}:${await freePort(asked.address)}`;
 }
 
 const certificateFolder = (name: string): string => join(rigPaths(name).state, 'tls');
@@ -246,10 +230,10 @@ async function awaitWhole(rig: RigDescription, progress: Progress): Promise<Clus
   if (isWhole && last !== null) return last;
   throw new RegentError(
     'REGENT_NOT_WHOLE',
-    `the cluster is not whole after ${wholeWithinMs / 1000} s: ` +
-      `${last?.waitingFor.at(0) ?? `the daemon does not answer${lastWords(rig.logDir, 'daemon')}`}`,
+    `the cluster is not healthy after ${wholeWithinMs / 1000} s: ` +
+      `${last?.waitingFor.at(0) ?? `the daemon is not responding${lastWords(rig.logDir, 'daemon')}`}`,
     {
-      next: `It goes on trying; look at ${hint('status', rig.name)} and ${hint('logs daemon', rig.name)}.`,
+      next: `Regent keeps trying. Check ${hint('status', rig.name)} and ${hint('logs daemon', rig.name)}.`,
     },
   );
 }
@@ -271,9 +255,7 @@ function report(
   inspector: string | null,
   tookMs: number,
 ): void {
-  const { address = '', port } = parseListen(settings.listen) ?? {};
-  const origin = `${settings.tlsCert === undefined ? 'http' : 'https'}://${shownHost(address, settings.hostNames)}:${port}`;
-  const jupyterUrl = `${origin}/lab?token=${token}`;
+  const jupyterUrl = `${labUrl(settings)}?token=${token}`;
   const authorityFile = hasOwnCertificate(settings) ? ownCertificate(certificateFolder(rig.name)).authority : null;
   if (output.json) {
     const nodes = status.containers
@@ -299,7 +281,7 @@ function report(
       '',
       `Jupyter    ${jupyterUrl}`,
       ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
-      ...(authorityFile === null ? [] : [`Authority  ${authorityFile}: browsers and curl --cacert must trust it`]),
+      ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
       '',
       'Try next:',
       `  ./regent status${name}`,

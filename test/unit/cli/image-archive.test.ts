@@ -17,8 +17,8 @@ function archive(name: string, manifest: unknown): string {
 }
 
 test("an image of the user's own is known by the name in its archive", () => {
-  const path = archive('mine.tar', [{ RepoTags: ['mine:1'] }]);
-  assert.deepEqual(imageArchive(path), { path, tag: 'mine:1' });
+  const path = archive('mine.tar', [{ Config: 'abc.json', RepoTags: ['mine:1'] }]);
+  assert.deepEqual(imageArchive(path), { path, tag: 'mine:1', id: 'abc.json' });
 });
 
 test('what is no image archive is refused with what to give', () => {

@@ -3,72 +3,108 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { gatherSettings } from '../../../src/cli/settings-sources.ts';
-import { UsageError } from '../../../src/domain/errors.ts';
-import type { SettingSource } from '../../../src/domain/settings.ts';
+import { mergeSettings, type ExistingSettings, type MergedSettings } from '../../../src/cli/merge-settings.ts';
+import { gatherSettings, sourcesOf } from '../../../src/cli/settings-sources.ts';
+import { readSettings } from '../../../src/domain/settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-settings-'));
 after(() => rmSync(folder, { recursive: true }));
 
-const running = (name: string): SettingSource => ({
-  place: (flag) => `what runs, ${flag}`,
-  values: { name, nodes: '3', agents: '3', cpus: '0.5', inspect: '127.0.0.1:40123', 'calico-bin': '/src/calico/bin', network: name },
-});
-const file = (text: string): string => {
+function file(text: string): string {
   const path = join(folder, `${Math.random()}.yaml`);
   writeFileSync(path, text);
   return path;
-};
+}
 
-describe('settings of a cluster that runs', () => {
-  const others: readonly (readonly [string, () => unknown, RegExp])[] = [
-    ['an option', () => gatherSettings({ nodes: '5' }, {}, running), /^--nodes: the cluster regent runs with 3, not 5/],
-    ['the environment', () => gatherSettings({}, { REGENT_NODES: '5' }, running), /^REGENT_NODES: the cluster regent runs with 3, not 5/],
-    [
-      'the file',
-      () => gatherSettings({ config: file('nodes: 5') }, {}, running),
-      /^.*yaml, key nodes: the cluster regent runs with 3, not 5/,
-    ],
-    [
-      'the file, though the environment agrees with something else',
-      () => gatherSettings({ config: file('nodes: 5') }, { REGENT_CPUS: '0.5' }, running),
-      /key nodes: the cluster regent runs with 3/,
-    ],
-    [
-      'the environment, of another cluster',
-      () => gatherSettings({ name: 'other' }, { REGENT_AGENTS: '1' }, running),
-      /^REGENT_AGENTS: the cluster other runs with 3, not 1/,
-    ],
+const upWith =
+  (existing: ExistingSettings) =>
+  (options: Record<string, unknown>, environment: Record<string, string> = {}): MergedSettings =>
+    mergeSettings(sourcesOf(options, environment), options, existing);
+
+describe('a stopped cluster', () => {
+  const saved = { tls: 'true', mem: '700', nodes: '5' };
+  const up = upWith({ saved, running: {} });
+
+  test('starts with its saved settings, and saves no defaults', () => {
+    assert.deepEqual(up({}).settings, { ...readSettings([]), tls: true, mem: 700, nodes: 5 });
+    assert.deepEqual(up({}).explicit, saved);
+  });
+
+  test('lets options, variables and the file override saved settings', () => {
+    const { settings, explicit } = up({ tls: false, config: file('nodes: 4') }, { REGENT_MEM: '800' });
+    assert.deepEqual([settings.tls, settings.nodes, settings.mem], [false, 4, 800]);
+    assert.deepEqual(explicit, { tls: 'false', nodes: '4', mem: '800' });
+  });
+
+  test('forgets all settings with --reset, and single ones with --unset', () => {
+    assert.deepEqual(up({ reset: true, cpus: '1' }).settings, { ...readSettings([]), cpus: 1 });
+    assert.deepEqual(up({ unset: 'mem,tls' }).explicit, { nodes: '5' });
+    assert.throws(() => up({ unset: 'memory' }), /unknown setting "memory"/);
+  });
+
+  test('drops a saved certificate with --no-tls, unless that exposes plain HTTP', () => {
+    const secured = upWith({ saved: { 'tls-cert': '/c', 'tls-key': '/k', listen: '0.0.0.0:443' }, running: {} });
+    assert.equal(secured({ tls: false, unset: 'listen' }).settings.tlsCert, undefined);
+    assert.throws(() => secured({ tls: false }), /--listen: 0.0.0.0:443/);
+    assert.throws(() => secured({ tls: false, tlsCert: '/c', tlsKey: '/k' }), /cannot be combined/);
+  });
+});
+
+describe('a running cluster', () => {
+  const unset = { 'host-names': undefined, 'allow-origin': undefined, 'tls-cert': undefined, notebook: undefined };
+  const up = upWith({
+    saved: { mem: '700', 'allow-control': 'true' },
+    running: {
+      ...unset,
+      nodes: '3',
+      cpus: '0.5',
+      mem: '700',
+      'allow-control': 'true',
+      inspect: '127.0.0.1:40123',
+      'calico-bin': '/calico/bin',
+    },
+  });
+  const changes: readonly (readonly [string, () => unknown, RegExp])[] = [
+    ['an option', () => up({ mem: '800' }), /^--mem: the cluster regent runs with 700, not 800/],
+    ['a variable', () => up({}, { REGENT_CPUS: '1' }), /^REGENT_CPUS .*runs with 0.5, not 1/],
+    ['the file', () => up({ config: file('mem: 800') }, { REGENT_CPUS: '0.5' }), /yaml, key mem .*runs with 700/],
+    ['a negated switch', () => up({ allowControl: false }), /^--no-allow-control .*runs with true/],
+    ['new host names', () => up({ hostNames: 'lab' }), /^--host-names: .*runs without it/],
+    ['a new origin', () => up({ allowOrigin: 'https://lab' }), /^--allow-origin: .*runs without it/],
+    ['a new certificate', () => up({ tlsCert: '/c', tlsKey: '/k' }), /^--tls-cert: .*runs without it/],
+    ['a setting that its release lacked', () => up({ notebook: 'minimal' }), /runs with full, not minimal/],
+    ['--reset', () => up({ reset: true }), /^--reset would change mem/],
+    ['--unset', () => up({ unset: 'allow-control' }), /^--unset would change allow-control/],
   ];
-  for (const [where, gather, message] of others) {
-    test(`are not changed by ${where}; the error names the place and what to use instead`, () => {
-      assert.throws(
-        gather,
-        (error: unknown) =>
-          error instanceof UsageError && message.test(error.message) && /(nodes|agents) 3 there or leave it out/.test(error.next ?? ''),
-      );
-    });
-  }
+  for (const [source, change, message] of changes)
+    test(`refuses a change by ${source}`, () => assert.throws(change, { code: 'REGENT_USAGE', message, next: /regent down/ }));
 
-  test('are used where nothing is said, and may be said again, in other words, too', () => {
-    const settings = gatherSettings(
-      { config: file('nodes: 3\ncpus: 0.50\ninspect: 127.0.0.1:0\nnetwork: of-run') },
-      { REGENT_NODES: '3', REGENT_CALICO_BIN: '/src/calico/../calico/bin' },
-      running,
-    );
-    assert.equal(settings.nodes, 3);
-    assert.equal(gatherSettings({}, {}, running).inspect, '127.0.0.1:40123');
+  test('points to scale for another size', () => {
+    assert.throws(() => up({ name: 'ops', nodes: '5' }), { next: /regent scale 5 --name ops/ });
   });
 
-  test('a path is kept whole, wherever it was given', () => {
-    const { mesosSecretFile, mesosCa, keyFile } = gatherSettings(
-      { mesosSecretFile: 'secret', config: file('mesos-ca: ./ca.pem') },
-      { REGENT_KEY_FILE: '/etc/key' },
-    );
-    assert.deepEqual([mesosSecretFile, mesosCa, keyFile], [join(process.cwd(), 'secret'), join(process.cwd(), 'ca.pem'), '/etc/key']);
+  test('accepts its own settings in any spelling', () => {
+    const config = file('nodes: 5\ncpus: 0.50\ninspect: 127.0.0.1:0\nnotebook: full');
+    const { settings } = up({ config, nodes: '3' }, { REGENT_CALICO_BIN: '/calico/../calico/bin' });
+    assert.deepEqual(settings, up({}).settings);
+    assert.equal(settings.inspect, '127.0.0.1:40123');
+    assert.deepEqual(up({ reset: true, mem: '700', allowControl: true }).settings, settings);
   });
+});
 
-  test('a better source that agrees outweighs a worse one that does not', () => {
-    assert.equal(gatherSettings({ nodes: '3', config: file('nodes: 5') }, {}, running).nodes, 3);
-  });
+test('paths from every source are made absolute', () => {
+  const { mesosSecretFile, mesosCa, keyFile } = gatherSettings(
+    { mesosSecretFile: 'secret', config: file('mesos-ca: ./ca.pem') },
+    { REGENT_KEY_FILE: '/etc/key' },
+  );
+  assert.deepEqual([mesosSecretFile, mesosCa, keyFile], [join(process.cwd(), 'secret'), join(process.cwd(), 'ca.pem'), '/etc/key']);
+});
+
+test('run refuses tls without a certificate, unless it serves no inspector', () => {
+  const config = file('tls: true');
+  const refusal = { code: 'REGENT_USAGE', next: /tls-cert and tls-key/ };
+  assert.throws(() => gatherSettings({ config }, {}), refusal);
+  assert.throws(() => gatherSettings({ insecure: true, inspect: '0.0.0.0:7000' }, { REGENT_TLS: 'true' }), refusal);
+  assert.equal(gatherSettings({ config, tlsCert: '/c', tlsKey: '/k' }, {}).tlsCert, '/c');
+  assert.equal(gatherSettings({ config, inspect: 'off' }, {}).inspect, 'off');
 });

@@ -42,7 +42,7 @@ test('a firewall is opened for every master and every server of ZooKeeper', () =
 test('the rig that stands keeps its number of masters', () => {
   assert.throws(
     () => planRig({ ...settings, masters: 3 }, { standing: plan({}), former: null, taken: [] }),
-    /--masters: the rig of m has 1, not 3/,
+    /--masters: the cluster m has 1, not 3/,
   );
 });
 

@@ -10,7 +10,7 @@ test('a rig that stands is planned as it is; one of an older version, without ce
   const older = { ...standing, infraEtcd: ['http://10.50.0.1:2379'] };
   assert.throws(() => planRig(trial, { standing: older, ...around }), {
     code: 'REGENT_OLDER_CONTAINERS',
-    message: /^the rig of trial was made by an older version/,
+    message: /^the cluster trial was started by an older release/,
     next: /\.\/regent down/,
   });
 });

@@ -1,0 +1,147 @@
+/** What `up` and `rig up` start: the settings, and the inputs of the image. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { UsageError } from '../domain/errors.ts';
+import { readSettings, type SettingSource } from '../domain/settings.ts';
+import { membersOf } from '../rig/cgroups.ts';
+import { readFormerRig, readRig, rigPaths, type RigDescription } from '../rig/description.ts';
+import {
+  isFile,
+  nothingSaved,
+  readSavedSettings,
+  savedSpecs,
+  writeSavedSettings,
+  type SavedSettings,
+  type SettingValues,
+} from '../rig/saved-settings.ts';
+import { quote } from '../rig/services.ts';
+import { readConfig } from './cluster-files.ts';
+import { mergeSettings, restartToApply, type MergedSettings } from './merge-settings.ts';
+import type { Output } from './output.ts';
+import { imageArchive } from './rig-settings.ts';
+import { sourcesOf } from './settings-sources.ts';
+
+export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresses' | 'imageInputs'> {
+  /** The image of the running cluster, which stays until `down`; `null` if no cluster runs. */
+  readonly runningImage: string | null;
+}
+
+/**
+ * Reports which saved settings apply, and changes nothing.
+ *
+ * @throws {UsageError} if a setting is invalid, or would change a running cluster
+ */
+export function planStart(options: Readonly<Record<string, unknown>>, output: Output): StartPlan {
+  const sources = sourcesOf(options, process.env).map(withImagePath);
+  const { name } = readSettings(sources);
+  const rig = readRig(name) ?? readFormerRig(name);
+  const running = membersOf(name).length === 0 ? null : readRig(name);
+  const config = running === null ? null : readConfig(name);
+  const saved = readSaved(name, rig, options['reset'] === true);
+  const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
+  const runningImage = config?.['image'] ?? null;
+
+  if (runningImage !== null) {
+    refuseOtherImage(merged, saved, runningImage, warn);
+    return { ...saved, ...merged, runningImage };
+  }
+  const inherited = asOptions(merged.inherited);
+  if (inherited !== '' && !output.quiet && !output.json) warn(`using saved settings: ${inherited} (--unset NAME or --reset forgets them)`);
+  // Earlier releases recorded only the tag of a custom image, not the path of its archive.
+  if (rig !== null && !rig.image.startsWith('regent-node:') && (merged.settings.image ?? saved.settings['image']) === undefined)
+    warn(`this cluster last ran the image ${rig.image}, and now gets the default image; pass --image FILE to use your own`);
+  // An address that the user has changed or dropped must not come back as the previous one.
+  const addresses = Object.entries(saved.addresses).filter(
+    ([flag]) => options['reset'] !== true && saved.settings[flag] === merged.explicit[flag],
+  );
+  return { ...merged, runningImage, addresses: Object.fromEntries(addresses), imageInputs: readImageInputs(merged, saved, warn) };
+}
+
+/** Called once the settings have proved usable, so that a refused `up` leaves the saved ones unchanged. */
+export function savePlan({ settings, explicit, addresses, imageInputs }: StartPlan): void {
+  // The number of agents may come from an interrupted `up`, and the shared storage depends on it.
+  const agents = settings.agents === readSettings([]).agents ? {} : { agents: String(settings.agents) };
+  writeSavedSettings(rigPaths(settings.name), { settings: { ...explicit, ...agents }, addresses, imageInputs });
+}
+
+/** `image` is a path only for `up`, and the next `up` may run in another folder. */
+function withImagePath(source: SettingSource): SettingSource {
+  const { image = '' } = source.values;
+  return image === '' ? source : { ...source, values: { ...source.values, image: resolve(image) } };
+}
+
+function readSaved(name: string, rig: RigDescription | null, isReset: boolean): SavedSettings {
+  try {
+    return readSavedSettings(rigPaths(name), rig);
+  } catch (error) {
+    if (isReset) return nothingSaved;
+    throw error;
+  }
+}
+
+function valuesInEffect(rig: RigDescription | null, config: SettingValues | null): SettingSource['values'] {
+  if (rig === null) return {};
+  // The two files are compared by content, in `refuseOtherImage`.
+  const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => flag !== 'image' && flag !== 'requirements');
+  return {
+    ...Object.fromEntries(flags.map((flag) => [flag, config?.[flag]])),
+    ...(rig.mesos === 'embedded' && { mesos: undefined }),
+    agents: String(rig.agents.length),
+    pool: rig.pool,
+    'calico-bin': rig.calicoBinDir,
+  };
+}
+
+function refuseOtherImage(
+  { settings, inherited }: MergedSettings,
+  saved: SavedSettings,
+  tag: string,
+  warn: (message: string) => void,
+): void {
+  const { name } = settings;
+  for (const flag of ['requirements', 'image'] as const) {
+    const path = settings[flag];
+    const used = saved.imageInputs[flag];
+    if (flag in inherited && !isFile(path ?? '')) continue;
+    if (path === undefined ? used === undefined : readImageInput(flag, path) === used) continue;
+    if (flag === 'image' && path !== undefined && used === undefined && imageArchive(path).tag === tag) continue;
+    if (!(flag in inherited))
+      throw new UsageError(`--${flag}: cannot change the image while the cluster ${name} is running`, { next: restartToApply(name) });
+    warn(`${path} has changed, but the running cluster keeps its image. ${restartToApply(name)}`);
+  }
+}
+
+function readImageInputs({ settings, inherited }: MergedSettings, saved: SavedSettings, warn: (message: string) => void): SettingValues {
+  const { image, requirements } = settings;
+  if (image !== undefined && requirements !== undefined)
+    throw new UsageError('--requirements cannot be combined with --image', { next: 'Omit one of them, or drop a saved one with --unset.' });
+  if (image !== undefined) return { image: readImageInput('image', image) };
+  if (requirements === undefined) return {};
+  if ('requirements' in inherited && 'requirements' in saved.imageInputs && !isFile(requirements)) {
+    warn(`${requirements} no longer exists; using its saved copy`);
+    return saved.imageInputs;
+  }
+  return { requirements: readImageInput('requirements', requirements) };
+}
+
+function readImageInput(flag: 'requirements' | 'image', path: string): string {
+  if (flag === 'image') return imageArchive(path).id;
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    throw new UsageError(`--requirements: ${path} cannot be read`, { cause, next: 'Pass a file with one package per line.' });
+  }
+}
+
+/** The values that differ from their defaults, as they would be typed. Credentials in a URL are hidden. */
+function asOptions(values: SettingValues): string {
+  return savedSpecs
+    .flatMap(({ flag, placeholder, fallback }) => {
+      const value = values[flag];
+      if (value === undefined || value === String(fallback)) return [];
+      if (placeholder === '') return value === 'true' ? `--${flag}` : `--no-${flag}`;
+      return `--${flag} ${quote(value.replace(/\/\/.*@/, '//'))}`;
+    })
+    .join(' ');
+}
