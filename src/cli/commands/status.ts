@@ -1,50 +1,41 @@
 import { statfsSync } from 'node:fs';
 import { createDockerEngine } from '../../adapters/docker/engine.ts';
-import { sayDecision } from '../../domain/decisions.ts';
 import { RegentError } from '../../domain/errors.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
 import { createEtcdJsonClient } from '../../clients/etcd-json.ts';
 import type { RigDescription } from '../../rig/description.ts';
-import { partStates, type PartState } from '../../rig/part-states.ts';
-import { daemonServices, isDaemon, serviceNames, servicePid } from '../../rig/services.ts';
+import { partStates } from '../../rig/part-states.ts';
+import { daemonServices, serviceNames, servicePid } from '../../rig/services.ts';
 import { servicesFolder } from '../../rig/up.ts';
 import { readCluster, socketPath } from '../cluster-files.ts';
 import { readStatus } from '../daemon-client.ts';
 import { enginePings } from '../engine-pings.ts';
-import { table, type Output } from '../output.ts';
+import { labUrl } from '../addresses.ts';
+import type { Output } from '../output.ts';
+import { statusText, type Problem, type StatusReport } from '../status-text.ts';
 import { hint } from '../../domain/hint.ts';
-import { daysSince, oldAfterDays, sayAge } from './image.ts';
-
-interface Shown {
-  readonly status: ClusterStatus;
-  readonly processes: readonly { readonly role: string; readonly pid: number | null }[];
-  /** The rig's own Mesos masters and ZooKeeper servers, and what they say that they are. */
-  readonly masters: readonly PartState[];
-  readonly zookeeper: readonly PartState[];
-  /** When the image was made that new containers get; `null` where the engine does not say. */
-  readonly imageMade: Date | null;
-  /** What is wrong with the rig though the daemon may not have come upon it yet. */
-  readonly problems: readonly string[];
-}
+import { daysSince, oldAfterDays } from './image.ts';
 
 /** Below it the shared storage takes nothing more, and soon the parts that write (etcd, the engine) fail. */
 const littleSpaceMib = 2_048;
 
 export async function status(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const name = String(options['name']);
-  const show = async (): Promise<Shown> => {
-    const { rig } = readCluster(name);
+  const show = async (): Promise<StatusReport> => {
+    const { rig, settings } = readCluster(name);
     const services = servicesFolder(rig);
     const answer = await readStatus(socketPath(name));
     if (answer === null) throw await silence(rig, services);
     const processes = serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) }));
-    const silent = (await enginePings(rig.dockerHost, pingMs)) ? [] : ['the Docker engine does not answer'];
+    const silent = (await enginePings(rig.dockerHost, pingMs))
+      ? []
+      : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }];
     const [masters, zookeeper] = await Promise.all([partStates(rig, 'master'), partStates(rig, 'zookeeper')]);
     const imageMade = await createDockerEngine(rig.dockerHost, pingMs)
       .imageMade(rig.image)
       .catch(() => null);
     return {
       status: answer,
+      url: labUrl({ listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'], hostNames: settings['host-names']?.split(',') }),
       processes,
       masters,
       zookeeper,
@@ -52,9 +43,10 @@ export async function status(options: Readonly<Record<string, unknown>>, output:
       problems: [...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade), ...silent],
     };
   };
-  const print = (shown: Shown): void => {
-    const { status: answer, ...others } = shown;
-    output.out(output.json ? `${JSON.stringify({ ...answer, ...others })}\n` : render(shown));
+  const print = (shown: StatusReport): void => {
+    const { status: answer, url: _url, problems, ...others } = shown;
+    const document = { ...answer, ...others, problems: problems.map(({ message }) => message) };
+    output.out(output.json ? `${JSON.stringify(document)}\n` : statusText(shown, options['verbose'] === true));
   };
   if (options['watch'] !== true) {
     print(await show());
@@ -79,20 +71,29 @@ export async function status(options: Readonly<Record<string, unknown>>, output:
 }
 
 /** What makes two answers differ for a reader: the daemon's memory, which is never twice the same, does not. */
-const textOf = (shown: Shown): string => JSON.stringify({ ...shown, status: { ...shown.status, memoryBytes: 0 } });
+const textOf = (shown: StatusReport): string => JSON.stringify({ ...shown, status: { ...shown.status, memoryBytes: 0 } });
 
 export function problemsOf(
-  processes: Shown['processes'],
+  processes: StatusReport['processes'],
   disk: { readonly path: string; readonly freeMib: number },
   imageMade: Date | null = null,
-): readonly string[] {
+): readonly Problem[] {
   const dead = processes.filter(({ pid }) => pid === null).map(({ role }) => role);
   return [
-    ...(dead.length === 0 ? [] : [`not running: ${dead.join(', ')}`]),
-    ...(disk.freeMib >= littleSpaceMib ? [] : [`only ${disk.freeMib} MiB are free on the disk of ${disk.path}`]),
+    ...(dead.length === 0
+      ? []
+      : [{ message: `not running: ${dead.join(', ')}`, fix: `Check \`./regent logs ${dead[0]}\`, then run \`./regent up\`.` }]),
+    ...(disk.freeMib >= littleSpaceMib
+      ? []
+      : [
+          {
+            message: `only ${disk.freeMib} MiB are free on the disk of ${disk.path}`,
+            fix: `Free up space: the shared storage needs ${littleSpaceMib} MiB.`,
+          },
+        ]),
     ...(imageMade === null || daysSince(imageMade) < oldAfterDays
       ? []
-      : [`the node image is ${daysSince(imageMade)} days old: \`./regent image --renew\` brings Debian's updates`]),
+      : [{ message: `the node image is ${daysSince(imageMade)} days old: \`./regent image --renew\` installs Debian's updates` }]),
   ];
 }
 
@@ -105,16 +106,16 @@ async function silence({ name, infraEtcd }: RigDescription, services: string): P
       () => false,
     ))
   ) {
-    return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} does not answer, nor does the infra etcd that it works with`, {
-      next: `Look at ${hint('logs infra-etcd', name)}.`,
+    return new RegentError('REGENT_NO_DAEMON', `the daemon and the infra etcd of ${name} are not responding`, {
+      next: `Check ${hint('logs infra-etcd', name)}.`,
     });
   }
   if (daemonServices(services).every((daemon) => servicePid(services, daemon) === null))
-    return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} does not run`, {
-      next: `Run ${hint('up', name)} to start it, or ${hint('logs daemon', name)}.`,
+    return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is not running`, {
+      next: `Run ${hint('up', name)} to start it, or check ${hint('logs daemon', name)}.`,
     });
-  return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} runs, but does not answer`, {
-    next: `It may be starting or frozen: try again, or look at ${hint('logs daemon', name)}.`,
+  return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is running but not responding`, {
+    next: `It may be starting or frozen. Try again, or check ${hint('logs daemon', name)}.`,
   });
 }
 
@@ -123,48 +124,4 @@ const pingMs = 2_000;
 function freeMibOf(path: string): number {
   const { bavail, bsize } = statfsSync(path);
   return Math.floor((bavail * bsize) / 1_048_576);
-}
-
-/** Nothing where there is only one. */
-export function daemonsLine(processes: Shown['processes'], inCharge: number): readonly string[] {
-  const daemons = processes.filter(({ role }) => isDaemon(role));
-  const said = daemons.map(({ role, pid }) => `${role} ${pid === null ? 'does not run' : pid === inCharge ? 'is in charge' : 'stands by'}`);
-  return daemons.length < 2 ? [] : [`  ${said.join(', ')}`];
-}
-
-const statesLine = (parts: readonly PartState[]): readonly string[] =>
-  parts.length < 2 ? [] : [`  ${parts.map(({ role, state }) => `${role} ${state}`).join(', ')}`];
-
-function render({ status: cluster, processes, masters, zookeeper, problems, imageMade }: Shown): string {
-  const rows = [...cluster.containers]
-    .sort((a, b) => ((a.name ?? '~') < (b.name ?? '~') ? -1 : 1))
-    .map(({ name, state, agent, address, etcdMember, sinceMs, taskId }) => [
-      name ?? '-',
-      state,
-      agent ?? '-',
-      address ?? '-',
-      etcdMember,
-      `${Math.round((Date.now() - sinceMs) / 1000)} s`,
-      taskId,
-    ]);
-  const { heartbeatMs, electionMs, because } = cluster.electionTimes;
-  return [
-    `${cluster.name}: ${cluster.whole ? 'whole' : 'not whole'}${problems.map((problem) => `; ${problem}`).join('')}`,
-    ...cluster.state.split('; ').map((part) => `  ${part}`),
-    ...(imageMade === null ? [] : [`  image ${sayAge(imageMade)}`]),
-    ...daemonsLine(processes, cluster.pid),
-    ...statesLine(masters),
-    ...statesLine(zookeeper),
-    '',
-    table([['NAME', 'STATE', 'AGENT', 'ADDRESS', 'ETCD', 'SINCE', 'TASK'], ...rows]),
-    '',
-    `etcd elects after ${electionMs} to ${2 * electionMs} ms without a heartbeat, which comes every ${heartbeatMs} ms: ${because}`,
-    ...(cluster.whole ? [] : cluster.waitingFor.map((text) => `waiting: ${text}`)),
-    ...cluster.distrusted,
-    ...cluster.starved,
-    ...cluster.snapshots.slice(0, 1).map(({ revision, takenAt }) => `newest snapshot of etcd: revision ${revision}, taken at ${takenAt}`),
-    'decisions:',
-    ...cluster.decisions.slice(-10).map((decision) => `  ${sayDecision(decision)}`),
-    '',
-  ].join('\n');
 }

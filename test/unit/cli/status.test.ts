@@ -1,29 +1,82 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { daemonsLine, problemsOf } from '../../../src/cli/commands/status.ts';
+import { problemsOf } from '../../../src/cli/commands/status.ts';
+import { statusText, type StatusReport } from '../../../src/cli/status-text.ts';
+import type { ClusterStatus } from '../../../src/domain/status.ts';
 
-test('status names the parts that do not run, and a disk that is nearly full', () => {
-  assert.deepEqual(problemsOf([{ role: 'dockerd', pid: 1 }], { path: '/state', freeMib: 5_000 }), []);
-  assert.deepEqual(problemsOf([{ role: 'dockerd', pid: null }], { path: '/state', freeMib: 7 }), [
-    'not running: dockerd',
-    'only 7 MiB are free on the disk of /state',
-  ]);
+const healthy: ClusterStatus = {
+  name: 'ops',
+  size: 3,
+  state: 'serving.session.subscribed',
+  whole: true,
+  frameworkId: 'f',
+  leader: 'task-1',
+  containers: [
+    {
+      name: 'ops-0',
+      taskId: 'task-1',
+      state: 'alive.member.leader.hostingJupyter',
+      agent: 'agent2',
+      address: '10.60.0.1',
+      containerId: 'c',
+      etcdMember: 'leader',
+      sinceMs: Date.now(),
+    },
+  ],
+  exposure: { epoch: 1, container: 'task-1' },
+  decisions: [],
+  waitingFor: [],
+  distrusted: [],
+  electionTimes: { heartbeatMs: 50, electionMs: 500, because: 'election-ms is set' },
+  snapshots: [],
+  starved: [],
+  inspector: null,
+  memoryBytes: 1,
+  pid: 8,
+};
+const disk = { path: '/state', freeMib: 5_000 };
+
+function text(status: Partial<ClusterStatus>, host: Partial<StatusReport> = {}, verbose = false): string {
+  const quiet = { url: 'https://lab:8888/lab', processes: [], masters: [], zookeeper: [], imageMade: null, problems: [] };
+  return statusText({ ...quiet, ...host, status: { ...healthy, ...status } }, verbose);
+}
+
+test('status opens with health, URL and leader', () => {
+  assert.match(text({}), /^Cluster +ops: healthy\nJupyter +https:\/\/lab:8888\/lab\nLeader +ops-0 on agent2\n\nNAME/);
+  assert.match(text({ whole: false }), /ops: degraded/);
+  assert.match(text({ whole: false, state: 'paused.holding' }), /ops: paused/);
+  assert.match(text({ whole: false, leader: null, exposure: { epoch: 2, container: null } }), /ops: unavailable\n.*\nLeader +none/);
+  assert.match(text({}, { processes: [{ role: 'gateway', pid: null }] }), /ops: unavailable/);
 });
 
-test('status says when the node image lacks a month of updates, and how to have them', () => {
-  const disk = { path: '/state', freeMib: 5_000 };
+test('raw state paths appear only with --verbose', () => {
+  assert.doesNotMatch(text({}), /serving\.|alive\./);
+  assert.match(text({}, {}, true), /alive\.member\.leader\.hostingJupyter.*task-1[^]*serving\.session\.subscribed/);
+});
+
+test('stopped services and a nearly full disk are listed with their fixes, above the containers', () => {
+  assert.deepEqual(problemsOf([{ role: 'dockerd', pid: 1 }], disk), []);
+  const shown = text({}, { problems: problemsOf([{ role: 'dockerd', pid: null }], { ...disk, freeMib: 7 }) });
+  assert.match(shown, /ops: serving, with problems/);
+  assert.match(
+    shown,
+    /Problems:\n.*not running: dockerd.*regent logs dockerd.*\n.*only 7 MiB are free on the disk of \/state\. Free.*\n\nNAME/,
+  );
+});
+
+test('an image older than a month is reported with the command that renews it', () => {
   const daysAgo = (days: number): Date => new Date(Date.now() - days * 86_400_000);
   assert.deepEqual(problemsOf([], disk, daysAgo(29)), []);
-  assert.match(String(problemsOf([], disk, daysAgo(31))), /31 days old: `\.\/regent image --renew`/);
+  assert.match(text({}, { problems: problemsOf([], disk, daysAgo(31)) }), /31 days old: `\.\/regent image --renew`/);
 });
 
-test('which daemon is in charge is said where there are several', () => {
-  const daemons = [
+test('the active daemon is shown if there are several', () => {
+  const processes = [
     { role: 'daemon', pid: 7 },
     { role: 'daemon-2', pid: 8 },
     { role: 'daemon-3', pid: null },
     { role: 'dockerd', pid: 1 },
   ];
-  assert.deepEqual(daemonsLine(daemons, 8), ['  daemon stands by, daemon-2 is in charge, daemon-3 does not run']);
-  assert.deepEqual(daemonsLine(daemons.slice(2), 8), []);
+  assert.match(text({}, { processes }), /^ {2}daemon standby, daemon-2 active, daemon-3 stopped$/m);
+  assert.doesNotMatch(text({}, { processes: processes.slice(2) }), /daemon/);
 });

@@ -1,0 +1,110 @@
+/** `status` as text: health, URL, leader and problems first, details below. */
+import { sayDecision } from '../domain/decisions.ts';
+import type { ClusterStatus } from '../domain/status.ts';
+import type { PartState } from '../rig/part-states.ts';
+import { isDaemon } from '../rig/services.ts';
+import { daysSince } from './commands/image.ts';
+import { table } from './output.ts';
+
+export interface Problem {
+  readonly message: string;
+  /** Absent if the message includes it. */
+  readonly fix?: string;
+}
+
+export interface StatusReport {
+  readonly status: ClusterStatus;
+  /** Jupyter's URL, without the token. */
+  readonly url: string;
+  readonly processes: readonly { readonly role: string; readonly pid: number | null }[];
+  /** The embedded Mesos masters and ZooKeeper servers, with the roles that they report. */
+  readonly masters: readonly PartState[];
+  readonly zookeeper: readonly PartState[];
+  /** Build date of the node image; `null` if Docker does not report it. */
+  readonly imageMade: Date | null;
+  /** Problems of the host, which the daemon may not have noticed. */
+  readonly problems: readonly Problem[];
+}
+
+/** @param verbose adds raw state paths, task ids and election timing */
+export function statusText(report: StatusReport, verbose: boolean): string {
+  const { status, url, processes, masters, zookeeper, imageMade } = report;
+  const leader = status.containers.find(({ taskId }) => taskId === status.leader);
+  const problems = [
+    ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
+    ...status.waitingFor,
+    ...status.distrusted,
+    ...status.starved,
+  ];
+  const [snapshot] = status.snapshots;
+  const { heartbeatMs, electionMs, because } = status.electionTimes;
+  const sections = [
+    [
+      `Cluster   ${status.name}: ${healthOf(report)}`,
+      `Jupyter   ${url}`,
+      `Leader    ${leader === undefined ? 'none' : `${leader.name ?? leader.taskId} on ${leader.agent ?? 'an unknown agent'}`}`,
+    ],
+    section(
+      'Problems:',
+      problems.map((problem) => `- ${problem}`),
+    ),
+    [containerTable(status, verbose)],
+    [
+      `Snapshot  ${snapshot === undefined ? 'none yet' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
+      ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
+      ...(verbose ? [`Election  timeout ${electionMs} ms, heartbeat ${heartbeatMs} ms (${because})`] : []),
+    ],
+    section('Control plane:', [daemonRoles(processes, status.pid), masters, zookeeper].flatMap(rolesLine)),
+    section('States:', verbose ? status.state.split('; ') : []),
+    section('Recent events:', status.decisions.slice(-10).map(sayDecision)),
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
+}
+
+function healthOf({ status, processes, problems }: StatusReport): string {
+  if (processes.some(({ role, pid }) => role === 'gateway' && pid === null)) return 'unavailable';
+  if (status.state.startsWith('paused')) return 'paused';
+  if (!status.whole) return status.exposure.container === null ? 'unavailable' : 'degraded';
+  return problems.length + status.distrusted.length + status.starved.length === 0 ? 'healthy' : 'serving, with problems';
+}
+
+function section(title: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];
+}
+
+function containerTable({ containers }: ClusterStatus, verbose: boolean): string {
+  const rows = containers
+    .toSorted((a, b) => ((a.name ?? '~') < (b.name ?? '~') ? -1 : 1))
+    .map(({ name, state, agent, address, etcdMember, sinceMs, taskId }) => [
+      name ?? '-',
+      verbose ? state : stateLabel(state),
+      agent ?? '-',
+      address ?? '-',
+      etcdMember,
+      `${Math.round((Date.now() - sinceMs) / 1000)} s`,
+      ...(verbose ? [taskId] : []),
+    ]);
+  return table([['NAME', 'STATE', 'AGENT', 'ADDRESS', 'ETCD', 'SINCE', ...(verbose ? ['TASK'] : [])], ...rows]);
+}
+
+/** The innermost state of the first region, in words: `alive.member.hostingJupyter` is "hosting jupyter". */
+function stateLabel(path: string): string {
+  const innermost = path.replace(/;.*/, '').replace(/.*\./, '');
+  return innermost.replace(/[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`);
+}
+
+interface Role {
+  readonly role: string;
+  readonly state: string;
+}
+
+function daemonRoles(processes: StatusReport['processes'], activePid: number): readonly Role[] {
+  return processes
+    .filter(({ role }) => isDaemon(role))
+    .map(({ role, pid }) => ({ role, state: pid === null ? 'stopped' : pid === activePid ? 'active' : 'standby' }));
+}
+
+/** A service with one instance has no roles to show. */
+function rolesLine(instances: readonly Role[]): readonly string[] {
+  return instances.length < 2 ? [] : [instances.map(({ role, state }) => `${role} ${state}`).join(', ')];
+}
