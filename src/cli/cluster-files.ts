@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { MachineError, RegentError } from '../domain/errors.ts';
 import { hint } from '../domain/hint.ts';
-import { readRig, rigPaths, type RigDescription } from '../rig/description.ts';
+import { readRig, requireKnownState, rigPaths, type RigDescription } from '../rig/description.ts';
 import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../rig/saved-settings.ts';
 import { settingSpecs, type Settings } from '../domain/settings.ts';
 
@@ -29,6 +29,7 @@ export function requireRoot(): void {
 /** The cluster of that name on this machine. */
 export function readCluster(name: string): ClusterFiles {
   requireRoot();
+  requireKnownState(name);
   const rig = readRig(name);
   const settings = readConfig(name);
   if (rig === null || settings === null) {

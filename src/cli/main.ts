@@ -114,7 +114,7 @@ export function makeProgram(finish: (status: number) => void): Command {
     .description('stop the cluster; keep its data, settings and logs')
     .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
     .option('--yes', 'do not ask before --purge')
-    .option('--force', 'stop even if the framework cannot be removed from your own Mesos')
+    .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
     .action(act(async (_, options, output) => (await import('./commands/down.ts')).down(options, output)));
 
@@ -232,7 +232,7 @@ export function makeProgram(finish: (status: number) => void): Command {
     .description('stop the local infrastructure and everything in it; keep the data')
     .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
     .option('--yes', 'do not ask before --purge')
-    .option('--force', 'stop even if the framework cannot be removed from your own Mesos')
+    .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent rig down --purge')
     .action(act(async (_, options, output) => (await import('./commands/rig.ts')).rigDown(options, output)));
 

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
 import { membersOf } from '../rig/cgroups.ts';
-import { readFormerRig, readRig, rigPaths, type RigDescription } from '../rig/description.ts';
+import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../rig/description.ts';
 import {
   isFile,
   nothingSaved,
@@ -34,6 +34,7 @@ export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresse
 export function planStart(options: Readonly<Record<string, unknown>>, output: Output): StartPlan {
   const sources = sourcesOf(options, process.env).map(withImagePath);
   const { name } = readSettings(sources);
+  requireKnownState(name);
   const rig = readRig(name) ?? readFormerRig(name);
   const running = membersOf(name).length === 0 ? null : readRig(name);
   const config = running === null ? null : readConfig(name);

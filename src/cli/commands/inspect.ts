@@ -67,7 +67,7 @@ export async function inspectorUrl(name: string, purpose: 'look' | 'control' = '
     throw new RegentError('REGENT_NO_INSPECTOR', `the inspector of ${name} is not running`, {
       next: `Check ${hint('logs daemon', name)}, or run ${hint('down', name)} and ${hint('up --inspect 127.0.0.1:0', name)}.`,
     });
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name) });
+  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
   try {
     const token = await store.secret(purpose === 'look' ? 'inspector-token' : 'control-token', () =>
       Promise.reject(new RegentError('REGENT_NOT_UP', 'the inspector has no token yet', { next: 'Run `./regent up`.' })),

@@ -5,6 +5,7 @@ import { createEtcdJsonClient } from '../../clients/etcd-json.ts';
 import type { RigDescription } from '../../rig/description.ts';
 import { partStates } from '../../rig/part-states.ts';
 import { daemonServices, serviceNames, servicePid } from '../../rig/services.ts';
+import { storageProblems } from '../../rig/storage-health.ts';
 import { servicesFolder } from '../../rig/up.ts';
 import { readCluster, socketPath } from '../cluster-files.ts';
 import { readStatus } from '../daemon-client.ts';
@@ -33,6 +34,7 @@ export async function status(options: Readonly<Record<string, unknown>>, output:
     const imageMade = await createDockerEngine(rig.dockerHost, pingMs)
       .imageMade(rig.image)
       .catch(() => null);
+    const warnings = [...(await storageProblems(rig)), ...(answer.etcdWarnings ?? [])];
     return {
       status: answer,
       url: labUrl({ listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'], hostNames: settings['host-names']?.split(',') }),
@@ -40,7 +42,11 @@ export async function status(options: Readonly<Record<string, unknown>>, output:
       masters,
       zookeeper,
       imageMade,
-      problems: [...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade), ...silent],
+      problems: [
+        ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade),
+        ...silent,
+        ...warnings.map((message) => ({ message })),
+      ],
     };
   };
   const print = (shown: StatusReport): void => {

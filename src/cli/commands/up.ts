@@ -6,7 +6,7 @@ import { createClusterStore } from '../../adapters/store/cluster-store.ts';
 import { exposureSigner } from '../../adapters/store/exposure-key.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { inspectorPath, memoryByDefault, parseInspect, parseListen, type Settings } from '../../domain/settings.ts';
-import { lastOfFormer, type Snapshot } from '../../domain/snapshots.ts';
+import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
 import type { RigDescription } from '../../rig/description.ts';
 import { readRig, rigPaths } from '../../rig/description.ts';
@@ -16,6 +16,7 @@ import { infraEtcdOf } from '../../rig/infra-etcd.ts';
 import { mesosCredentials } from '../../rig/mesos-credentials.ts';
 import { daemonNames } from '../../rig/settings.ts';
 import { measureStalls } from '../../rig/stalls.ts';
+import { storageProblems } from '../../rig/storage-health.ts';
 import { servicesFolder, upRig } from '../../rig/up.ts';
 import { checkCertificate, makeCertificate, ownCertificate } from '../certificate.ts';
 import { configPath, keyPath, noteSize, socketPath, writeConfig } from '../cluster-files.ts';
@@ -108,19 +109,11 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
   progress.end();
   const token = await readToken(rig, keyPath(name));
   const inspector = status.inspector === null ? null : await inspectorUrl(name);
-  report(output, rig, daemonSettings, status, token, inspector, Math.round(performance.now() - startedMs));
-  const lost = keysLeftBehind(status, startedAtMs);
-  if (lost !== undefined && !output.json)
-    output.out(
-      `\nThe etcd of this cluster is a new one. ${hint('recover --snapshot former --yes', name)} gives it the keys that the one before ` +
-        `had at ${lost.takenAt}.\n`,
-    );
+  for (const problem of [...(await storageProblems(rig)), ...(status.etcdWarnings ?? [])]) warn(`warning: ${problem}`);
+  // An earlier restore was reported by the `up` that waited for it.
+  const etcdRestore = status.etcdRestore != null && status.etcdRestore.atMs >= startedAtMs ? status.etcdRestore : null;
+  report(output, rig, daemonSettings, status, etcdRestore, token, inspector, Math.round(performance.now() - startedMs));
   return 0;
-}
-
-/** The snapshot of an etcd cluster that ended before this `up`, as in a power loss; none where that cluster goes on. */
-function keysLeftBehind({ containers, snapshots }: ClusterStatus, sinceMs: number): Snapshot | undefined {
-  return containers.every((container) => container.sinceMs >= sinceMs) ? lastOfFormer(snapshots) : undefined;
 }
 
 const certificateFolder = (name: string): string => join(rigPaths(name).state, 'tls');
@@ -240,7 +233,7 @@ async function awaitWhole(rig: RigDescription, progress: Progress): Promise<Clus
 
 /** The token is a secret of the store; an account that may read the key file may have it. */
 export async function readToken(rig: RigDescription, keyFile: string): Promise<string> {
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile });
+  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile, readOnly: true });
   return store.secret('jupyter-token', () =>
     Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
   );
@@ -251,6 +244,7 @@ function report(
   rig: RigDescription,
   settings: Settings,
   status: ClusterStatus,
+  etcdRestore: EtcdRestore | null,
   token: string,
   inspector: string | null,
   tookMs: number,
@@ -270,6 +264,7 @@ function report(
         inspectorUrl: inspector,
         dockerHost: rig.dockerHost,
         nodes,
+        etcdRestore,
         tookMs,
       }) + '\n',
     );
@@ -279,6 +274,7 @@ function report(
   output.out(
     [
       '',
+      ...(etcdRestore === null ? [] : [...describeRestore(etcdRestore), '']),
       `Jupyter    ${jupyterUrl}`,
       ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
       ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
