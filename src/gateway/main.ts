@@ -135,6 +135,7 @@ const follower = new ExposureFollower({
   id: values.id,
   leaseTtlSeconds: 3,
   log,
+  drain: () => proxy.drain(),
   act: (exposure) => {
     proxy.moved();
     log(exposure.container === null ? 'closed' : 'open', { ...exposure });
