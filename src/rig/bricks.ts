@@ -61,7 +61,8 @@ export function accepts(address: string, port: number): Promise<boolean> {
       resolve(answer);
     };
     socket.once('connect', end(true));
-    socket.once('timeout', end(false));
+    // After this process was busy, timers fire before pending I/O events, so let a completed connection be reported first.
+    socket.once('timeout', () => setImmediate(end(false)));
     socket.once('error', end(false));
   });
 }
