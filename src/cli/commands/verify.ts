@@ -1,3 +1,4 @@
+import { staleProcessesIn } from '../../acceptance/stale-processes.ts';
 import { starvedIn } from '../../acceptance/starvation.ts';
 import { verifyWorld, type ConditionResult } from '../../acceptance/conditions.ts';
 import { storageWarnings } from '../../rig/storage-health.ts';
@@ -8,9 +9,9 @@ import type { Output } from '../output.ts';
 export async function verify(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const world = await openRigWorld(String(options['name']));
   try {
-    const [conditions, starved] = await Promise.all([verifyWorld(world), starvedIn(world)]);
+    const [conditions, starved, stale] = await Promise.all([verifyWorld(world), starvedIn(world), staleProcessesIn(world)]);
     const ok = conditions.every((condition) => condition.ok);
-    const warnings = storageWarnings(readCluster(world.name).rig);
+    const warnings = [...storageWarnings(readCluster(world.name).rig), ...stale];
     const lines = [...conditions.map(line), ...starved, ...warnings.map((warning) => `warning: ${warning}`)];
     output.out(output.json ? `${JSON.stringify({ ok, conditions, starved, warnings })}\n` : `${lines.join('\n')}\n`);
     return ok ? 0 : 1;
