@@ -56,6 +56,9 @@ export const limits = {
 
   /** A closing that is confirmed by no gateway: their leases are shorter than this. */
   gatewayFollowMs: 8_000,
+  /** A drain that lasts this long probes the old leader; and the timeout of that probe. */
+  drainProbeAfterMs: 50,
+  drainProbeMs: 300,
   /**
    * For one try to end Jupyter; before the next; how many that find the container answering and Jupyter running; how many unanswered looks.
    */
@@ -118,7 +121,11 @@ export const limits = {
   snapshotEveryMs: 600_000,
   snapshotAgainMs: 30_000,
   snapshotMs: 30_000,
-  restoreMs: 120_000,
+  restoreMs: 600_000,
+
+  /** Between two checks of the certificates while paused, and for one check. They live for an hour. */
+  renewEveryMs: 60_000,
+  renewMs: 20_000,
 
   /** For one probe of the shared storage, and between two: within 10 s `status` says what a user feels. */
   storageProbeMs: 6_000,
