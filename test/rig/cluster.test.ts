@@ -230,8 +230,8 @@ describe('a cluster on the rig', { concurrency: 1 }, () => {
     }
   });
 
-  test('the page on fault tolerance shows what a cluster prints', () => {
-    const seen = seenOn('docs/fault-tolerance.md').find(({ commands }) => commands.includes('kill-zookeeper'));
+  test('the performance page shows what a cluster prints', () => {
+    const seen = seenOn('docs/performance.md').find(({ commands }) => commands.includes('kill-zookeeper'));
     const { commands, shown } = seen ?? assert.fail('the page shows no kill-zookeeper');
     const forms = shown.split('\n').map(formOf);
     const output = outputOf(commands.replace('--count 3', '--count 1'), name);

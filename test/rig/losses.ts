@@ -109,7 +109,7 @@ function assertOthers(nodes: readonly Node[], before: readonly Node[]): void {
 }
 
 /** Every process of the rig and of its containers at once; what forks meanwhile, too. */
-async function losePower(name: string): Promise<void> {
+export async function losePower(name: string): Promise<void> {
   const isDark = (): boolean => {
     const left = membersOf(name);
     for (const pid of left) {
@@ -125,7 +125,7 @@ async function losePower(name: string): Promise<void> {
 }
 
 /** Takes away what no machine has after its start: mounts, namespaces, links, control groups and what was in /run. */
-async function startMachineAnew(name: string): Promise<void> {
+export async function startMachineAnew(name: string): Promise<void> {
   const { run, state } = rigPaths(name);
   for (const folder of [run, state]) await unmountUnder(folder);
   for (const namespace of namespacesOf(name)) await tryCommand('ip', ['netns', 'delete', namespace]);
