@@ -117,3 +117,29 @@ test('one moment, exported and opened again', async () => {
     await opened.end();
   }
 });
+
+for (const release of ['8e28db5', 'ebfde5d']) {
+  test(`a recording of ${release} shows its failover in every view`, async () => {
+    const opened = await inspectFile(join(root, `test/fixtures/interfaces/${release}.recording.jsonl.gz`));
+    try {
+      await using reader = await Visitor.open(browser, opened.url);
+      await reader.ready();
+      const { page } = reader;
+      await page.getByText('All is whole').waitFor();
+      await page.locator('.container', { hasText: /hosting Jupyter/i }).waitFor();
+      await reader.show('Incidents');
+      await page.locator('.view').getByText('SIGKILL to the leader').first().waitFor();
+      await reader.show('Story');
+      await page.locator('.story-line', { hasText: '(s0-i1) is lost' }).getByTitle('Go to this moment').click();
+      await reader.show('Cluster');
+      await page.getByText('2 of 3 containers are members').waitFor();
+      await reader.show('Statechart');
+      await page.getByRole('application').waitFor();
+      await reader.show('Sequence');
+      await page.locator('.sequence [aria-current="true"]').waitFor();
+      reader.assertClean();
+    } finally {
+      await opened.end();
+    }
+  });
+}

@@ -8,6 +8,7 @@ import type { Clock } from './clock.ts';
 import { createFactsTeller } from './facts-teller.ts';
 import { createFeed, headerOf, type Feed } from './feed.ts';
 import { feedVersion, type KeyFrame, type RecordingHeader, type RecordingLine, type Seq } from './feed-format.ts';
+import { fromVersion1 } from './format/version-1.ts';
 import { createRedactor } from './plain.ts';
 import { createXStateSource } from './xstate-source.ts';
 
@@ -114,6 +115,7 @@ export async function openRecording(path: string, onCut?: (says: string) => void
   let header: RecordingHeader | undefined;
   let feed: Feed | undefined;
   const definitions: Parameters<Feed['define']>[0][] = [];
+  let format: number = feedVersion;
   let number = 0;
   let text: Readable | undefined;
   try {
@@ -121,12 +123,15 @@ export async function openRecording(path: string, onCut?: (says: string) => void
     for await (const line of createInterface({ input: text, crlfDelay: Infinity })) {
       number += 1;
       if (line === '') continue;
-      const entry = entryOf(line);
+      const entry: RecordingLine = format === 1 ? fromVersion1(entryOf(line)) : entryOf(line);
       if (header === undefined) {
         if (entry.type !== 'recording') throw new Unreadable('it does not begin as a recording does');
-        const format: number = entry.format;
-        if (format !== feedVersion)
-          throw new Unreadable(`its format is ${format}, this version reads ${feedVersion}`, 'Open it with the version that wrote it.');
+        format = entry.format;
+        if (format !== 1 && format !== feedVersion)
+          throw new Unreadable(
+            `its format is ${format}, this version reads 1 and ${feedVersion}`,
+            'Open it with the version that wrote it.',
+          );
         header = entry;
       } else if (entry.type === 'definition') {
         if (feed === undefined) definitions.push(entry.definition);

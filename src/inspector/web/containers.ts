@@ -7,12 +7,20 @@ export type Tone = StateWords['tone'];
 
 /** Where a container stands: what its state says, and what etcd says of a member. */
 export function standingOf({ phase, state, words, etcd, hostsJupyter }: ContainerFacts): Standing {
-  const standing = standingIn(words, state);
+  const standing = standingIn(words ?? wordsOfPhase(phase, hostsJupyter), state);
   if (phase !== 'member') return standing;
   if (!etcd.healthy) return { tone: 'busy', word: `${etcd.role === 'leader' ? 'Leader' : 'Follower'}, does not answer` };
   // Who leads is being found out, and it led before.
   if (hostsJupyter && etcd.role !== 'leader') return { tone: 'busy', word: 'Hosting Jupyter' };
   return standing;
+}
+
+const phaseTones: Readonly<Record<string, Tone>> = { wanted: 'idle', member: 'good', outOfReach: 'bad', condemned: 'bad', lost: 'bad' };
+
+/** Recordings of format 1 have no labels on their states. */
+function wordsOfPhase(phase: string, hostsJupyter: boolean): StateWords {
+  const name = phase === 'member' && hostsJupyter ? 'hosting Jupyter' : phase === 'outOfReach' ? 'out of reach' : phase;
+  return { name, tone: phaseTones[phase] ?? 'busy' };
 }
 
 /** Its name, or the one that it takes over from the one in whose place it stands. */
