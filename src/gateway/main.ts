@@ -3,14 +3,17 @@ import { randomUUID, type KeyObject } from 'node:crypto';
 import { readFileSync, watchFile } from 'node:fs';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
-import { nextToPlain, parseListen, whyNotPlain } from '../domain/settings.ts';
+import { parseListen, whyNotPlain } from '../domain/settings.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
 import { ExposureFollower } from './exposure-follower.ts';
+import { findLocalCluster } from './local-cluster.ts';
 import { Proxy } from './proxy.ts';
 import { startRelay } from './relay.ts';
+import { hint } from '../domain/hint.ts';
 import { wordsOf } from '../domain/errors.ts';
 
-const usage = `usage: gateway --name NAME --etcd URL[,URL] --signer KEY --pool CIDR --listen ADDRESS:PORT
+const usage = `usage: gateway --name NAME --etcd URL[,URL] --listen ADDRESS:PORT
+  [--signer KEY --pool CIDR] (required unless \`up\` started the cluster on this machine)
   [--etcd-ca FILE] [--etcd-cert FILE --etcd-key FILE] [--etcd-login FILE]
   [--tls-cert FILE --tls-key FILE | --insecure] [--allow-origin ORIGIN[,ORIGIN]] [--trusted-proxy ADDRESS[,ADDRESS]] [--wait-ms 15000]
   [--relay ADDRESS:PORT=PATH] [--max-waiting 1000] [--idle-ms 60000] [--max-of-address 1024] [--max-connections 3072] [--id ID]`;
@@ -60,16 +63,16 @@ function parse() {
 
 function wholeNumber(option: 'wait-ms' | 'max-waiting' | 'idle-ms' | 'max-of-address' | 'max-connections'): number {
   const text = values[option];
-  return /^\d{1,9}$/.test(text) ? Number(text) : refuse(`--${option}: "${text}" is no whole number`);
+  return /^\d{1,9}$/.test(text) ? Number(text) : refuse(`--${option}: "${text}" is not a whole number`);
 }
 
 const values = parse();
 const { name = refuse('--name is missing'), etcd = refuse('--etcd is missing'), listen = refuse('--listen is missing') } = values;
-const { address, port } = parseListen(listen) ?? refuse(`--listen: "${listen}" is no IPv4 address and port`);
+const { address, port } = parseListen(listen) ?? refuse(`--listen: "${listen}" is not an IPv4 address and port`);
 const { 'tls-cert': certFile, 'tls-key': keyFile } = values;
-if ((certFile === undefined) !== (keyFile === undefined)) refuse('--tls-cert and --tls-key belong together');
+if ((certFile === undefined) !== (keyFile === undefined)) refuse('--tls-cert and --tls-key must be given together');
 const why = certFile === undefined && !values.insecure ? whyNotPlain(listen) : null;
-if (why !== null) refuse(`--listen: ${why}\n${nextToPlain}`);
+if (why !== null) refuse(`--listen: ${why}\nAdd --tls-cert FILE --tls-key FILE, or --insecure on a trusted network.`);
 
 function networkOf(cidr: string): BlockList {
   const [address = '', bits = ''] = cidr.split('/');
@@ -77,7 +80,7 @@ function networkOf(cidr: string): BlockList {
   try {
     network.addSubnet(address, Number(bits === '' ? Number.NaN : bits));
   } catch {
-    refuse(`--pool: "${cidr}" is no IPv4 network`);
+    refuse(`--pool: "${cidr}" is not an IPv4 network`);
   }
   return network;
 }
@@ -87,17 +90,24 @@ function signerOf(text: string): KeyObject {
   try {
     return publicKeyOf(text);
   } catch {
-    return refuse(`--signer: "${text}" is no public key`);
+    return refuse(`--signer: "${text}" is not a public key`);
   }
 }
 
-const { signer = refuse('--signer is missing'), pool = refuse('--pool is missing') } = values;
+const local = values.signer === undefined || values.pool === undefined ? findLocalCluster(name, etcd) : null;
+const access = { ...local?.options, ...values };
+const { signer, pool } = access;
+if (pool === undefined || (signer === undefined && local?.isUnsigned !== true))
+  refuse(
+    `--${signer === undefined ? 'signer' : 'pool'} is missing: a forged route could send users and their tokens to another server.\n` +
+      'Add --signer=KEY (the "signer" field of the log line "daemon started") and --pool=CIDR (the Calico pool of the containers).',
+  );
 
 const log = (event: string, detail: Readonly<Record<string, unknown>> = {}): void =>
   void process.stdout.write(`${JSON.stringify({ time: new Date().toISOString(), event, ...detail })}\n`);
 
 const [relayed = '', relayPath = ''] = values.relay?.split(/=(.*)/s) ?? [];
-const relay = values.relay === undefined ? null : (parseListen(relayed) ?? refuse(`--relay: "${relayed}" is no IPv4 address and port`));
+const relay = values.relay === undefined ? null : (parseListen(relayed) ?? refuse(`--relay: "${relayed}" is not an IPv4 address and port`));
 
 const readTls = () =>
   certFile === undefined || keyFile === undefined ? null : { cert: readFileSync(certFile), key: readFileSync(keyFile) };
@@ -123,14 +133,14 @@ function makeProxy(): Proxy {
 const proxy = makeProxy();
 const follower = new ExposureFollower({
   endpoints: {
-    endpoints: etcd.split(','),
-    ca: values['etcd-ca'],
-    cert: values['etcd-cert'],
-    key: values['etcd-key'],
-    login: values['etcd-login'],
+    endpoints: (local?.options.etcd ?? etcd).split(','),
+    ca: access['etcd-ca'],
+    cert: access['etcd-cert'],
+    key: access['etcd-key'],
+    login: access['etcd-login'],
   },
   clusterName: name,
-  signer: signerOf(signer),
+  signer: signer === undefined ? 'unsigned' : signerOf(signer),
   pool: networkOf(pool),
   id: values.id,
   leaseTtlSeconds: 3,
@@ -160,6 +170,7 @@ proxy.server.on('error', (error) => {
 });
 proxy.server.listen({ port, host: address, backlog }, () => {
   log('listening', { listen });
+  if (signer === undefined) log(`this cluster does not sign its routes; upgrade it with ${hint('down', name)} and ${hint('up', name)}`);
   follower.start();
 });
 if (relay !== null) startRelay({ ...relay, path: relayPath, log });
