@@ -36,6 +36,7 @@ const onTheMachine = { concurrency: 1, timeoutMs: 20 * 60_000 };
 /** In the order in which they run: the quick ones first. */
 const suites = new Map<string, Suite>([
   ['unit', { ...quick, folders: ['unit', 'machines'] }],
+  ['scripts', { ...quick, folders: ['scripts'], timeoutMs: 900_000 }],
   ['contract', { ...quick, folders: ['contract'], timeoutMs: 300_000 }],
   ['model', { ...pure, folders: ['models'] }],
   ['mutants', { ...pure, folders: ['mutants'] }],
