@@ -7,7 +7,6 @@ import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { createMesosContainers } from '../adapters/mesos-containerizer/engine.ts';
 import { activeAgents, frameworkTasks } from '../adapters/mesos/operator.ts';
 import { connect } from '../adapters/ssh/connection.ts';
-import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { cutOff } from '../rig/cut-off.ts';
 import { servicesFolder } from '../rig/description.ts';
 import { Canary, controlListeners } from '../rig/listeners.ts';
@@ -18,7 +17,7 @@ import { readToken } from './commands/up.ts';
 import { readStatus } from './daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../adapters/outside.ts';
-import { readAuthority, readEtcdAuthority } from './read-authority.ts';
+import { openReadOnlyStore, readAuthority, readEtcdAuthority } from './read-authority.ts';
 import type { World } from '../acceptance/world.ts';
 
 /** One that is frozen does not answer at all. */
@@ -39,7 +38,7 @@ export async function openRigWorld(name: string): Promise<World> {
     mesosCa: settings['mesos-ca'],
   });
   const calico = createCalicoDatastore(rig.infraEtcd);
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name) });
+  const store = openReadOnlyStore(rig);
   const authority = await readEtcdAuthority(name, store);
   const etcd = createEtcdCluster(authority);
   const registers = createEtcdRegisters(authority);
