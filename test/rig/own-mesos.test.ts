@@ -175,7 +175,7 @@ describe("a rig for a Mesos of one's own", () => {
   test('the rig stays what it is: another kind of Mesos is refused', async () => {
     const ran = await regent('up', '--name', name, '--quiet', '--listen', '127.0.0.1:18099');
     assert.equal(ran.status, 2, ran.err);
-    assert.match(ran.err, /was made for a Mesos of yours/);
+    assert.match(ran.err, /was created for an external Mesos/);
   });
 
   test("down ends what was started in an agent's place, in whatever session, and leaves nothing", async () => {
