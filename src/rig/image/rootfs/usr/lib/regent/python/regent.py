@@ -12,6 +12,8 @@ import time
 import types
 
 FOLDER = "/shared/home/.regent/variables"
+# Of the saved file. A header that names none is format 1.
+FORMAT = 1
 # A cell waits while they are written.
 MOST_BYTES = 256 << 20
 KEPT_FOR_S = 30 * 24 * 3600
@@ -41,9 +43,20 @@ def load_ipython_extension(shell):
     if path is None:
         print("regent: only a kernel of Jupyter has an id by which its variables are found again")
         return
+    if _stored_format(path) > FORMAT:
+        print(f"regent: a newer release wrote {path}; this kernel's variables are neither restored nor saved")
+        return
     if begins_anew():
         _bring_back(shell, path)
     shell.events.register("post_run_cell", _Keeper(shell, path))
+
+
+def _stored_format(path: str) -> int:
+    try:
+        with open(path, "rb") as file:
+            return pickle.load(file).get("format", 1)
+    except (OSError, AttributeError, EOFError, pickle.UnpicklingError):
+        return FORMAT
 
 
 def _bring_back(shell, path):
@@ -85,7 +98,7 @@ class _Keeper:
             kept, lost = _pickled({})[0], [f"any: they take {len(kept) >> 20} MB, and {MOST_BYTES >> 20} MB are kept"]
         if (kept, lost) == self._written:
             return
-        about = {"container": socket.gethostname(), "cell": result.execution_count, "lost": lost}
+        about = {"format": FORMAT, "container": socket.gethostname(), "cell": result.execution_count, "lost": lost}
         try:
             with open(f"{self._path}.new", "wb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
                 pickle.dump(about, file)
