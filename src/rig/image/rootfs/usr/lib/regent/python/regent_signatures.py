@@ -1,12 +1,18 @@
-"""Signatures of trusted notebooks as files of a folder in the share: SQLite's locks do not hold on GlusterFS."""
+"""
+Signatures of trusted notebooks, on the share. The first byte of a digest selects one of 256 bucket files, which lists signatures from the
+least to the most recently used. An operation touches one bucket of bounded size, and takes no lock that a failed container could hold.
+
+Format 1 has an empty file for each signature in FOLDER. Those are still honoured. Format 2 has its buckets in FOLDER-v2.
+"""
 
 import os
+from contextlib import suppress
 
 from nbformat.sign import SignatureStore
 
 FOLDER = "/shared/home/.local/share/jupyter/signatures"
-# As many as Jupyter's own store keeps; above that the oldest quarter goes.
-MOST = 65535
+# In total as many as Jupyter's own store keeps. A full bucket drops its oldest quarter.
+BUCKET_SIZE = 256
 
 
 class FolderSignatureStore(SignatureStore):
@@ -16,29 +22,63 @@ class FolderSignatureStore(SignatureStore):
     def _path(self, digest, algorithm):
         return os.path.join(self.folder, f"{algorithm}-{digest}")
 
+    def _bucket(self, digest: str) -> str:
+        return os.path.join(f"{self.folder}-v2", digest[:2])
+
     def store_signature(self, digest, algorithm):
         try:
-            os.makedirs(self.folder, mode=0o700, exist_ok=True)
-            with open(self._path(digest, algorithm), "a"):
-                os.utime(self._path(digest, algorithm))
-            self._cull()
+            _add(self._bucket(digest), f"{algorithm}-{digest}")
         except OSError:
             # A share that is away makes no notebook unusable: it is untrusted until it is signed again.
             pass
 
     def check_signature(self, digest, algorithm):
+        with suppress(OSError):
+            if f"{algorithm}-{digest}" in _read(self._bucket(digest)):
+                # Opening a notebook counts as a use.
+                self.store_signature(digest, algorithm)
+                return True
         return os.path.exists(self._path(digest, algorithm))
 
     def remove_signature(self, digest, algorithm):
+        with suppress(OSError):
+            bucket = self._bucket(digest)
+            _rewrite(bucket, [entry for entry in _read(bucket) if entry != f"{algorithm}-{digest}"])
         try:
             os.unlink(self._path(digest, algorithm))
         except OSError:
             pass
 
-    def _cull(self):
-        names = os.listdir(self.folder)
-        if len(names) <= MOST:
-            return
-        paths = sorted((os.path.join(self.folder, name) for name in names), key=os.path.getmtime)
-        for path in paths[: len(paths) // 4]:
-            os.unlink(path)
+
+def _read(bucket: str) -> list[str]:
+    try:
+        with open(bucket, errors="replace") as file:
+            return file.read().split()
+    except FileNotFoundError:
+        return []
+
+
+def _add(bucket: str, entry: str) -> None:
+    entries = _read(bucket)
+    if entry in entries[-BUCKET_SIZE // 4 :]:
+        return
+    if len(entries) >= BUCKET_SIZE:
+        _rewrite(bucket, [*entries[-BUCKET_SIZE * 3 // 4 :], entry])
+        return
+    if not entries:
+        os.makedirs(os.path.dirname(bucket), mode=0o700, exist_ok=True)
+    try:
+        with open(bucket, "a") as file:
+            # The separator comes first, so that an interrupted append cannot damage the next entry.
+            file.write(f"\n{entry}")
+    except PermissionError:
+        # `jupyter trust` was run as root and created this bucket.
+        _rewrite(bucket, [*entries, entry])
+
+
+def _rewrite(bucket: str, entries: list[str]) -> None:
+    with open(f"{bucket}.new", "w") as file:
+        file.write("\n".join(entries))
+        file.flush()
+        os.fsync(file.fileno())
+    os.replace(f"{bucket}.new", bucket)
