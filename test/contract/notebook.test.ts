@@ -17,6 +17,7 @@ import { memorySecrets } from '../memory-secrets.ts';
 import { until } from '../patience.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { saveCases } from './saves.ts';
 
 const address = '127.61.0.1';
 const base = `http://${address}:8888`;
@@ -322,6 +323,8 @@ print('took', int(time.time() - began))`);
       'no SQLite in the share',
     );
   });
+
+  saveCases({ share, api, inside: (command) => node.inside(command), failOver: () => serveFrom('contract-s0-g3-i3') });
 }
 
 if (isInOwnNetwork) {

@@ -15,6 +15,7 @@ except OSError:
     pass
 
 c.KernelProvisionerFactory.default_provisioner_name = "regent"
+c.ServerApp.contents_manager_class = "regent_contents.AtomicContentsManager"
 c.ServerApp.kernel_websocket_connection_class = "regent_open_page.Connection"
 # A terminal that is opened for no folder begins where the notebooks are: what is written elsewhere ends with the container.
 in_notebooks = '[ "$PWD" != /home/regent ] || cd /shared/notebooks; exec /bin/bash -l'

@@ -68,6 +68,8 @@ def main():
     from tornado.iostream import IOStream
     from tornado.netutil import bind_sockets
 
+    import regent_atomic
+    import regent_lab_state
     import regent_provisioner
     from regent_open_page import OpenPage
 
@@ -120,8 +122,10 @@ def main():
                     return why
                 self._is_serving = True
                 self._page.keep()
+                regent_atomic.start_sweeping()
             return "serving"
 
+    regent_lab_state.install()
     LabApp.serverapp_class = ServerApp
     LabApp.launch_instance()
 

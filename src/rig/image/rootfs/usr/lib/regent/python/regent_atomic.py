@@ -1,0 +1,139 @@
+"""
+Atomic file replacement. New content is written in a staging folder on the share and renamed over its target, so a reader sees the old or
+the new content, and a killed writer leaves nothing among the user's files.
+"""
+
+import errno
+import os
+import secrets
+import shutil
+import stat
+import threading
+import time
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+
+STAGING = "/shared/.jupyter/staging"
+UPLOAD_PREFIX = "upload-"
+UPLOAD_EXPIRY_S = 24 * 3600
+# The first sweep leaves the share to the requests that waited for a failover.
+FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
+_OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
+
+
+def staging_folder(target: str) -> str:
+    """A folder from which a rename reaches `target`: STAGING, or the target's own folder if that is on another file system."""
+    parent = os.path.dirname(target)
+    device = os.stat(parent).st_dev
+    with suppress(OSError):
+        if not os.access(STAGING, os.W_OK):
+            os.makedirs(STAGING, mode=0o700)
+        if os.stat(STAGING).st_dev == device:
+            return STAGING
+    return parent
+
+
+@contextmanager
+def staged_path(target: str) -> Generator[str]:
+    """Yields an unused path at which to build `target`. Removes what is there if the block fails."""
+    path = os.path.join(staging_folder(target), _OWN_PREFIX + secrets.token_hex(6))
+    try:
+        yield path
+    except BaseException:
+        _remove(path)
+        raise
+
+
+@contextmanager
+def replacing(path: str, mode: int | None = None) -> Generator[str]:
+    """Yields a path to write to, whose content replaces `path` if the block succeeds. Follows symbolic links."""
+    target = writable_target(path)
+    with staged_path(target) as staged:
+        yield staged
+        commit(staged, target, mode)
+
+
+def writable_target(path: str) -> str:
+    """Resolves a symbolic link. Raises OSError if the file may not be written, which a rename would not check."""
+    target = os.path.realpath(path) if os.path.islink(path) else path
+    try:
+        if stat.S_ISDIR(os.stat(target).st_mode):
+            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
+        checked = target
+    except FileNotFoundError:
+        checked = os.path.dirname(target)
+    if not os.access(checked, os.W_OK):
+        code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
+        raise OSError(code, os.strerror(code), path)
+    return target
+
+
+def commit(staged: str, target: str, mode: int | None = None) -> None:
+    """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
+    with suppress(FileNotFoundError):
+        current = os.stat(target).st_mode
+        if not stat.S_ISREG(current):
+            _overwrite(staged, target)
+            return
+        mode = current if mode is None else mode
+        with suppress(OSError):
+            for name in os.listxattr(target):
+                if name.startswith(("user.", "system.posix_acl")):
+                    os.setxattr(staged, name, os.getxattr(target, name))
+    with open(staged, "rb") as file:
+        if mode is not None:
+            os.fchmod(file.fileno(), stat.S_IMODE(mode))
+        os.fsync(file.fileno())
+    try:
+        os.replace(staged, target)
+    except PermissionError:
+        # The file is writable but its folder is not, so an atomic replacement is impossible.
+        _overwrite(staged, target)
+        _sync(target)
+    else:
+        _sync(os.path.dirname(target))
+
+
+def start_sweeping() -> None:
+    """Removes what earlier servers left in STAGING, and expired uploads. Only the Jupyter that serves may call this."""
+
+    def sweep_forever() -> None:
+        time.sleep(FIRST_SWEEP_S)
+        while True:
+            _sweep()
+            time.sleep(SWEEP_INTERVAL_S)
+
+    threading.Thread(target=sweep_forever, daemon=True).start()
+
+
+def _sweep() -> None:
+    with suppress(OSError), os.scandir(STAGING) as entries:
+        for entry in entries:
+            is_resumable = entry.name.startswith(UPLOAD_PREFIX) and time.time() - entry.stat().st_mtime < UPLOAD_EXPIRY_S
+            if not is_resumable and not entry.name.startswith(_OWN_PREFIX):
+                _remove(entry.path)
+
+
+def _overwrite(staged: str, target: str) -> None:
+    shutil.copyfile(staged, target)
+    os.unlink(staged)
+
+
+def _sync(path: str) -> None:
+    # A path without read permission cannot be opened for fsync.
+    with suppress(PermissionError):
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+
+
+def _remove(path: str) -> None:
+    with suppress(OSError):
+        if stat.S_ISDIR(os.lstat(path).st_mode):
+            for folder, _, _ in os.walk(path):
+                os.chmod(folder, 0o700)
+            shutil.rmtree(path)
+        else:
+            os.unlink(path)

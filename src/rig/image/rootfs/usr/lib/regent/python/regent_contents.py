@@ -1,0 +1,121 @@
+"""
+Jupyter's contents API with atomic writes. Jupyter's own manager truncates a file and rewrites it in place.
+
+Renames run on the event loop, so that none falls between the stat and the open of a download.
+"""
+
+import asyncio
+import base64
+import os
+import shutil
+from collections.abc import Generator
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from typing import IO, Any
+
+from jupyter_server.services.contents.filecheckpoints import AsyncFileCheckpoints
+from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
+from tornado.web import HTTPError
+from traitlets import default
+
+from regent_atomic import replacing, staged_path
+from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
+
+Model = dict[str, Any]
+
+
+class AtomicCheckpoints(AsyncFileCheckpoints):
+    async def _copy(self, src: str, dest: str) -> None:
+        """Creates a checkpoint, which is as private as its file and stays replaceable."""
+        with self.perm_to_403(dest), replacing(dest, os.stat(src).st_mode | 0o200) as staged:
+            await asyncio.to_thread(shutil.copy2, src, staged)
+
+    async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
+        target = contents_mgr._get_os_path(path)
+        with self.perm_to_403(target), replacing(target) as staged:
+            await asyncio.to_thread(shutil.copy2, self.checkpoint_path(checkpoint_id, path), staged)
+
+
+class AtomicContentsManager(AsyncFileContentsManager):
+    _upload_lock = asyncio.Lock()
+
+    @default("checkpoints_class")
+    def _checkpoints_class_default(self) -> type[AtomicCheckpoints]:
+        return AtomicCheckpoints
+
+    @contextmanager
+    def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
+        with (
+            self.perm_to_403(os_path),
+            replacing(os_path) as staged,
+            open(staged, "x" if text else "xb", encoding=encoding if text else None) as file,
+        ):
+            yield file
+
+    async def save(self, model: Model, path: str = "") -> Model:
+        if model.get("chunk") is None:
+            return await super().save(model, path)
+        return await self._save_chunk(model, path.strip("/"))
+
+    async def _save_chunk(self, model: Model, path: str) -> Model:
+        chunk = model["chunk"]
+        if chunk == FIRST:
+            self.run_pre_save_hooks(model=model, path=path)
+        content = _decode_chunk(model)
+        os_path = self._get_os_path(path)
+        try:
+            async with self._upload_lock:
+                with self.perm_to_403(os_path):
+                    upload = Upload(os_path)
+                    size = await asyncio.to_thread(upload.add, chunk, content)
+                    if chunk != LAST:
+                        return _pending_model(path, size)
+                    upload.finish()
+        except OutOfOrderError as error:
+            raise HTTPError(409, f"Cannot upload {path}: {error}. Start again with chunk 1.") from error
+        except OSError as error:
+            raise HTTPError(500, f"Cannot upload {path}: {error.strerror}") from error
+        saved = await self.get(path, content=False)
+        self.run_post_save_hooks(model=saved, os_path=os_path)
+        self.emit(data={"action": "save", "path": path})
+        return saved
+
+    async def _copy_dir(self, from_path: str, to_path_original: str, to_name: str, to_path: str) -> Model:
+        source = self._get_os_path(from_path.strip("/"))
+        target = self._get_os_path(to_path.strip("/"))
+        try:
+            os.makedirs(os.path.dirname(target), exist_ok=True)
+            with staged_path(target) as staged:
+                await asyncio.to_thread(shutil.copytree, source, staged)
+                # Moving a folder to another parent needs write permission on it.
+                os.chmod(staged, os.stat(staged).st_mode | 0o200)
+                os.rename(staged, target)
+            shutil.copymode(source, target)
+        except OSError as error:
+            raise HTTPError(400, f"Cannot copy {from_path} to {to_path}: {error.strerror or error}") from error
+        return await self.get(to_path, content=False)
+
+
+def _decode_chunk(model: Model) -> bytes:
+    content = model.get("content")
+    if model.get("type") != "file" or model.get("format") not in ("text", "base64") or not isinstance(content, str):
+        raise HTTPError(400, 'A chunk needs the type "file", the format "text" or "base64", and content')
+    try:
+        return content.encode() if model["format"] == "text" else base64.b64decode(content)
+    except ValueError as error:
+        raise HTTPError(400, f"Cannot decode the chunk: {error}") from error
+
+
+def _pending_model(path: str, size: int) -> Model:
+    """Describes an unfinished upload, whose file may not exist yet."""
+    now = datetime.now(UTC)
+    return {
+        **dict.fromkeys(("content", "format", "mimetype", "hash", "hash_algorithm")),
+        "name": os.path.basename(path),
+        "path": path,
+        "type": "file",
+        "size": size,
+        "writable": True,
+        "created": now,
+        "last_modified": now,
+    }

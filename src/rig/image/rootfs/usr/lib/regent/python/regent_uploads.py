@@ -1,0 +1,98 @@
+"""
+Chunked uploads. The chunks collect on the share and replace the target after the last one, so an upload can continue on the next server.
+A client may repeat a chunk whose response it did not receive.
+"""
+
+import hashlib
+import json
+import os
+import shutil
+from contextlib import suppress
+from typing import NamedTuple
+
+from regent_atomic import STAGING, UPLOAD_PREFIX, commit, replacing, staging_folder, writable_target
+
+FIRST, LAST = 1, -1
+
+
+class OutOfOrderError(Exception):
+    """The chunk does not continue an upload."""
+
+
+class Progress(NamedTuple):
+    """The latest chunk that was stored completely, and its byte range."""
+
+    chunk: int
+    start: int
+    end: int
+
+
+class Upload:
+    def __init__(self, path: str) -> None:
+        self._target = writable_target(path)
+        os.makedirs(STAGING, mode=0o700, exist_ok=True)
+        self._data = os.path.join(STAGING, UPLOAD_PREFIX + hashlib.sha256(os.fsencode(self._target)).hexdigest())
+        self._record = f"{self._data}.json"
+
+    def add(self, chunk: int, content: bytes) -> int:
+        """Stores a chunk and returns the number of bytes received so far."""
+        progress = self._progress()
+        if chunk == FIRST:
+            self._reset()
+            start = 0
+        elif progress is not None and os.path.exists(self._data):
+            if chunk not in (progress.chunk, progress.chunk + 1, LAST):
+                raise OutOfOrderError(f"chunk {chunk} does not follow chunk {progress.chunk}")
+            start = progress.start if chunk == progress.chunk else progress.end
+        elif chunk != LAST or (progress is not None and progress.chunk != LAST):
+            raise OutOfOrderError("no upload is in progress")
+        elif progress is not None and self._is_committed(progress, content):
+            return progress.end
+        else:
+            return self._append_to_target(content)
+        with open(self._data, "wb" if chunk == FIRST else "r+b") as file:
+            file.seek(start)
+            file.write(content)
+            end = file.truncate()
+            os.fsync(file.fileno())
+        with replacing(self._record) as staged, open(staged, "w") as file:
+            json.dump(Progress(chunk, start, end), file)
+        return end
+
+    def finish(self) -> None:
+        """Replaces the target. The record stays until it expires, to recognize a repeated last chunk."""
+        if not os.path.exists(self._data):
+            return
+        if staging_folder(self._target) == STAGING:
+            commit(self._data, self._target)
+        else:
+            with replacing(self._target) as staged:
+                shutil.copyfile(self._data, staged)
+            os.unlink(self._data)
+
+    def _progress(self) -> Progress | None:
+        try:
+            with open(self._record) as file:
+                return Progress(*json.load(file))
+        except (FileNotFoundError, TypeError, ValueError):
+            return None
+
+    def _reset(self) -> None:
+        for path in (self._data, self._record):
+            with suppress(FileNotFoundError):
+                os.unlink(path)
+
+    def _is_committed(self, progress: Progress, content: bytes) -> bool:
+        with suppress(FileNotFoundError), open(self._target, "rb") as file:
+            file.seek(progress.start)
+            return file.read(len(content) + 1) == content
+        return False
+
+    def _append_to_target(self, content: bytes) -> int:
+        """In Jupyter's API, a last chunk without a first one creates the file or appends to it."""
+        self._reset()
+        with suppress(FileNotFoundError):
+            shutil.copyfile(self._target, self._data)
+        with open(self._data, "ab") as file:
+            file.write(content)
+            return file.tell()
