@@ -4,7 +4,8 @@
  * stands, so a daemon that stopped anywhere goes on from there.
  */
 import { and, assign, not, stateIn } from 'xstate';
-import { beginning, exposedNode, gateway, heirOf, unknownNode } from './gateway/setup.ts';
+import { draining } from './gateway/draining.ts';
+import { beginning, exposedNode, gateway, heirOf, isPlannedMove, unknownNode } from './gateway/setup.ts';
 import { limits } from './limits.ts';
 import { reasonOf } from './slots.ts';
 import { gatewayWords as words } from './words.ts';
@@ -70,8 +71,11 @@ export const gatewayMachine = gateway.createMachine({
       invoke: {
         id: 'closeExposure',
         src: 'closeExposure',
-        input: ({ context }) => ({ expected: context.exposure }),
-        onDone: { target: 'ending', actions: assign({ exposure: ({ event }) => event.output }) },
+        input: ({ context }) => ({ expected: context.exposure, drain: isPlannedMove(context) }),
+        onDone: [
+          { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ exposure: ({ event }) => event.output }) },
+          { target: 'ending', actions: assign({ exposure: ({ event }) => event.output }) },
+        ],
         onError: {
           target: 'doubting',
           actions: {
@@ -92,6 +96,8 @@ export const gatewayMachine = gateway.createMachine({
         },
       },
     },
+
+    draining,
 
     doubting: {
       meta: words.closing,

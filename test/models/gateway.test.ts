@@ -15,8 +15,10 @@ type Context = GatewayContext;
 type Snapshot = Run['snapshot'];
 
 const next = (input: unknown): Exposure => {
-  const { expected, target } = input as { expected: Exposure; target?: ReachableNode };
-  return target === undefined ? closing(expected) : opening(expected, { container: target.taskId, address: target.address, port: 8888 });
+  const { expected, target, drain } = input as { expected: Exposure; target?: ReachableNode; drain?: boolean };
+  return target === undefined
+    ? closing(expected, drain)
+    : opening(expected, { container: target.taskId, address: target.address, port: 8888 });
 };
 
 /** What may stand after a write whose outcome is unknown: what was expected, or what was to be written. */
@@ -98,6 +100,7 @@ describeStatechart(gatewayMachine, {
     openExposure: ({ input }) => [next(input)],
     readExposure: (_, run) => mayStand(run),
     gatewaysFollow: () => [undefined],
+    probeFollower: () => [true, false],
     giveRight: () => [null, 'unseen'],
     startJupyter: () => [undefined],
     stopJupyter: () => ['ended', 'unseen'],
@@ -117,6 +120,22 @@ describeStatechart(gatewayMachine, {
   },
   rests: ['ending.right.unled'],
   laws: {
+    'the old Jupyter keeps running and keeps its lease while the gateways drain':
+      () =>
+      ({ to, started, told }) => {
+        if (!to.matches('draining')) return;
+        assert.ok(started.every(({ slot }) => slot === 'gatewaysFollow' || slot === 'probeFollower'));
+        assert.ok(told.every(({ type }) => type !== 'service.withdrawn'));
+        assert.notEqual((to.context as Context).host, null);
+      },
+    'a change of leader drains, and a failure does not':
+      () =>
+      ({ from, move, started }) => {
+        const close = started.find(({ slot }) => slot === 'closeExposure');
+        if (close === undefined || !(from.matches('open') || from.matches('draining'))) return;
+        const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && (from.context as Context).host !== null;
+        assert.equal((close.input as { drain: boolean }).drain, isMove);
+      },
     'no Jupyter starts while another may run': () => {
       let follow: ReturnType<typeof followHosts> | null = null;
       return ({ started }, run) => {

@@ -57,6 +57,11 @@ export function heirOf({ leader, host }: Pick<GatewayContext, 'leader' | 'host'>
   return leader === null || leader.taskId === host?.taskId ? null : leader.taskId;
 }
 
+/** Whether the leadership left the exposed container and nothing says that this container has failed. */
+export function isPlannedMove(context: GatewayContext): boolean {
+  return context.exposure.container !== null && context.host !== null && heirOf(context) !== null;
+}
+
 /** The pause before Jupyter is tried again after so many rounds of tries that failed. */
 export function jupyterPauseMs({ rounds }: GatewayContext): number {
   return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
@@ -70,10 +75,12 @@ export const gateway = setup({
     meta: {} as StateMeta,
   },
   actors: {
-    closeExposure: promiseSlot<Exposure, { expected: Exposure }>('closeExposure'),
+    closeExposure: promiseSlot<Exposure, { expected: Exposure; drain: boolean }>('closeExposure'),
     readExposure: promiseSlot<Exposure, Record<string, never>>('readExposure'),
     openExposure: promiseSlot<Exposure, { expected: Exposure; target: ReachableNode }>('openExposure'),
     gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
+    /** Whether the container's etcd member responds and follows another leader. */
+    probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
     giveRight: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('giveRight'),
     startJupyter: promiseSlot<void, { node: ReachableNode }>('startJupyter'),
     stopJupyter: promiseSlot<JupyterEnd, { node: ReachableNode }>('stopJupyter'),
