@@ -16,6 +16,7 @@ if __name__ == "__main__":
 
 # A kernel imports these only when its shell begins: most of what is left to do then.
 import IPython.core.completerlib
+import IPython.core.logger
 import IPython.core.oinspect
 import IPython.extensions.storemagic
 import faulthandler
@@ -27,6 +28,8 @@ from jupyter_client import localinterfaces
 
 import regent
 import regent_history
+import regent_ipython_paths
+import regent_remount
 
 
 def next_kernel():
@@ -66,6 +69,7 @@ class ForkedKernelApp(IPKernelApp):
         """The first step of IPKernelApp.initialize() that depends on which kernel this is."""
         # Looks them up once a process, which takes a while.
         localinterfaces.local_ips()
+        regent_ipython_paths.cache_lookups()
         kernel, self._asker = next_kernel()
         os.environ.clear()
         os.environ.update(kernel["env"])

@@ -6,7 +6,6 @@ has imported what each kernel imports forks them, so that they start at once.
 import asyncio
 import ctypes
 import datetime
-import glob
 import json
 import os
 import select
@@ -20,7 +19,7 @@ from jupyter_client.provisioning import LocalProvisioner
 REPORTS = "/run/regent/jupyter/events.jsonl"
 ROOT = "/mnt/regent/share/notebooks/"
 USER_PYTHON = "/shared/home/python/bin/python"
-USER_PACKAGES = "/shared/home/python/lib/python3.*/site-packages"
+USER_PACKAGES = f"/shared/home/python/lib/python3.{sys.version_info.minor}/site-packages"
 EXPENDABLE = "/usr/lib/regent/expendable"
 # How often it is looked at: one that has ended, or that has not imported what the user has now, is replaced.
 LOOK_EVERY_S = 10
@@ -116,7 +115,10 @@ class ForkServer:
 
     @staticmethod
     def _changed_at():
-        return [os.stat(folder).st_mtime_ns for folder in glob.glob(USER_PACKAGES)]
+        try:
+            return os.stat(USER_PACKAGES).st_mtime_ns
+        except OSError:
+            return None
 
 
 class ForkedProcess:

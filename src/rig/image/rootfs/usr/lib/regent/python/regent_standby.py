@@ -62,6 +62,7 @@ def main():
 
     import asyncio
 
+    from jupyter_client import localinterfaces
     from jupyter_server import serverapp
     from jupyterlab.labapp import LabApp
     from tornado.httpserver import HTTPServer
@@ -71,6 +72,7 @@ def main():
     import regent_atomic
     import regent_lab_state
     import regent_provisioner
+    import regent_remount
     from regent_open_page import OpenPage
 
     class ServerApp(serverapp.ServerApp):
@@ -87,6 +89,10 @@ def main():
                 await self._ask_itself(path)
             self._page = OpenPage(self)
             await asyncio.start_unix_server(self._obey, sock=control)
+            regent_remount.watch_container(self.log)
+            # The first kernel would otherwise wait for these imports and lookups.
+            await self._ask_itself("/api/kernelspecs")
+            localinterfaces.local_ips()
             await regent_provisioner.ForkServer.keep()
 
         async def _ask_itself(self, path):
