@@ -26,7 +26,7 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     api('PUT', url(name), { type: 'file', format: 'text', content, chunk });
   const asUser = (script: string): string =>
     inside(`chpst -u regent:regent sh -ec 'mkdir -p /shared/notebooks/saves; cd /shared/notebooks/saves; ${script}'`);
-  const stagedSaves = (): string[] => (existsSync(staging) ? readdirSync(staging).filter((name) => !name.startsWith('upload-')) : []);
+  const stagedSaves = (): string[] => (existsSync(staging) ? readdirSync(staging).filter((name) => !/^(upload|replaced)-/.test(name)) : []);
 
   const writers: Record<string, { readonly file: RegExp; readonly write: (text: string) => Promise<unknown> }> = {
     'a text file': { file: /saves\/a\.py$/, write: (text) => save('a.py', text) },
@@ -133,6 +133,7 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     assert.equal(read('upload'), 'old');
     await save('upload', 'finished', -1);
     assert.equal(read('upload'), 'begun, finished');
+    await until('only the records of uploads remain', () => readdirSync(staging).every((name) => name.endsWith('.json')));
   });
 
   test('saving signatures takes bounded work and space, and keeps those in use and those of format 1', () => {

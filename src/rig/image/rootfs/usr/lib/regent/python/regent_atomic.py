@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
+from queue import SimpleQueue
 
 STAGING = "/shared/.jupyter/staging"
 UPLOAD_PREFIX = "upload-"
@@ -19,6 +20,9 @@ UPLOAD_EXPIRY_S = 24 * 3600
 # The first sweep leaves the share to the requests that waited for a failover.
 FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
 _OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
+RETAIN_S = 2
+# Links to replaced files, each with the monotonic time at which it is removed.
+_retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
 
 
 def staging_folder(target: str) -> str:
@@ -84,6 +88,7 @@ def commit(staged: str, target: str, mode: int | None = None) -> None:
         if mode is not None:
             os.fchmod(file.fileno(), stat.S_IMODE(mode))
         os.fsync(file.fileno())
+    _retain(target)
     try:
         os.replace(staged, target)
     except PermissionError:
@@ -95,7 +100,7 @@ def commit(staged: str, target: str, mode: int | None = None) -> None:
 
 
 def start_sweeping() -> None:
-    """Removes what earlier servers left in STAGING, and expired uploads. Only the Jupyter that serves may call this."""
+    """Removes replaced files, expired uploads and what earlier servers left in STAGING. Only the Jupyter that serves may call this."""
 
     def sweep_forever() -> None:
         time.sleep(FIRST_SWEEP_S)
@@ -103,7 +108,23 @@ def start_sweeping() -> None:
             _sweep()
             time.sleep(SWEEP_INTERVAL_S)
 
-    threading.Thread(target=sweep_forever, daemon=True).start()
+    def release_forever() -> None:
+        while True:
+            due, link = _retained.get()
+            time.sleep(max(0, due - time.monotonic()))
+            with suppress(OSError):
+                os.unlink(link)
+
+    for work in (sweep_forever, release_forever):
+        threading.Thread(target=work, daemon=True).start()
+
+
+def _retain(target: str) -> None:
+    """GlusterFS drops an inode with its last link. A reader on another agent that has just resolved the old file would get ESTALE."""
+    link = os.path.join(STAGING, f"replaced-{secrets.token_hex(8)}")
+    with suppress(OSError):
+        os.link(target, link)
+        _retained.put((time.monotonic() + RETAIN_S, link))
 
 
 def _sweep() -> None:
