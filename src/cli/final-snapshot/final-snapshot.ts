@@ -14,11 +14,12 @@ const maxSaves = 3;
  * Saves once while the cluster still serves, so that the usual failures (a full or unavailable share) interrupt nothing. Then stops all
  * writes, and saves again if the revision has changed.
  *
- * @returns the newest snapshot in the share
+ * @returns the newest snapshot in the share; `null` if no container holds etcd data
  * @throws {RegentError} `REGENT_SNAPSHOT_FAILED` if writes may be missing; what could be saved is in the share
  */
 export async function takeFinalSnapshot(members: Members, stopWrites: () => Promise<void>): Promise<Snapshot | null> {
   const before = await surveyAwake(members);
+  if (before.responding.length + before.unresponsive.length === 0) return null;
   const mayLag = !hasLeader(before);
   let saved = await members.save(rankSources(before), mayLag);
   requireNone(possiblyAhead(before));

@@ -40,6 +40,7 @@ export async function openMembers(rig: RigDescription): Promise<Members> {
   const script = readFileSync(join(import.meta.dirname, 'member.py'), 'utf8');
   const input = `${snapshotKey(keyPath(rig.name))}\n`;
   const shells = await openRootShells(rig);
+  if (shells.length === 0) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'no container is reachable through Docker or SSH');
 
   async function run(shell: RootShell, args: readonly string[], timeoutMs = commandTimeoutMs): Promise<string> {
     const { exitCode, stdout, stderr } = await shell.run(['/usr/bin/python3', '-ISEB', '-c', script, ...args], { input, timeoutMs });

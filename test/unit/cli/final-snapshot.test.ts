@@ -30,6 +30,10 @@ describe('the final snapshot', () => {
     assert.deepEqual(await stepsFor(survey([member('a', 5n), leader('b', 5n)], 'c')), ['save b,a', 'stop writes']);
   });
 
+  test('is skipped if etcd never started', async () => {
+    assert.deepEqual(await stepsFor(survey([])), []);
+  });
+
   test('is saved again after a write, only from members that have it', async () => {
     const steps = await stepsFor(survey([leader('a', 9n), member('b', 9n)]), survey([member('a', 9n), member('b', 10n)]));
     assert.deepEqual(steps, ['save a,b', 'stop writes', 'save b']);
