@@ -38,6 +38,7 @@ import {
   defineTendActor,
   type EtcdTuning,
 } from './actors/node.actors.ts';
+import { defineProbeFollowerActor } from './actors/probe-follower.actor.ts';
 import {
   defineChargeActors,
   defineCloseExposureActor,
@@ -118,6 +119,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
           openExposure: defineOpenExposureActor(store),
           readExposure: defineReadExposureActor(store),
           gatewaysFollow: defineGatewaysFollowActor(store),
+          probeFollower: defineProbeFollowerActor(etcd),
           giveRight: defineGiveRightActor(etcd),
           startJupyter: defineStartJupyterActor(shell),
           stopJupyter: defineStopJupyterActor(shell),

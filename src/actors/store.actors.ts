@@ -62,8 +62,8 @@ export function defineRecordIntentActor(store: ClusterStore) {
 }
 
 export function defineCloseExposureActor(store: ClusterStore) {
-  return effect<Exposure, { expected: Exposure }>(async ({ expected }) => {
-    const next = closing(expected);
+  return effect<Exposure, { expected: Exposure; drain: boolean }>(async ({ expected, drain }) => {
+    const next = closing(expected, drain);
     await store.replaceExposure(expected, next);
     return next;
   });

@@ -23,6 +23,8 @@ export interface Served {
 }
 
 const askMs = 1_000;
+/** How long the requests in flight take at successive planned moves: none, a short one, and one that outlasts the probe. */
+const drainsMs = [0, 20, 400];
 
 export class SimGateway {
   readonly place: Place;
@@ -36,6 +38,7 @@ export class SimGateway {
   #stopWatch: () => void = () => undefined;
   /** Counts its processes; what one of them was about to do ends with it. */
   #life = 0;
+  #drains = 0;
 
   constructor(place: Place, network: Network, store: SimStore, onChange: () => void) {
     this.place = place;
@@ -91,6 +94,11 @@ export class SimGateway {
     switch (command.type) {
       case 'act':
         return this.#act(command.exposure);
+      case 'drain':
+        return void this.#clock.setTimeout(
+          () => this.#take(life, { type: 'requests.drained', epoch: command.epoch }),
+          drainsMs[this.#drains++ % drainsMs.length] ?? 0,
+        );
       case 'log':
       case 'revoke':
         return;
