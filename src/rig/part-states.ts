@@ -1,5 +1,5 @@
 /** What the rig's masters, agents, ZooKeeper servers and bricks say that they are at this moment. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { brickStates, type BrickState } from './bricks.ts';
 import { masterName } from './control-plane.ts';
 import type { RigDescription } from './description.ts';
@@ -50,7 +50,9 @@ export async function partStates(rig: RigDescription, kind: PartKind): Promise<r
 
 async function masterState({ runDir }: RigDescription, url: string): Promise<PartState['state']> {
   const { principal, secretFile } = mesosCredentials(runDir);
-  const login = Buffer.from(`${principal}:${readFileSync(secretFile, 'utf8').trim()}`).toString('base64');
+  // The master of release 8e28db5 has no credentials.
+  const secret = existsSync(secretFile) ? readFileSync(secretFile, 'utf8').trim() : '';
+  const login = Buffer.from(`${principal}:${secret}`).toString('base64');
   const metrics = await ask(`${url}/metrics/snapshot`, { authorization: `Basic ${login}` });
   if (metrics === null) return 'does not answer';
   return (JSON.parse(metrics) as Readonly<Record<string, number>>)['master/elected'] === 1 ? 'leads' : 'stands by';
