@@ -24,6 +24,17 @@ const deadPeerDetection = (side: 'client' | 'server'): Readonly<Record<string, s
   [`${side}.keepalive-count`]: '2',
 });
 
+const replicationOptions = (replicas: number): Readonly<Record<string, string>> => ({
+  // One of three lost: readable and writable. Two lost: neither, so that no two halves differ.
+  'cluster.quorum-type': replicas > 2 ? 'auto' : 'none',
+  'cluster.self-heal-daemon': 'on',
+  // GlusterFS' daemon heals a brick that comes back; a client that opens a file before that heals it, too.
+  'cluster.data-self-heal': 'on',
+  'cluster.metadata-self-heal': 'on',
+  'cluster.entry-self-heal': 'on',
+  'cluster.heal-timeout': '30',
+});
+
 /** `up` also applies these to an existing volume. */
 export function volumeOptions(rig: RigDescription): Readonly<Record<string, string>> {
   const bricks = bricksOf(rig);
@@ -35,14 +46,8 @@ export function volumeOptions(rig: RigDescription): Readonly<Record<string, stri
     ...deadPeerDetection('server'),
     // A process that lost its lock in this way gets an error on that file descriptor instead of writing without the lock.
     'client.strict-locks': 'on',
-    // One of three lost: readable and writable. Two lost: neither, so that no two halves differ.
-    'cluster.quorum-type': bricks.length > 2 ? 'auto' : 'none',
-    'cluster.self-heal-daemon': 'on',
-    // GlusterFS' daemon heals a brick that comes back; a client that opens a file before that heals it, too.
-    'cluster.data-self-heal': 'on',
-    'cluster.metadata-self-heal': 'on',
-    'cluster.entry-self-heal': 'on',
-    'cluster.heal-timeout': '30',
+    // GlusterFS refuses these for a volume with one brick.
+    ...(bricks.length > 1 && replicationOptions(bricks.length)),
     // What one agent wrote is read on another at once: nothing is answered or kept back from memory.
     'performance.quick-read': 'off',
     'performance.io-cache': 'off',
