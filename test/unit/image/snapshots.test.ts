@@ -21,6 +21,6 @@ print(json.dumps(sorted(to_keep([{**each, "isFormer": bool(each["isFormer"])} fo
 
 test('a new etcd cluster does not push out what the one before it held', () => {
   assert.deepEqual(keptOf(['a', 'a', 'a', 'a', 'b', 'b', 'c'], 3), ['r100 a', 'r99 a', 'r98 a', 'r96 b', 'r94 c']);
-  assert.deepEqual(keptOf(['b', 'b', 'a'], 3), ['r100 b', 'r98 a']);
+  assert.deepEqual(keptOf(['b', 'b', 'a'], 3), ['r100 b', 'r99 b', 'r98 a']);
   assert.deepEqual(keptOf(['a', 'b', 'c', 'd', 'e', 'f'], 1), ['r100 a', 'r99 b', 'r98 c', 'r97 d', 'r96 e']);
 });

@@ -2,9 +2,7 @@
 
 import base64
 import http.client
-import json
 import socket
-import ssl
 
 
 def encoded(key):
@@ -25,16 +23,6 @@ def settings():
         return {}
 
 
-def own_member(timeout):
-    """Over a connection of its own."""
-    given = settings()
-    if "ETCD_CERT_FILE" not in given:
-        return http.client.HTTPConnection("127.0.0.1", 2379, timeout=timeout)
-    trust = ssl.create_default_context(cafile=given["ETCD_TRUSTED_CA_FILE"])
-    trust.load_cert_chain(given["ETCD_CERT_FILE"])
-    return http.client.HTTPSConnection("127.0.0.1", 2379, timeout=timeout, context=trust)
-
-
 class UnixConnection(http.client.HTTPConnection):
     """`path` is the socket's file; `timeout` is in seconds."""
 
@@ -46,13 +34,3 @@ class UnixConnection(http.client.HTTPConnection):
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(self.timeout)
         self.sock.connect(self._path)
-
-
-def ask(connection, call, question):
-    """Such as `ask(connection, "kv/range", {"key": …})`. Raises OSError, ValueError or HTTPException."""
-    connection.request("POST", "/v3/" + call, json.dumps(question))
-    answer = connection.getresponse()
-    said = answer.read()
-    if answer.status != 200:
-        raise ValueError(f"etcd refuses {call}: {said.decode(errors='replace').strip()[:200]}")
-    return json.loads(said)

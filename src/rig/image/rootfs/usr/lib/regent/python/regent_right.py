@@ -4,7 +4,6 @@ figures are in src/domain/right-to-serve.ts. Without that word the container may
 this one is ended, with its kernels.
 """
 
-import http.client
 import os
 import signal
 import sys
@@ -13,7 +12,8 @@ import time
 # Python runs isolated from its surroundings here, and so from this folder.
 sys.path.insert(0, os.path.dirname(__file__))
 import regent_sessions
-from regent_etcd import ask, decoded, encoded, own_member, settings
+from regent_etcd import decoded, encoded, settings
+from regent_etcd_client import FAILURES, Client
 from regent_sockets import listeners
 
 RIGHT_S = 3.0
@@ -44,22 +44,15 @@ class Member:
     """This container's own etcd, over a connection that is kept."""
 
     def __init__(self):
-        self._connection = None
+        self._client = Client()
 
     def holder(self, timeout):
         """`timeout` is in seconds. None where no majority answers."""
         try:
-            if self._connection is None:
-                self._connection = own_member(timeout)
-            if self._connection.sock is not None:
-                self._connection.sock.settimeout(timeout)
             # Without "serializable" only a majority can answer (etcd documentation, "KV API guarantees").
-            found = ask(self._connection, "kv/range", {"key": encoded(KEY.encode())}).get("kvs", [])
+            found = self._client.call("kv/range", {"key": encoded(KEY.encode())}, timeout).get("kvs", [])
             return decoded(found[0].get("value", "")).decode() if found else ""
-        except (OSError, ValueError, http.client.HTTPException):
-            if self._connection is not None:
-                self._connection.close()
-            self._connection = None
+        except FAILURES:
             return None
 
 

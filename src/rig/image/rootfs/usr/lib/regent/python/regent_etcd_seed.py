@@ -1,0 +1,108 @@
+"""
+Prepares the data folder of a new etcd cluster, before its member starts:
+
+    regent_etcd_seed.py snapshot NOW_MS   from the newest intact snapshot, whose key comes on standard input; prints a report in JSON
+    regent_etcd_seed.py survivor          from this member's own data, as the only member
+
+Both read the member's ETCD_* variables, may be interrupted and repeated, and raise the revision above any that clients have seen.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(__file__))
+import regent_snapshot
+from regent_etcd_client import Json, private_etcd, retry
+
+MEMBER = Path("/var/lib/etcd/member")
+SCRATCH = Path("/var/lib/etcd-seed")
+# etcd's `run` script moves the member here. While it exists, the recovery is unfinished.
+SURVIVOR = Path("/var/lib/etcd-survivor/data")
+SURVIVOR_REVISION = Path("/run/regent/survivor-revision")
+REPORT = Path("/run/regent/etcd-seed.json")
+SHARE_TIMEOUT_S = 12
+
+# 2026-01-01. The resulting revisions stay exact in a double for over 2,000 years.
+EPOCH_MS = 1_767_225_600_000
+REVISIONS_PER_MS = 100
+FALLBACK_BUMP = 1_000_000_000
+
+
+def revision_bump(revision: int, now_ms: int) -> int:
+    """
+    The lost members' last revision is unknown, so a new cluster starts from a clock that runs faster than etcd can write. A fixed step
+    would reuse revisions if one snapshot is restored twice; it applies only if the clock was set back.
+    """
+    bump = (now_ms - EPOCH_MS) * REVISIONS_PER_MS - revision
+    return bump if bump > 0 else FALLBACK_BUMP
+
+
+def install(database: Path, bump: int, members: str, origin: str, *flags: str) -> None:
+    """Origin and bump go into the cluster id: members that start from different data cannot form one cluster."""
+    restored = SCRATCH / "restored"
+    identity = [
+        f"--name={os.environ['ETCD_NAME']}",
+        f"--initial-advertise-peer-urls={os.environ['ETCD_INITIAL_ADVERTISE_PEER_URLS']}",
+        f"--initial-cluster={members}",
+        f"--initial-cluster-token={os.environ['ETCD_INITIAL_CLUSTER_TOKEN']}-{origin}-{bump}",
+    ]
+    options = [f"--data-dir={restored}", f"--bump-revision={bump}", "--mark-compacted", *identity, *flags]
+    subprocess.run(["etcdutl", "snapshot", "restore", database, *options], check=True, capture_output=True, env={})
+    subprocess.run(["chown", "-R", "etcd:etcd", restored], check=True, capture_output=True)
+    MEMBER.parent.mkdir(exist_ok=True)
+    (restored / "member").rename(MEMBER)
+
+
+def from_snapshot(key: bytes, now_ms: int) -> Json:
+    """An unavailable share is an error: starting empty would hide the user's keys."""
+    try:
+        folder = retry(regent_snapshot.open_folder, SHARE_TIMEOUT_S)
+    except SystemExit as refusal:
+        # The user has replaced the folder, and needs a running cluster to undo that.
+        return {"snapshot": None, "skipped": [str(refusal)]}
+    skipped: list[str] = []
+    for snapshot in regent_snapshot.kept(folder, ""):
+        database = SCRATCH / "snapshot"
+        if regent_snapshot.fetch(folder, key, snapshot["file"], database):
+            install(database, revision_bump(int(snapshot["revision"]), now_ms), os.environ["ETCD_INITIAL_CLUSTER"], snapshot["file"])
+            return {"snapshot": snapshot, "skipped": skipped}
+        skipped.append(f"{snapshot['file']} is damaged or belongs to another key file")
+    return {"snapshot": None, "skipped": skipped}
+
+
+def from_survivor() -> None:
+    if not MEMBER.exists():
+        # Replays the log: the database of a killed member lacks its last committed entries.
+        with private_etcd(SURVIVOR, "--force-new-cluster") as client:
+            revision = client.call("maintenance/status")["header"]["revision"]
+        SURVIVOR_REVISION.write_text(revision)
+        alone = f"{os.environ['ETCD_NAME']}={os.environ['ETCD_INITIAL_ADVERTISE_PEER_URLS']}"
+        bump = revision_bump(int(revision), time.time_ns() // 1_000_000)
+        install(SURVIVOR / "member/snap/db", bump, alone, revision, "--skip-hash-check")
+    SURVIVOR.parent.rename(SCRATCH / "survivor")
+
+
+def main() -> None:
+    shutil.rmtree(SCRATCH, ignore_errors=True)
+    SCRATCH.mkdir(mode=0o700)
+    try:
+        if sys.argv[1] == "survivor":
+            from_survivor()
+            return
+        if not MEMBER.exists() and not REPORT.exists():
+            REPORT.write_text(json.dumps(from_snapshot(sys.stdin.buffer.readline().strip(), int(sys.argv[2]))))
+        if REPORT.exists():
+            print(REPORT.read_text())
+    except subprocess.CalledProcessError as error:
+        sys.exit(error.stderr.decode(errors="replace").strip()[-300:])
+    finally:
+        shutil.rmtree(SCRATCH, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    main()
