@@ -1,4 +1,5 @@
 /** The statecharts provided with actors that are made from ports: the same for the daemon and for the simulated world. */
+import { EtcdOrigin } from './actors/etcd-origin.ts';
 import { fenced } from './actors/fence.ts';
 import { inTurn, listedAfterChanges } from './actors/in-turn.ts';
 import {
@@ -30,6 +31,7 @@ import {
   defineProbeStorageActor,
   defineProvisionActor,
   definePublishNamesActor,
+  defineRenewCertificatesActor,
   defineRestoreSnapshotActor,
   defineSaveSnapshotActor,
   defineStartEtcdActor,
@@ -51,6 +53,8 @@ import {
   defineSaveFrameworkIdActor,
   defineSaveOrdersActor,
 } from './actors/store.actors.ts';
+import type { EtcdSeed } from './domain/snapshots.ts';
+import { certificatesMachine } from './machines/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster.machine.ts';
 import { containerMachine } from './machines/container.machine.ts';
 import { gatewayMachine } from './machines/gateway.machine.ts';
@@ -69,12 +73,15 @@ export interface CompositionOptions {
   readonly random?: () => number;
   /** Time as this daemon knows it. */
   readonly pause: Pause;
+  /** Called when the initial members of a new etcd cluster have their data. */
+  readonly onEtcdSeeded?: (seed: EtcdSeed) => void;
 }
 
 /** The cluster's statechart with all of its children, ready for `createActor`. */
-export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause }: CompositionOptions) {
+export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, onEtcdSeeded }: CompositionOptions) {
   const { store, scheduler, etcd, shell } = fenced({ ...ports, store: inTurn(ports.store) });
   const members = listedAfterChanges(etcd);
+  const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
     actors: {
       ...defineChargeActors(store),
@@ -84,6 +91,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
       forgetNames: defineForgetNamesActor(store),
       tearDown: defineTearDownActor(scheduler, store),
       saveOrders: defineSaveOrdersActor(store),
+      certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
       rebuildEtcd: defineRebuildActor(etcd, shell),
       recoverEtcd: defineRecoverActor(etcd, shell),
       handOver: defineHandOverActor(etcd),
@@ -93,7 +101,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
           launch: defineLaunchActor(scheduler, task),
           killTask: defineKillTaskActor(scheduler),
           provision: defineProvisionActor(shell),
-          startEtcd: defineStartEtcdActor(shell, task.clusterName, tuning),
+          startEtcd: defineStartEtcdActor(shell, task.clusterName, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({ actors: { followReports: defineFollowReportsActor(shell), tend: defineTendActor(shell) } }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
         },
@@ -120,7 +128,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
           readExposure: defineReadExposureActor(store),
           gatewaysFollow: defineGatewaysFollowActor(store),
           probeFollower: defineProbeFollowerActor(etcd),
-          giveRight: defineGiveRightActor(etcd),
+          giveRight: defineGiveRightActor(etcd, origin),
           startJupyter: defineStartJupyterActor(shell),
           stopJupyter: defineStopJupyterActor(shell),
           lookAtJupyter: defineLookAtJupyterActor(shell),

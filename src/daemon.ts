@@ -1,11 +1,11 @@
 /** The composition root: settings in, adapters made, statecharts provided with actors, signals handled. */
-import { createHmac, randomBytes, randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pino, type Logger } from 'pino';
-import { createActor, type Actor } from 'xstate';
+import { createActor, type Actor, type AnyMachineSnapshot } from 'xstate';
 import { openEtcdAuthority } from './adapters/etcd/authority.ts';
 import { createEtcdCluster } from './adapters/etcd/cluster.ts';
 import { readMesosAccess } from './adapters/mesos/access.ts';
@@ -17,14 +17,18 @@ import { createClusterStore } from './adapters/store/cluster-store.ts';
 import { exposureSigner } from './adapters/store/exposure-key.ts';
 import { lookOutside, Outside } from './adapters/outside.ts';
 import { infraEtcdFrom } from './adapters/store/infra-etcd.ts';
+import { snapshotKey } from './adapters/store/key-file.ts';
 import { composeCluster } from './composition.ts';
 import { withDecision } from './domain/decisions.ts';
 import { electionTimes, type ElectionTimes } from './domain/election-times.ts';
+import { etcdLimits } from './domain/etcd-limits.ts';
 import { RegentError, UsageError, wordsOf } from './domain/errors.ts';
+import { nameHints, nameHintsInJson } from './domain/hint.ts';
 import { sayMasters } from './domain/masters.ts';
 import type { NameTable } from './domain/naming.ts';
 import { parseOrder } from './domain/orders.ts';
 import { memoryOnForeignMesosMib, inspectorPath, parseInspect, type Settings } from './domain/settings.ts';
+import { describeRestore, type EtcdRestore } from './domain/snapshots.ts';
 import { starvedSentence } from './domain/starvation.ts';
 import type { ClusterStatus, Decision } from './domain/status.ts';
 import { attachInspector } from '#inspector/attach.ts';
@@ -53,7 +57,11 @@ export type Guard = (tell: (sentence: string) => void) => () => Promise<void>;
 /** Runs until it is told to stop, is deposed, or was torn down; the number is the exit status. */
 export async function runDaemon(settings: Settings, guard?: Guard): Promise<number> {
   const { infraEtcd, keyFile, mesos, network, image, socket } = required(settings);
-  const log = pino({ level: settings.logLevel, base: { cluster: settings.name } });
+  const log = pino({
+    level: settings.logLevel,
+    base: { cluster: settings.name },
+    hooks: { streamWrite: (line) => nameHintsInJson(line, settings.name) },
+  });
 
   const standsBy = settings.standbys > 0;
   const store = createClusterStore({
@@ -79,7 +87,7 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
     etcdAuthority,
     jupyterToken,
     cookieSecret,
-    snapshotKey: createHmac('sha256', readFileSync(keyFile)).update('snapshots').digest('hex'),
+    snapshotKey: snapshotKey(keyFile),
     allowedOrigins: settings.allowOrigin ?? [],
     standby: settings.standby,
   });
@@ -98,6 +106,8 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
   const need = { cpusMillis: Math.round(settings.cpus * 1000), memMillis: (settings.mem ?? memoryOnForeignMesosMib) * 1000 };
 
   const times = electionTimes(settings);
+  const limits = etcdLimits(need.memMillis / 1000, settings.etcdQuota);
+  let etcdRestore: EtcdRestore | undefined;
 
   const machine = composeCluster(
     {
@@ -131,7 +141,11 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
         },
         storagePath: settings.storage,
       },
-      tuning: { ...times, etcdFsync: settings.etcdFsync },
+      tuning: { ...times, etcdFsync: settings.etcdFsync, limits },
+      onEtcdSeeded: (seed) => {
+        etcdRestore = { ...seed, atMs: Date.now() };
+        for (const sentence of describeRestore(etcdRestore)) tell(sentence);
+      },
       random: Math.random,
       pause: (ms, signal) => delay(ms, undefined, { signal }),
     },
@@ -155,7 +169,8 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
     token: inspectorToken,
     secrets: [jupyterToken, cookieSecret, ...authority.secrets, etcdAuthority.privateKey, readFileSync(keyFile, 'utf8')],
     control: controlToken === null ? null : { token: controlToken, schemas: eventSchemas },
-    ...builtPage(),
+    ...builtPage(settings.name),
+    rewrite: (text) => nameHints(text, settings.name),
     hostNames: settings.hostNames ?? [],
     ...(standsBy && socket !== undefined && { path: inspectorPath(socket) }),
     ...(settings.tlsCert !== undefined &&
@@ -179,7 +194,16 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
   const status = (): ClusterStatus => {
     const known = facts();
     const waits = waitsOf(actor.getSnapshot(), (slot) => known.containers[slot]?.name ?? known.containers[slot]?.taskId ?? `slot ${slot}`);
-    return { ...statusOf(known, waits, decisions, inspector.address(), times), snapshots: actor.getSnapshot().context.snapshots };
+    return {
+      ...statusOf(known, waits, decisions, inspector.address(), times),
+      snapshots: actor.getSnapshot().context.snapshots,
+      isSnapshotting: (actor.getSnapshot().children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
+      ...(etcdRestore !== undefined && { etcdRestore }),
+      etcdWarnings:
+        known.isEtcdFull === true
+          ? [`etcd is over its quota of ${limits.quotaMib} MiB and refuses puts. Delete keys, or restart with a larger --etcd-quota.`]
+          : [],
+    };
   };
   const rotate = (toCaller: (sentence: string) => void, signal: AbortSignal): Promise<void> =>
     renewKeys({
@@ -258,7 +282,8 @@ async function serveStatus(socket: string, { status, rotate }: Answers, actor: A
   const server = createServer((request, response) => {
     if (request.method === 'GET' && request.url === '/v1/status') {
       response.writeHead(200, { 'content-type': 'application/json' });
-      response.end(JSON.stringify(status()));
+      const answer = status();
+      response.end(nameHintsInJson(JSON.stringify(answer), answer.name));
     } else if (request.method === 'POST' && request.url === '/v1/tear-down') {
       actor.subscribe({
         complete: () => {

@@ -11,10 +11,12 @@ import {
 } from '../domain/leadership.ts';
 import { isMajorityDead, type ListedMember, type Rebuilt } from '../domain/membership.ts';
 import type { ReachableNode } from '../domain/observations.ts';
+import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { RightToServe } from '../domain/right-to-serve.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
+import type { EtcdOrigin } from './etcd-origin.ts';
 
 /** One look at the members that could lead. */
 const handOverLookMs = 1_000;
@@ -100,7 +102,7 @@ export function defineHandOverActor(etcd: EtcdCluster) {
  * Lets another container's Jupyter serve, or none. A call that was given up changes nothing. Resolves with the container that had the right
  * when this daemon first asked; `null` where none had it.
  */
-export function defineGiveRightActor(etcd: EtcdCluster) {
+export function defineGiveRightActor(etcd: EtcdCluster, origin: EtcdOrigin) {
   /** As this daemon wrote it last: where it still stands, asking first would cost users a round trip. */
   let known: RightToServe | null = null;
   let found: string | null | undefined;
@@ -124,7 +126,7 @@ export function defineGiveRightActor(etcd: EtcdCluster) {
       }
     }
     const standing = await etcd.readRight([leader]);
-    if (found === undefined) found = standing.holder;
+    if (found === undefined) found = origin.isInherited(standing.revision) ? null : standing.holder;
     if (standing.holder === holder && !isInDoubt) return found;
     signal.throwIfAborted();
     await give(leader, holder, standing);
@@ -134,34 +136,43 @@ export function defineGiveRightActor(etcd: EtcdCluster) {
 
 /**
  * Where the majority is dead, the member that knows most becomes the only one; the others are replaced later. What only the dead had is
- * lost.
+ * lost, so the policy may require an operator's confirmation.
  *
  * @param mayLive see `isMajorityDead`
  */
 export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell) {
-  return effect<Rebuilt, Endpoints & { mayLive: readonly string[] }>(async ({ endpoints, mayLive }, signal) => {
-    // Only a majority can answer that.
-    const hasMajority = await etcd.members(endpoints).then(
-      () => true,
-      () => false,
-    );
-    if (hasMajority) return { kind: 'unchanged', why: 'a majority of its members answers after all' };
-    const statuses = await statusesOfAll(etcd, endpoints);
-    const survivor = mostAdvanced(statuses);
-    const voteless = votelessOf(statuses);
-    if (survivor === undefined && mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId)))
-      return { kind: 'voteless', taskIds: voteless };
-    const node = endpoints.find(({ taskId }) => taskId === survivor?.taskId);
-    if (node === undefined)
-      throw new RegentError(
-        'REGENT_ETCD_UNREACHABLE',
-        `no member that has a vote answers; these may still live: ${mayLive.join(', ') || 'none that is known'}`,
+  return effect<Rebuilt, Endpoints & { mayLive: readonly string[]; policy: OnQuorumLoss }>(
+    async ({ endpoints, mayLive, policy }, signal) => {
+      const unconfirmed = async (witness: ReachableNode | undefined): Promise<Rebuilt | null> => {
+        const usage = policy === 'auto' && witness !== undefined ? await shell.readEtcdUsage(witness, signal) : 'unknown';
+        const why = whyConfirmationIsNeeded(policy, usage);
+        return why === null ? null : { kind: 'unconfirmed', why };
+      };
+      // Only a majority can answer that.
+      const hasMajority = await etcd.members(endpoints).then(
+        () => true,
+        () => false,
       );
-    if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
-      return { kind: 'unchanged', why: 'a majority of its members may still live' };
-    signal.throwIfAborted();
-    return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };
-  });
+      if (hasMajority) return { kind: 'unchanged', why: 'a majority of its members answers after all' };
+      const statuses = await statusesOfAll(etcd, endpoints);
+      const survivor = mostAdvanced(statuses);
+      const voteless = votelessOf(statuses);
+      if (survivor === undefined && mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId)))
+        return (await unconfirmed(endpoints.find(({ taskId }) => voteless.includes(taskId)))) ?? { kind: 'voteless', taskIds: voteless };
+      const node = endpoints.find(({ taskId }) => taskId === survivor?.taskId);
+      if (node === undefined)
+        throw new RegentError(
+          'REGENT_ETCD_UNREACHABLE',
+          `no member that has a vote answers; these may still live: ${mayLive.join(', ') || 'none that is known'}`,
+        );
+      if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
+        return { kind: 'unchanged', why: 'a majority of its members may still live' };
+      const refusal = await unconfirmed(node);
+      if (refusal !== null) return refusal;
+      signal.throwIfAborted();
+      return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };
+    },
+  );
 }
 
 /**

@@ -51,9 +51,10 @@ export function fenced({ store, scheduler, etcd, shell }: Ports): Ports {
     shell: {
       ...shell,
       provision: fence((node, options, signal) => shell.provision(node, options, signal)),
+      renewCertificates: fence((node, fingerprint, signal) => shell.renewCertificates(node, fingerprint, signal)),
       startEtcd: fence((node, start, signal) => shell.startEtcd(node, start, signal)),
       rebuildEtcd: fence((node, signal) => shell.rebuildEtcd(node, signal)),
-      saveSnapshot: fence((node, signal) => shell.saveSnapshot(node, signal)),
+      saveSnapshot: fence((node, options, signal) => shell.saveSnapshot(node, options, signal)),
       restoreSnapshot: fence((node, file, signal) => shell.restoreSnapshot(node, file, signal)),
       writeHosts: fence((node, table, signal) => shell.writeHosts(node, table, signal)),
       startJupyter: fence((node, signal) => shell.startJupyter(node, signal)),

@@ -1,6 +1,7 @@
 /** Slots made from the shell inside the containers. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { RegentError } from '../domain/errors.ts';
+import type { EtcdLimits } from '../domain/etcd-limits.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { JupyterEnd, JupyterFailure, JupyterLook, ReachableNode, StorageLook } from '../domain/observations.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
@@ -8,12 +9,14 @@ import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, Tended } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
+import type { EtcdOrigin } from './etcd-origin.ts';
 
 /** How a container's etcd member runs: the settings of the same names. */
 export interface EtcdTuning {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly etcdFsync: 'auto' | 'always';
+  readonly limits: EtcdLimits;
 }
 
 export function defineProvisionActor(shell: NodeShell) {
@@ -22,27 +25,41 @@ export function defineProvisionActor(shell: NodeShell) {
   );
 }
 
-export function defineStartEtcdActor(shell: NodeShell, clusterToken: string, tuning: EtcdTuning) {
+export function defineStartEtcdActor(shell: NodeShell, clusterToken: string, tuning: EtcdTuning, origin: EtcdOrigin) {
   return effect<void, { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing' }>(
-    ({ node, initialCluster, initialClusterState }, signal) =>
-      shell.startEtcd(
+    async ({ node, initialCluster, initialClusterState }, signal) => {
+      const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
+      const seed = await shell.startEtcd(
         node,
         {
           name: node.taskId,
           initialCluster,
           initialClusterState,
           // The same addresses and the same token would make the same member ids again (etcd: a hash of both); task ids come once.
-          clusterToken: `${clusterToken}-of-${initialCluster
-            .split(',')
-            .map((member) => member.replace(/=.*$/s, ''))
-            .join('-')}`,
+          clusterToken: `${clusterToken}-of-${members.join('-')}`,
           heartbeatMs: tuning.heartbeatMs,
           electionMs: tuning.electionMs,
           fsync: tuning.etcdFsync === 'always',
+          limits: tuning.limits,
         },
         signal,
-      ),
+      );
+      if (seed !== null) origin.note(node.taskId, members, seed);
+    },
   );
+}
+
+/** Covers every provisioned container in the store. One that fails does not hold up the others. */
+export function defineRenewCertificatesActor(shell: NodeShell, store: ClusterStore) {
+  return effect<void, Record<string, never>>(async (_, signal) => {
+    const { intents } = await store.load();
+    const outcomes = await Promise.allSettled(
+      intents.flatMap(({ taskId, address, hostKeyFingerprint }) =>
+        address === null || hostKeyFingerprint === null ? [] : [shell.renewCertificates({ taskId, address }, hostKeyFingerprint, signal)],
+      ),
+    );
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  });
 }
 
 export function defineFollowReportsActor(shell: NodeShell) {
@@ -128,7 +145,9 @@ export function defineListSnapshotsActor(shell: NodeShell) {
 }
 
 export function defineSaveSnapshotActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode }>(({ node }, signal) => shell.saveSnapshot(node, signal));
+  return effect<readonly Snapshot[], { node: ReachableNode; isUndo: boolean }>(({ node, isUndo }, signal) =>
+    shell.saveSnapshot(node, { isUndo }, signal),
+  );
 }
 
 export function defineRestoreSnapshotActor(shell: NodeShell) {

@@ -4,9 +4,6 @@
  * agrees to promote it (etcd documentation, "Runtime reconfiguration" and "Learner").
  */
 
-/** Where most members of etcd have ended, the one that knows most goes on alone: by itself, or once an operator orders it. */
-export type OnQuorumLoss = 'auto' | 'ask';
-
 /** One member as etcd lists it. Ids are unsigned 64-bit integers in decimal, kept as strings. */
 export interface ListedMember {
   readonly id: string;
@@ -51,6 +48,8 @@ export type Rebuilt =
   | { readonly kind: 'alone'; readonly taskId: string; readonly revision: string }
   /** There is a majority after all, or there may be one. */
   | { readonly kind: 'unchanged'; readonly why: string }
+  /** The majority is dead, and an operator must accept the possible loss. */
+  | { readonly kind: 'unconfirmed'; readonly why: string }
   /** All that are left are learners: etcd makes no cluster of a member without a vote. */
   | { readonly kind: 'voteless'; readonly taskIds: readonly string[] };
 

@@ -50,5 +50,3 @@ export function findSnapshot(wanted: string, snapshots: readonly Snapshot[]): Sn
     wanted === 'newest' ? !isUndo : wanted === 'former' ? isFormer && !isUndo : file === wanted,
   );
 }
-
-export const lastOfFormer = (snapshots: readonly Snapshot[]): Snapshot | undefined => findSnapshot('former', snapshots);

@@ -101,6 +101,8 @@ export function createClusterFacts({
     const regions = regionsOf(value);
     const lost = reports.filter(({ phase, taskId }) => phase === 'member' && !context.healthy.includes(taskId));
     const alarms = new Set(statuses.flatMap((status) => status.alarms ?? []));
+    // A full quota stops neither Jupyter nor repairs.
+    const isEtcdFull = alarms.delete('NOSPACE');
     const whole =
       // Nothing could be repaired.
       regions['session'] === 'subscribed' &&
@@ -131,6 +133,7 @@ export function createClusterFacts({
         ]),
       ),
       containers,
+      ...(isEtcdFull && { isEtcdFull }),
       storage: storageOf(regions['storage']),
       masters: mastersOf(children['mesosSession'], masters),
       daemons: [{ ...daemon, leads: regions['membership'] !== undefined || statePath(value).startsWith('paused') }],
@@ -147,8 +150,7 @@ export function createClusterFacts({
         ),
         ...[...alarms].map(
           (alarm) =>
-            `etcd takes no writes because of its alarm ${alarm}: make room in it (compact, defragment), ` +
-            `then run \`etcdctl alarm disarm\` as root of any container`,
+            `etcd refuses writes because of its alarm ${alarm}. Remove the cause, then run \`etcdctl alarm disarm\` as root in a container`,
         ),
       ],
     };

@@ -13,6 +13,8 @@ export interface ClusterFacts {
   /** State path of the cluster's statechart. */
   readonly state: string;
   readonly whole: boolean;
+  /** Present while etcd is over its quota and refuses puts. */
+  readonly isEtcdFull?: boolean;
   readonly frameworkId: string | null;
   /** NAME-k by k: the task that carries it. */
   readonly names: readonly (string | null)[];

@@ -16,7 +16,6 @@ import {
 import { distrustedAgents } from '../domain/launch-troubles.ts';
 import { canLose, isMajorityDead, quorum, type Rebuilt } from '../domain/membership.ts';
 import { emptyNames } from '../domain/naming.ts';
-import type { ReachableNode } from '../domain/observations.ts';
 import { drain, sizes, undrain } from '../domain/orders.ts';
 import { containersActions } from './cluster/containers.actions.ts';
 import {
@@ -37,7 +36,7 @@ import { etcdActions } from './cluster/etcd.actions.ts';
 import { isSmaller, isToSpread, leavingContainers, leavingStep, maintenanceActions, spreadStep } from './cluster/maintenance.actions.ts';
 import { mesosActions } from './cluster/mesos.actions.ts';
 import { serviceActions } from './cluster/service.actions.ts';
-import { cluster } from './cluster/setup.ts';
+import { cluster, type Survivors } from './cluster/setup.ts';
 import { limits } from './limits.ts';
 import { reasonOf } from './slots.ts';
 import { clusterWords as words } from './words.ts';
@@ -81,9 +80,9 @@ export const clusterMachine = cluster
       // Nothing can be lost any more: by Mesos' own word no member of the etcd cluster that was formed lives.
       isExtinct: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
       mayAskSurvivor: ({ context }) =>
-        context.onQuorumLoss === 'auto' && isFormed(context) && Object.keys(context.reports).length === context.size,
+        context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
       mayHaveMajority: ({ context }) => !hasDeadMajority(context),
-      goesOnAlone: ({ context }) => context.onQuorumLoss === 'auto' && hasDeadMajority(context),
+      goesOnAlone: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
       isForming: ({ context }) => Object.keys(context.published).length === 0,
       isToSpread: ({ context }) => isToSpread(context),
       hasRoomElsewhere: ({ context, event }) => spreadStep(context, event) !== null,
@@ -200,7 +199,6 @@ export const clusterMachine = cluster
           { id: 'snapshots', src: 'snapshots', onError: partFailed('the care for snapshots') },
         ],
         on: {
-          'cluster.tearDown': 'tearingDown',
           'cluster.pause': {
             target: 'paused',
             actions: { type: 'say', params: { sentence: 'paused by an operator: nothing is changed or repaired until `./regent resume`' } },
@@ -247,6 +245,11 @@ export const clusterMachine = cluster
           },
         },
         states: {
+          life: {
+            initial: 'running',
+            states: { running: { meta: words.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
+          },
+
           session: {
             initial: 'subscribing',
             states: {
@@ -450,6 +453,11 @@ export const clusterMachine = cluster
                         },
                         { guard: isVoteless, target: 'askingAgain', actions: endVoteless },
                         {
+                          guard: ({ event }) => event.output.kind === 'unconfirmed',
+                          target: '#cluster.serving.membership.quorumLost',
+                          actions: { type: 'sayUnconfirmed', params: ({ event }) => event.output },
+                        },
+                        {
                           target: 'askingAgain',
                           actions: {
                             type: 'say',
@@ -534,7 +542,7 @@ export const clusterMachine = cluster
                       onDone: [
                         { guard: isVoteless, target: 'waiting', actions: endVoteless },
                         {
-                          target: '#cluster.serving.membership.repairing',
+                          target: '#cluster.serving.membership.rebuilding.rebuilt',
                           actions: { type: 'sayRecovered', params: ({ event }) => event.output },
                         },
                       ],
@@ -551,7 +559,8 @@ export const clusterMachine = cluster
                     },
                   },
                 },
-                on: { 'leader.settled': 'repairing', 'etcd.recover': '.recovering' },
+                // A repeated report must not interrupt the recovery.
+                on: { 'leader.settled': 'repairing', 'etcd.recover': '.recovering', 'quorum.lost': {} },
                 entry: {
                   type: 'say',
                   params: ({ context }) => ({ sentence: sayQuorumLost(possibleMembers(context.reports)) }),
@@ -566,8 +575,8 @@ export const clusterMachine = cluster
                   type: 'say',
                   params: {
                     sentence:
-                      "no member of the etcd cluster lives, by Mesos' own word: a new etcd cluster is formed, " +
-                      'and files in /shared stay as they are. `./regent recover --snapshot former` brings back the keys of etcd',
+                      "no member of the etcd cluster lives, by Mesos' own word: a new etcd cluster is formed " +
+                      'from the newest snapshot, and files in /shared stay as they are',
                   },
                 },
                 initial: 'closing',
@@ -623,6 +632,7 @@ export const clusterMachine = cluster
                 target: '.settled',
                 actions: [
                   'noteLeader',
+                  'tellClusterId',
                   ...tellLeadership,
                   {
                     type: 'say',
@@ -965,7 +975,10 @@ export const clusterMachine = cluster
 
       paused: {
         description: 'An operator works on the cluster by hand. What runs goes on, and whatever is missing stays so.',
-        invoke: { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: partFailed('watching the lease') },
+        invoke: [
+          { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: partFailed('watching the lease') },
+          { id: 'certificates', src: 'certificates', onError: partFailed('the renewal of certificates') },
+        ],
         on: {
           'cluster.tearDown': 'tearingDown',
           'daemon.deposed': {
@@ -1079,8 +1092,12 @@ function hasDeadMajority({ listed, reports, size }: ClusterContext): boolean {
 }
 
 /** Where the majority of etcd's members has died: which answer, and which may live though they do not. */
-function survivorsOf({ context }: { context: ClusterContext }): { endpoints: readonly ReachableNode[]; mayLive: readonly string[] } {
-  return { endpoints: etcdEndpoints(context.reports), mayLive: possibleMembers(context.reports).map(({ taskId }) => taskId) };
+function survivorsOf({ context }: { context: ClusterContext }): Survivors {
+  return {
+    endpoints: etcdEndpoints(context.reports),
+    mayLive: possibleMembers(context.reports).map(({ taskId }) => taskId),
+    policy: context.onQuorumLoss,
+  };
 }
 
 function sayNotAloneYet({ event }: { event: { error: unknown } }): { sentence: string } {

@@ -9,6 +9,7 @@ import type {
   ClusterToContainer,
   ClusterToGateway,
   ClusterToMembership,
+  ClusterToSnapshots,
   ClusterToStorage,
   ClusterToWatch,
   ContainerToNodeWatch,
@@ -20,6 +21,7 @@ type KnownEvent =
   | ClusterToContainer
   | ClusterToGateway
   | ClusterToMembership
+  | ClusterToSnapshots
   | ClusterToStorage
   | ClusterToWatch
   | ContainerToNodeWatch
@@ -104,6 +106,7 @@ const fields: Fields = {
   'daemon.deposed': { why: text },
   decision: { sentence: text },
   'etcd.start': { initialCluster: text, initialClusterState: oneOf('new', 'existing') },
+  'etcd.identified': { clusterId: text },
   'etcd.recover': { taskId: orNull(text) },
   'etcd.restore': { file: text },
   'etcd.snapshot': {},

@@ -118,4 +118,7 @@ export type ClusterToStorage = { type: 'nodes.changed'; nodes: readonly Reachabl
 /** Snapshots → cluster. */
 export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | { type: 'decision'; sentence: string };
 /** Cluster → snapshots. */
-export type ClusterToSnapshots = { type: 'nodes.changed'; nodes: readonly ReachableNode[] } | SnapshotOrder;
+export type ClusterToSnapshots =
+  | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
+  | { type: 'etcd.identified'; clusterId: string }
+  | SnapshotOrder;

@@ -4,6 +4,7 @@
  */
 import { assign, sendParent, setup } from 'xstate';
 import type { ReachableNode } from '../domain/observations.ts';
+import type { SnapshotOrder } from '../domain/orders.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';
 import { limits } from './limits.ts';
@@ -14,18 +15,30 @@ interface SnapshotsContext {
   nodes: readonly ReachableNode[];
   /** The snapshot that an operator wants restored; `null` where none is. */
   wanted: string | null;
+  /** Commands that are not started yet, oldest first, each once. */
+  queue: readonly SnapshotOrder[];
+  /** The etcd cluster that runs, and the one that ran at the last listing: which snapshots are `former` depends on it. */
+  clusterId: string;
+  listedFor: string;
 }
+
+const startQueued = { guard: 'hasQueued', target: 'taking', actions: 'dequeue' } as const;
 
 export const snapshotsMachine = setup({
   types: { context: {} as SnapshotsContext, events: {} as ClusterToSnapshots, meta: {} as StateMeta },
   actors: {
     listSnapshots: promiseSlot<readonly Snapshot[], { node: ReachableNode }>('listSnapshots'),
-    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode }>('saveSnapshot'),
+    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode; isUndo: boolean }>('saveSnapshot'),
     restoreSnapshot: promiseSlot<void, { node: ReachableNode; file: string }>('restoreSnapshot'),
   },
   actions: {
     noteNodes: assign(({ event }) => (event.type === 'nodes.changed' ? { nodes: event.nodes } : {})),
-    noteWanted: assign(({ event }) => (event.type === 'etcd.restore' ? { wanted: event.file } : {})),
+    enqueue: assign(({ context: { queue }, event }) => {
+      const isNew =
+        (event.type === 'etcd.snapshot' || event.type === 'etcd.restore') && !queue.some((order) => fileOf(order) === fileOf(event));
+      return isNew ? { queue: [...queue, event] } : {};
+    }),
+    dequeue: assign(({ context }) => ({ wanted: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
     forgetWanted: assign({ wanted: null }),
     tellKept: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
     say: sendParent((_, params: { sentence: string }): SnapshotsToCluster => ({ type: 'decision', ...params })),
@@ -33,12 +46,19 @@ export const snapshotsMachine = setup({
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
     hasWanted: ({ context }) => context.wanted !== null,
+    hasQueued: ({ context }) => context.queue.length > 0,
+    isListOutdated: ({ context }) => context.listedFor !== context.clusterId,
   },
 }).createMachine({
   id: 'snapshots',
-  context: { nodes: [], wanted: null },
+  context: { nodes: [], wanted: null, queue: [], clusterId: '', listedFor: '' },
   initial: 'unknown',
-  on: { 'nodes.changed': { actions: 'noteNodes' } },
+  on: {
+    'nodes.changed': { actions: 'noteNodes' },
+    'etcd.identified': { actions: assign({ clusterId: ({ event }) => event.clusterId }) },
+    'etcd.snapshot': { actions: 'enqueue' },
+    'etcd.restore': { actions: 'enqueue' },
+  },
   states: {
     unknown: {
       meta: words.unknown,
@@ -46,7 +66,9 @@ export const snapshotsMachine = setup({
       always: { guard: 'hasNodes', target: 'listing' },
     },
     listing: {
+      tags: 'busy',
       meta: words.listing,
+      entry: assign({ listedFor: ({ context }) => context.clusterId }),
       invoke: {
         id: 'listSnapshots',
         src: 'listSnapshots',
@@ -57,11 +79,11 @@ export const snapshotsMachine = setup({
       },
       after: { [limits.snapshotMs]: 'listingAgain' },
     },
-    listingAgain: { meta: words.listing, after: { [limits.snapshotAgainMs]: 'unknown' } },
+    listingAgain: { meta: words.listing, always: startQueued, after: { [limits.snapshotAgainMs]: 'unknown' } },
     resting: {
       meta: words.resting,
       entry: 'forgetWanted',
-      on: { 'etcd.snapshot': 'taking', 'etcd.restore': { target: 'taking', actions: 'noteWanted' } },
+      always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
       after: {
         [limits.snapshotEveryMs]: [
           { guard: 'hasNodes', target: 'taking' },
@@ -70,11 +92,12 @@ export const snapshotsMachine = setup({
       },
     },
     taking: {
+      tags: 'busy',
       meta: words.taking,
       invoke: {
         id: 'saveSnapshot',
         src: 'saveSnapshot',
-        input: ({ context }) => ({ node: askedNow(context) }),
+        input: ({ context }) => ({ node: askedNow(context), isUndo: context.wanted !== null }),
         onDone: [
           { guard: 'hasWanted', target: 'restoring', actions: { type: 'tellKept', params: ({ event }) => event.output } },
           { target: 'resting', actions: { type: 'tellKept', params: ({ event }) => event.output } },
@@ -95,17 +118,18 @@ export const snapshotsMachine = setup({
       meta: words.failed,
       description: 'Nothing is restored without a snapshot of what there is.',
       entry: 'forgetWanted',
-      on: { 'etcd.snapshot': 'taking', 'etcd.restore': { target: 'taking', actions: 'noteWanted' } },
+      always: startQueued,
       after: { [limits.snapshotAgainMs]: 'taking' },
     },
     restoring: {
+      tags: 'busy',
       meta: words.restoring,
       invoke: {
         id: 'restoreSnapshot',
         src: 'restoreSnapshot',
         input: ({ context }) => ({ node: askedNow(context), file: context.wanted ?? '' }),
         onDone: {
-          target: 'resting',
+          target: 'unknown',
           actions: {
             type: 'say',
             params: ({ context }) => ({ sentence: `etcd has the keys of the snapshot ${context.wanted ?? '?'} again` }),
@@ -133,6 +157,10 @@ export const snapshotsMachine = setup({
     },
   },
 });
+
+function fileOf(order: SnapshotOrder | undefined): string | null {
+  return order?.type === 'etcd.restore' ? order.file : null;
+}
 
 function askedNow({ nodes }: SnapshotsContext): ReachableNode {
   return nodes[0] ?? { taskId: '', address: '' };

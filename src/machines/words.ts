@@ -56,8 +56,8 @@ export const clusterWords = {
   quorumLost: say(
     'quorum lost',
     'a majority of the members of etcd to answer; until then none is added or removed',
-    'Bring the containers back. Once Mesos says that all of them have ended, a new etcd cluster forms by itself; ' +
-      'where they are dead for good and Mesos cannot say so, run `./regent recover`. Files in /shared stay.',
+    'Bring the containers back. If they are gone for good, run `./regent recover`: ' +
+      'etcd writes that the surviving members had not received are lost. Files in /shared stay.',
     'bad',
   ),
   rebuilding: say('rebuilding', 'the member of etcd that is left to go on alone, because the majority has ended', seeEtcd),
@@ -69,6 +69,7 @@ export const clusterWords = {
   silent: say('Jupyter silent', 'Jupyter to answer at the outside address', seeContainer, 'bad'),
   withdrawn: say('withdrawn', 'Jupyter to be exposed', 'Look at what Jupyter waits for, below.'),
   storageUnavailable: say('storage unavailable', 'the shared storage to be written and read by the user regent', seeStorage, 'bad'),
+  running: rest('running'),
   maintained: rest('no container to move'),
   moving: say('moving containers', 'the container that had to go to be replaced, or to be missed no more', nothing),
   crowded: rest('containers share an agent', 'idle'),
@@ -224,6 +225,11 @@ export const snapshotsWords = {
   taking: say('being taken', 'etcd to write a snapshot into the shared storage', seeStorage),
   failed: say('failed', 'another try to take a snapshot of etcd', seeStorage, 'bad'),
   restoring: say('being restored', 'etcd to take the keys of a snapshot', seeEtcd),
+} as const satisfies Words;
+
+export const certificatesWords = {
+  renewing: say('renewing', 'the containers to install the certificates that are due', seeContainer),
+  waiting: rest('waiting for the next check', 'idle'),
 } as const satisfies Words;
 
 export const leaderWatchWords = {

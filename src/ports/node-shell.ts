@@ -1,4 +1,6 @@
-import type { Snapshot } from '../domain/snapshots.ts';
+import type { EtcdLimits } from '../domain/etcd-limits.ts';
+import type { EtcdUsage } from '../domain/quorum-recovery.ts';
+import type { EtcdSeed, Snapshot } from '../domain/snapshots.ts';
 import type { JupyterFailure, JupyterLook } from '../domain/observations.ts';
 
 /** A running container, as far as SSH is concerned. */
@@ -28,10 +30,11 @@ export interface EtcdStart {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /**
-   * Whether each write waits for the disk. Without it a vote is lost with the host, and only with it: docs/decisions/rig.md says why that
+   * Whether each write waits for the disk. Without it a vote is lost with the host, and only with it: docs/design-notes.md says why that
    * is safe.
    */
   readonly fsync: boolean;
+  readonly limits: EtcdLimits;
 }
 
 /** Something that a container's supervisor reported, or the end of the connection it came over. */
@@ -63,14 +66,19 @@ export interface NodeShell {
    * Jupyter that runs, unless `keepsJupyter`.
    */
   provision(node: Node, options: ProvisionOptions, signal: AbortSignal): Promise<Provisioned>;
-  startEtcd(node: Node, start: EtcdStart, signal: AbortSignal): Promise<void>;
-  /** Makes the container's etcd, with all that it holds, the only member of its cluster; resolves to its revision when it leads. */
+  /** Renews the container's certificates if they are due, and changes nothing else. Needs no `provision` by this daemon. */
+  renewCertificates(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
+  /** An initial member starts from the newest snapshot, and fails if the share is unavailable. Resolves to `null` for a joining member. */
+  startEtcd(node: Node, start: EtcdStart, signal: AbortSignal): Promise<EtcdSeed | null>;
+  /** Whether users have written to etcd through any member. Needs no quorum. */
+  readEtcdUsage(node: Node, signal: AbortSignal): Promise<EtcdUsage>;
+  /** Makes the container's etcd the only member of a new cluster with higher revisions; resolves to the last revision that it held. */
   rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
   /** The snapshots of etcd in the shared storage, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
-  /** Takes one more through the container's member, deletes old ones, and resolves to those that are left. */
-  saveSnapshot(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
-  /** Gives etcd exactly the keys that a snapshot has. */
+  /** Takes one more through the container's member, deletes old ones unless it is an undo snapshot, and resolves to the rest. */
+  saveSnapshot(node: Node, options: { readonly isUndo: boolean }, signal: AbortSignal): Promise<readonly Snapshot[]>;
+  /** Gives etcd exactly the keys that a snapshot has, then takes a snapshot of the result. */
   restoreSnapshot(node: Node, file: string, signal: AbortSignal): Promise<void>;
   /** Writes `/etc/hosts` in place, whole. */
   writeHosts(node: Node, table: string, signal: AbortSignal): Promise<void>;

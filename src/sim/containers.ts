@@ -3,7 +3,7 @@ import { RegentError, wordsOf } from '../domain/errors.ts';
 import { askRightEveryMs, rightMs, servesUntilMs } from '../domain/right-to-serve.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';
-import type { SimEtcd } from './etcd.ts';
+import type { Log, SimEtcd } from './etcd.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';
 import { SimShare } from './share.ts';
@@ -22,6 +22,8 @@ export interface SimContainer {
   letsIn: boolean;
   /** It has the certificates with which it knows the others, and they it. */
   trusted: boolean;
+  /** When a daemon last checked its certificates during a pause. */
+  certifiedMs: number;
   hosts: string;
   /** Warm it is built and serves nothing. */
   jupyter: 'down' | 'building' | 'warm' | 'up';
@@ -63,10 +65,14 @@ const endSeenMs = 5;
 /** A Jupyter that did not come up is started again after so long, as by the real shell. */
 const startAgainMs = 1_000;
 
+/** How long an initial member waits for the share, as in regent_etcd_seed.py. */
+const seedWaitMs = 12_000;
+
 const addressAt = (k: number): string => `10.60.${k >> 8}.${k & 255}`;
 
 interface SimSnapshot extends Snapshot {
-  readonly keys: ReadonlyMap<string, string>;
+  readonly cluster: string;
+  readonly log: Log;
 }
 
 export class SimContainers {
@@ -138,6 +144,7 @@ export class SimContainers {
       sshdRuns: false,
       letsIn: true,
       trusted: false,
+      certifiedMs: 0,
       hosts: '',
       jupyter: 'down',
       jupyters: 0,
@@ -275,39 +282,41 @@ export class SimContainers {
           }
         }
       },
+      renewCertificates: (node, fingerprint, signal) => {
+        pinned.set(keyOf(node), fingerprint);
+        return run(node, signal, [3, 30], (container) => void (container.certifiedMs = this.#clock.now()));
+      },
+      readEtcdUsage: (node, signal) =>
+        run(node, signal, [20, 100], ({ taskId, agentId }) => {
+          if (!this.share.isThere(agentId)) return 'unknown';
+          return this.#etcd.used.has(clusterOf(taskId)) ? 'used' : 'unused';
+        }),
       startEtcd: (node, start, signal) =>
-        run(node, signal, [5, 40], (container) => {
+        run(node, signal, [5, 40], async (container) => {
+          const isInitial = start.initialClusterState === 'new' && !container.isMember;
+          for (let leftMs = seedWaitMs; isInitial && leftMs > 0 && !this.share.isThere(container.agentId); leftMs -= 500)
+            await this.#wait(500);
+          if (!container.alive) throw unreachable(node);
+          const [snapshot = null] = isInitial ? this.#snapshotsSeenBy(container) : [];
           try {
             container.isMember = true;
-            this.#etcd.start(container.taskId, container.address, start);
+            this.#etcd.start(container.taskId, container.address, start, snapshot?.log);
           } catch (error) {
             this.#report(container, { kind: 'died', service: 'etcd', wanted: false });
             // The supervisor took the order; that etcd exits at once shows later, as the end of its container.
             this.#clock.setTimeout(() => this.#onEtcdDeath(container.taskId, String(error)), 20);
           }
+          return isInitial ? { snapshot, skipped: [] } : null;
         }),
       rebuildEtcd: (node, signal) => run(node, signal, [100, 900], ({ taskId }) => this.#etcd.rebuild(taskId, from)),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
-      saveSnapshot: (node, signal) =>
-        run(node, signal, [20, 400], (container) => {
-          const others = this.#snapshotsSeenBy(container);
-          const held = this.#etcd.heldBy(container.taskId);
-          const taken = {
-            file: `snapshot-${this.#clock.now()}`,
-            revision: String(held.revision),
-            keys: held.keys,
-            takenAt: '2026-01-01T00:00:00Z',
-            bytes: 0,
-            isFormer: false,
-          };
-          this.#snapshots = [taken, ...others];
-          return this.#snapshots;
-        }),
+      saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>
         run(node, signal, [100, 900], (container) => {
           const snapshot = this.#snapshotsSeenBy(container).find(({ file }) => file === wanted);
           if (snapshot === undefined) throw new RegentError('REGENT_NODE_FAILED', `there is no snapshot ${wanted}`);
-          this.#etcd.restore(container.taskId, snapshot.keys);
+          this.#etcd.restore(container.taskId, snapshot.log.keys);
+          this.#saveSnapshot(container, false);
         }),
       writeHosts: (node, table, signal) =>
         run(node, signal, [3, 30], (container) => {
@@ -451,9 +460,26 @@ export class SimContainers {
     this.#rules.jupyterStarted(container);
   }
 
-  #snapshotsSeenBy({ agentId }: SimContainer): readonly SimSnapshot[] {
+  #saveSnapshot(container: SimContainer, isUndo: boolean): readonly SimSnapshot[] {
+    const others = this.#snapshotsSeenBy(container);
+    const log = this.#etcd.heldBy(container.taskId);
+    const taken = {
+      file: `snapshot-${this.#clock.now()}`,
+      revision: String(log.revision),
+      cluster: clusterOf(container.taskId),
+      log,
+      takenAt: '2026-01-01T00:00:00Z',
+      bytes: 0,
+      isFormer: false,
+      isUndo,
+    };
+    this.#snapshots = [taken, ...this.#snapshots];
+    return [taken, ...others];
+  }
+
+  #snapshotsSeenBy({ agentId, taskId }: SimContainer): readonly SimSnapshot[] {
     if (!this.share.isThere(agentId)) throw new RegentError('REGENT_NODE_FAILED', 'the shared storage does not answer');
-    return this.#snapshots;
+    return this.#snapshots.filter(({ cluster }) => cluster === clusterOf(taskId));
   }
 
   #endStray(container: SimContainer): void {

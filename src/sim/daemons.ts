@@ -1,7 +1,8 @@
 /** The daemons of the simulated world: real statecharts, started, killed at any step, frozen and woken, two at once. */
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
 import { composeCluster } from '../composition.ts';
-import type { OnQuorumLoss } from '../domain/membership.ts';
+import { etcdLimits } from '../domain/etcd-limits.ts';
+import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';
@@ -77,7 +78,7 @@ export class SimDaemons {
         authorizedKey: 'ssh-ed25519 AAAA',
         storagePath: undefined,
       },
-      tuning: { heartbeatMs: 50, electionMs: 500, etcdFsync: 'auto' },
+      tuning: { heartbeatMs: 50, electionMs: 500, etcdFsync: 'auto', limits: etcdLimits(512) },
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
     });
     const actor: ClusterActor = createActor(machine, {

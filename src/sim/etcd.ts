@@ -24,7 +24,7 @@ const unheardMs = 2_500;
 const firstTerm = 1;
 
 /** All entries up to an index, as the keys that they have made. */
-interface Log {
+export interface Log {
   readonly index: number;
   /** Counts the changes of keys. */
   readonly revision: number;
@@ -63,6 +63,8 @@ interface Cluster {
   readonly owner: string;
   readonly processes: Set<Process>;
   members: ListedMember[];
+  /** What its initial members start with. */
+  readonly seed: Log;
   /** What is committed. */
   log: Log;
   term: number;
@@ -81,11 +83,13 @@ interface Rebuilding {
   readonly revision: string;
   /** The most that one of them holds which the daemon reaches. */
   readonly known: ReadonlyMap<string, string>;
+  /** Whether the member lacks a committed write of a user. */
+  readonly losesWrites: boolean;
 }
 
 export interface EtcdRules {
-  /** The first member of a new cluster starts. */
-  readonly founding: (founder: Place) => void;
+  /** The first member of a new cluster starts, with these keys. */
+  readonly founding: (founder: Place, keys: ReadonlyMap<string, string>) => void;
   readonly rebuilding: (survivor: Place, rebuilding: Rebuilding) => void;
   /** A member has given its cluster the keys of a snapshot. */
   readonly restored: (member: Place, keys: ReadonlyMap<string, string>) => void;
@@ -112,6 +116,8 @@ export class SimEtcd {
   readonly #clusters = new Map<string, Cluster>();
   /** The newest first. */
   readonly #byOwner = new Map<string, Cluster[]>();
+  /** Names of the clusters to whose etcd a user has written. */
+  readonly used = new Set<string>();
   /** Frozen processes neither answer nor vote. */
   readonly frozen = new Set<Place>();
   /**
@@ -131,7 +137,7 @@ export class SimEtcd {
   }
 
   /** Starts a container's etcd; throws with etcd's words where it would exit at once. */
-  start(taskId: Place, address: string, start: EtcdStart): void {
+  start(taskId: Place, address: string, start: EtcdStart, seed: Log = emptyLog): void {
     if (this.#running.has(taskId)) return;
     const peers = start.initialCluster.split(',').map((entry) => {
       const [name = '', peerUrl = ''] = entry.split('=');
@@ -140,7 +146,7 @@ export class SimEtcd {
     const own = peerUrlOf(address);
     const cluster =
       start.initialClusterState === 'new'
-        ? this.#found(start.initialCluster, peers)
+        ? this.#found(start.initialCluster, peers, seed)
         : this.#clusterOf(
             peers.map(({ peerUrl }) => peerUrl),
             own,
@@ -156,7 +162,7 @@ export class SimEtcd {
       cluster,
       isStrict: true,
       connectedSinceMs: null,
-      log: emptyLog,
+      log: start.initialClusterState === 'new' ? cluster.seed : emptyLog,
       isCatchingUp: false,
       leaderId: '0',
       term: 0,
@@ -188,8 +194,15 @@ export class SimEtcd {
     );
     const { keys: known } = answering.reduce((most, { log }) => (log.index > most.index ? log : most), process.log);
     const revision = String(process.log.revision);
-    this.#rules.rebuilding(taskId, { running: others.length + 1, voters: this.#voters(cluster).length, revision, known });
+    this.#rules.rebuilding(taskId, {
+      running: others.length + 1,
+      voters: this.#voters(cluster).length,
+      revision,
+      known,
+      losesWrites: process.log.keys !== cluster.log.keys,
+    });
     this.#end(process);
+    process.log = this.#bumped(process.log);
     const alone: Cluster = {
       ...cluster,
       token: `${cluster.token} of ${taskId}`,
@@ -204,6 +217,11 @@ export class SimEtcd {
     this.#run({ ...process, cluster: alone, isStrict: false, connectedSinceMs: null, isCatchingUp: false, leaderId: '0' });
     this.#lead(alone, this.#running.get(taskId) ?? process);
     return revision;
+  }
+
+  /** As regent_etcd_seed.py: a new cluster takes its first revision from the clock. */
+  #bumped(log: Log): Log {
+    return { ...log, revision: Math.max(log.revision + 1, Math.floor(this.#clock.now()) * 100) };
   }
 
   stop(taskId: Place): void {
@@ -245,13 +263,15 @@ export class SimEtcd {
     const { log } = process.cluster;
     const value = log.keys.get(key) ?? null;
     const wanted = next(value);
-    if (wanted !== null && wanted !== value)
+    if (wanted !== null && wanted !== value) {
+      this.used.add(process.cluster.owner);
       this.#append(process.cluster, { revision: log.revision + 1, keys: new Map(log.keys).set(key, wanted) });
+    }
     return value;
   }
 
   /** What a snapshot of a member has: all that this one has received. Throws where its etcd does not run. */
-  heldBy(taskId: Place): Pick<Log, 'keys' | 'revision'> {
+  heldBy(taskId: Place): Log {
     const process = this.#running.get(taskId);
     if (process === undefined) throw new Error('connection refused');
     return process.log;
@@ -491,7 +511,7 @@ export class SimEtcd {
     this.#reconsider(cluster);
   }
 
-  #found(token: string, peers: readonly { name: string; peerUrl: string }[]): Cluster {
+  #found(token: string, peers: readonly { name: string; peerUrl: string }[], seed: Log): Cluster {
     const standing = this.#clusters.get(token);
     if (standing !== undefined) return standing;
     const members = peers.map(({ name, peerUrl }): ListedMember => ({
@@ -501,18 +521,20 @@ export class SimEtcd {
       isLearner: false,
     }));
     const owner = clusterOf(peers[0]?.name ?? '');
+    const log = seed === emptyLog ? seed : this.#bumped({ ...seed, index: 0 });
     const cluster: Cluster = {
       token,
       owner,
       processes: new Set(),
       members,
-      log: emptyLog,
+      seed: log,
+      log,
       term: firstTerm,
       leader: null,
       election: null,
       handingOverUntilMs: 0,
     };
-    this.#rules.founding(peers[0]?.name ?? '');
+    this.#rules.founding(peers[0]?.name ?? '', log.keys);
     this.#clusters.set(token, cluster);
     this.#byOwner.set(owner, [cluster, ...(this.#byOwner.get(owner) ?? [])]);
     return cluster;

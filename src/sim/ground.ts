@@ -29,7 +29,7 @@ export class SimGround {
     this.network = new Network(this.clock, this.random);
     const of = (name: string): ClusterRules | undefined => this.#clusters.get(clusterOf(name));
     this.etcd = new SimEtcd(this.clock, this.random, this.network, {
-      founding: (founder) => of(founder)?.founding(founder),
+      founding: (founder, keys) => of(founder)?.founding(founder, keys),
       rebuilding: (survivor, rebuilding) => of(survivor)?.rebuilding(survivor, rebuilding),
       restored: (member, keys) => of(member)?.restored(member, keys),
       beforeChange: (asked, ...rest) => of(asked)?.beforeChange(asked, ...rest),

@@ -5,6 +5,7 @@ import type { ClusterActor } from './daemons.ts';
 import { etcdAnswersWithinMs } from './etcd-clients.ts';
 import { faultNamed, faults, type Fault } from './faults.ts';
 import type { Place } from './network.ts';
+import { confirmRecoveries } from './operator.ts';
 import { Random } from './random.ts';
 import { drawSchedule, strikesOf, withStrikes, type Schedule, type Strike } from './schedule.ts';
 import { shrink } from './shrink.ts';
@@ -64,12 +65,14 @@ export function runHistory({ compose, among = faults, ...options }: HistoryOptio
 /** Does what a schedule says; the same schedule gives the same history, byte for byte. */
 export async function executeSchedule(schedule: Schedule, { compose, inspect, onStory, onEnd }: Watchers = {}): Promise<History> {
   const { seed, size, agents, gateways, standbys, rounds, last } = schedule;
+  const onQuorumLoss = seed % 2 === 0 ? 'auto' : 'accept-loss';
   const world: SimWorld = new SimWorld({
     seed,
     size,
     agents,
     gateways,
     standbys,
+    onQuorumLoss,
     ...(compose === undefined ? {} : { compose }),
     ...(onStory === undefined ? {} : { onStory }),
     ...(inspect === undefined ? {} : { inspect: (place, actor) => inspect(place, actor, world) }),
@@ -85,6 +88,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
     if (did !== null) world.tell('fault', did);
   };
   world.startDaemon();
+  if (onQuorumLoss === 'auto') confirmRecoveries(world);
   for (const { strikes, overMs, endMs } of rounds) {
     for (const strike of strikes) {
       await until(strike.atMs);

@@ -4,8 +4,9 @@
  */
 import type { InspectionEvent } from 'xstate';
 import type { composeCluster } from '../composition.ts';
-import { quorum, type OnQuorumLoss } from '../domain/membership.ts';
+import { quorum } from '../domain/membership.ts';
 import { noOrders, type Orders } from '../domain/orders.ts';
+import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { SimContainers } from './containers.ts';
 import { SimDaemons, type ClusterActor } from './daemons.ts';
 import type { SimEtcd, Truth } from './etcd.ts';
@@ -29,7 +30,7 @@ export interface WorldOptions {
   readonly gateways?: number;
   /** Daemons that wait to take charge. */
   readonly standbys?: number;
-  /** `auto` where it is not given. */
+  /** Default: `accept-loss`, because simulated users write to etcd all the time. */
   readonly onQuorumLoss?: OnQuorumLoss;
   /** Other statecharts than Regent's own, such as ones with a planted fault. */
   readonly compose?: typeof composeCluster;
@@ -78,6 +79,7 @@ export class SimWorld {
   #sizeAskedFor: number;
   /** What daemons were told last; they may not have written it down yet. */
   #pauseAskedFor = false;
+  #isLossAccepted = false;
 
   constructor(options: WorldOptions) {
     const {
@@ -86,7 +88,7 @@ export class SimWorld {
       agents,
       gateways = 1,
       standbys = 0,
-      onQuorumLoss = 'auto',
+      onQuorumLoss = 'accept-loss',
       compose,
       inspect,
       onStory,
@@ -101,12 +103,14 @@ export class SimWorld {
     const rules = this.never.rules();
     this.ground.add(name, {
       ...rules,
-      founding: (founder) => {
-        rules.founding(founder);
-        this.etcdClients.wentBack(new Map());
+      founding: (founder, keys) => {
+        rules.founding(founder, keys);
+        this.etcdClients.wentBack(keys);
       },
       rebuilding: (survivor, rebuilding) => {
         rules.rebuilding(survivor, rebuilding);
+        if (rebuilding.losesWrites && onQuorumLoss !== 'accept-loss' && !this.#isLossAccepted)
+          this.#violated(`recovery from ${survivor} loses acknowledged writes without confirmation`);
         this.etcdClients.wentBack(rebuilding.known);
       },
       restored: (_, keys) => this.etcdClients.wentBack(keys),
@@ -218,6 +222,13 @@ export class SimWorld {
   give(orders: Orders): void {
     this.orders = orders;
     this.#insist(orders);
+  }
+
+  /** As `regent recover --yes`. */
+  recover(): void {
+    this.#isLossAccepted = true;
+    if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId: null }))
+      this.tell('operator', 'confirms the recovery of etcd');
   }
 
   #insist(orders: Orders): void {

@@ -16,19 +16,34 @@ for port, path in ((2379, "/version"), (2380, "/members")):
 '`;
 
 describe('from a container into its own etcd', { concurrency: 1 }, () => {
-  test('10: the user of notebooks writes nothing there, removes no member, and is answered by no port', async () => {
+  test("10: the notebook user changes neither the members nor Regent's keys, and needs a login for that port", async () => {
     const id = await leader();
-    const write = async () => inside(id, 'etcdctl put regent-attack x && etcdctl del regent-attack');
-    assert.match((await write()).err, /\/etc\/regent\/etcd\.pem: permission denied/);
-    assert.match((await inside(id, 'etcdctl member list')).err, /permission denied/);
-    assert.equal((await inside(id, askWithout)).out, '');
-    assert.equal((await inside(id, 'etcdctl member list', '0:0')).status, 0, 'root of the container does');
-    try {
-      await inside(id, 'chmod 644 /etc/regent/etcd.pem', '0:0');
-      const { status, err } = await write();
-      assert.equal(status, 0, `where that user may read the certificate: ${err}`);
-    } finally {
-      await inside(id, 'chmod 400 /etc/regent/etcd.pem', '0:0');
+    const [member] = (await inside(id, 'etcdctl member list')).out.split(',');
+    const asWriter = 'export ETCDCTL_USER=$(etcd-login);';
+    assert.equal((await inside(id, `${asWriter} etcdctl put own x && etcdctl del own`)).status, 0);
+    const refused = [
+      `etcdctl member remove ${member}`,
+      'etcdctl member add other --learner --peer-urls=https://127.0.0.1:9',
+      `etcdctl move-leader ${member}`,
+      'etcdctl put /regent/serves x',
+      'etcdctl get /regent/serves',
+      'etcdctl del --prefix ""',
+      String.raw`printf '\nput /regent/serves x\n\n\n' | etcdctl txn`,
+      'etcdctl auth disable',
+      'etcdctl user grant-role notebook root',
+      'etcdctl compaction 1',
+      'etcdctl defrag',
+      'etcdctl snapshot save /tmp/copy',
+      'etcdctl --user viewer:viewer put own x',
+      'cat /etc/regent/etcd_password /etc/regent/etcd.pem',
+      'ls /run/regent/etcd',
+    ];
+    for (const command of refused) {
+      const { out, err } = await inside(id, `${command.includes('--user') ? '' : asWriter} ${command}`);
+      assert.match(out + err, /permission denied/i, command);
     }
+    assert.match((await inside(id, '/usr/bin/etcdctl --endpoints http://127.0.0.1:2378 put own x')).err, /user name is empty/);
+    assert.equal((await inside(id, askWithout)).out, '');
+    assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'root of the container does');
   });
 });

@@ -12,6 +12,7 @@ import { renewKeys } from '../../src/adapters/ssh/renewal.ts';
 import { renderHostsTable } from '../../src/domain/hosts-table.ts';
 import type { Node, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
+import { until } from '../patience.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
 
@@ -104,6 +105,18 @@ function cases(): void {
     bothLogIn();
     assert.equal(logIn(second, 'regent', 'c-0'), 'regent');
     assert.equal(logIn(first, 'root', 'c-0'), 'root');
+  });
+
+  once('a daemon that has provisioned nothing renews expired certificates, as during a pause', async () => {
+    skewMs = -2 * hourMs;
+    const { hostKeyFingerprint } = await shell.provision(second, { expectedFingerprint: null, keepsJupyter: true }, never);
+    skewMs = 0;
+    assert.notEqual(logIn(second, 'root', 'c-0'), 'root');
+    const paused = newDaemon();
+    await paused.renewCertificates(second, hostKeyFingerprint, never).finally(() => paused.close());
+    await until('sshd has reloaded', () => logIn(first, 'regent', 'c-1') === 'regent');
+    bothLogIn();
+    await shell.tend(second, { mayServe: true }, never);
   });
 
   once('the user of notebooks is root nowhere, not even at home', () => {

@@ -266,6 +266,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     rebuildEtcd: () => [
       { kind: 'alone', taskId: a, revision: '7' },
       { kind: 'unchanged', why: 'a majority of its members may still live' },
+      { kind: 'unconfirmed', why: 'the surviving members may lack acknowledged writes of users' },
       { kind: 'voteless', taskIds: [a] },
     ],
     recoverEtcd: () => [
@@ -274,7 +275,10 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     ],
     handOver: () => [undefined],
     ...Object.fromEntries(
-      ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots'].map((slot) => [slot, () => []]),
+      ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots', 'certificates'].map((slot) => [
+        slot,
+        () => [],
+      ]),
     ),
   },
   shape: () => null,
@@ -298,10 +302,10 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         assert.equal(Object.keys(context.reports).length, context.size);
         assert.ok(isFormed(context) && mayLive(context).length > 0);
       },
-    'while it is paused it starts nothing but what keeps its lease and writes the pause down': () => (step) => {
+    'while it is paused it starts nothing but what keeps its lease, renews certificates and writes the pause down': () => (step) => {
       if (!step.to.matches('paused')) return;
       assert.deepEqual(
-        step.started.map(({ slot }) => slot).filter((slot) => slot !== 'watchCharge' && slot !== 'saveOrders'),
+        step.started.map(({ slot }) => slot).filter((slot) => !['watchCharge', 'saveOrders', 'certificates'].includes(slot)),
         [],
       );
       assert.deepEqual(step.toldChildren, []);

@@ -13,11 +13,12 @@ describeStatechart(snapshotsMachine, {
   events: () => [
     { type: 'nodes.changed', nodes: [] },
     { type: 'nodes.changed', nodes: [a] },
+    { type: 'etcd.identified', clusterId: 'another' },
     { type: 'etcd.snapshot' },
     { type: 'etcd.restore', file: 'one.db' },
   ],
   answers: { listSnapshots: () => [kept], saveSnapshot: () => [kept], restoreSnapshot: () => [undefined] },
-  shape: ({ nodes, wanted }: { nodes: readonly unknown[]; wanted: string | null }) => [nodes.length, wanted],
+  shape: (context: unknown) => context,
   silent: {
     'snapshots.listing after 30000 ms': 'that the storage does not answer is told by the statechart that probes it',
     'snapshots.listing when listSnapshots fails': 'that the storage does not answer is told by the statechart that probes it',
@@ -25,15 +26,24 @@ describeStatechart(snapshotsMachine, {
   rests: ['unknown'],
   laws: {
     'restores what an operator ordered, once, and only after a snapshot of what there is was taken': () => {
-      let ordered: unknown = null;
+      let ordered = 0;
       return ({ move, started, answered }) => {
-        if (move?.kind === 'event' && move.event.type === 'etcd.restore') ordered = move.event['file'];
+        if (move?.kind === 'event' && move.event.type === 'etcd.restore') ordered += 1;
         for (const { slot, input } of started) {
           if (slot !== 'restoreSnapshot') continue;
           assert.deepEqual([answered?.slot, answered?.state], ['saveSnapshot', 'done']);
-          assert.equal((input as { file: string }).file, ordered);
-          ordered = null;
+          assert.partialDeepStrictEqual(answered?.input, { isUndo: true });
+          assert.equal((input as { file: string }).file, 'one.db');
+          assert.ok(ordered-- > 0);
         }
+      };
+    },
+    'a command that arrives while it is busy is started before it rests': () => {
+      let isPending = false;
+      return ({ move, started, to }) => {
+        if (move?.kind === 'event' && ['etcd.snapshot', 'etcd.restore'].includes(move.event.type)) isPending = true;
+        if (started.some(({ slot }) => slot === 'saveSnapshot')) isPending = false;
+        assert.ok(!(isPending && to.matches('resting')));
       };
     },
   },

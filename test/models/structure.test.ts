@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { describeStructure, nodesOf } from '#model-tests';
 import { electionTimes } from '../../src/domain/election-times.ts';
+import { certificatesMachine } from '../../src/machines/certificates.machine.ts';
 import { clusterMachine } from '../../src/machines/cluster.machine.ts';
 import { containerMachine } from '../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
@@ -20,6 +21,7 @@ import type { StateMeta } from '../../src/machines/words.ts';
 
 const folder = join(import.meta.dirname, '../../src/machines');
 const machines: Readonly<Record<string, AnyStateMachine>> = {
+  'certificates.machine.ts': certificatesMachine,
   'cluster.machine.ts': clusterMachine as unknown as AnyStateMachine,
   'container.machine.ts': containerMachine,
   'gateway.machine.ts': gatewayMachine,

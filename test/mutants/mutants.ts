@@ -415,7 +415,7 @@ export const mutants: readonly Mutant[] = [
     'cluster',
     'alone-unasked',
     'a member goes on alone though an operator wants to be asked',
-    "goesOnAlone: ({ context }) => context.onQuorumLoss === 'auto' && hasDeadMajority(context)",
+    "goesOnAlone: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context)",
     'goesOnAlone: ({ context }) => hasDeadMajority(context)',
   ),
   domain(

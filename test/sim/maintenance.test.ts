@@ -29,3 +29,20 @@ test("a machine that is to be maintained is emptied, the leader's, too, while Ju
     world.end();
   }
 });
+
+test('certificates are renewed during a pause of two hours, also by a daemon that started paused', async () => {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.isWhole()));
+  world.give({ ...world.orders, isPaused: true });
+  for (const daemon of ['first', 'second']) {
+    await world.run(3_600_000);
+    assert.ok(world.store.orders.isPaused);
+    const agesMs = world.containers.living.map(({ certifiedMs }) => world.clock.now() - certifiedMs);
+    assert.equal(agesMs.filter((ageMs) => ageMs < 600_000).length, 3, `${daemon} daemon: ${agesMs.join()}`);
+    world.killDaemon();
+    world.restartDaemon();
+  }
+  assert.deepEqual(world.violations, []);
+  world.end();
+});

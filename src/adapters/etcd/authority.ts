@@ -19,6 +19,9 @@ export interface EtcdAuthority {
   issueClient(): TlsAccess;
 }
 
+/** etcd takes a certificate's common name for the account. */
+const rootAccount = 'root';
+
 /** Containers of a daemon that is away for longer than this are ended by Mesos. */
 const memberLivesMs = 30 * 24 * 3600 * 1000;
 
@@ -37,15 +40,15 @@ export async function openEtcdAuthority(clusterName: string, store: Pick<Cluster
   const authority = JSON.parse(await store.secret('etcd-ca', make)) as KeyedCertificate;
   return {
     ...authority,
-    issueMember({ taskId, address }) {
+    issueMember({ address }) {
       const { certificate, privateKey } = issueCertificate(authority, {
-        subject: taskId,
+        subject: rootAccount,
         names: [address, '127.0.0.1', etcdNameOf(address)],
         uses: ['server', 'client'],
         livesMs: memberLivesMs,
       });
       return certificate + privateKey;
     },
-    issueClient: () => ({ authority: authority.certificate, ...issueCertificate(authority, { subject: 'regent', uses: ['client'] }) }),
+    issueClient: () => ({ authority: authority.certificate, ...issueCertificate(authority, { subject: rootAccount, uses: ['client'] }) }),
   };
 }

@@ -1,16 +1,16 @@
 /** The daemon's hands inside containers: each task one script over a connection that is open already. */
-import { createHash } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import { dirname } from 'node:path';
 import { request } from 'undici';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { jupyterPort } from '../../domain/exposure.ts';
 import { lastWords, type Death } from '../../domain/last-words.ts';
-import { clientUrlOf, peerUrlOf } from '../../domain/membership.ts';
+import { clientUrlOf } from '../../domain/membership.ts';
 import { Queues } from '../../domain/queues.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
-import type { EtcdStart, Node, NodeEvent, NodeShell } from '../../ports/node-shell.ts';
+import type { Node, NodeEvent, NodeShell } from '../../ports/node-shell.ts';
 import type { EtcdAuthority } from '../etcd/authority.ts';
 import { hasEnded } from '../listener.ts';
+import { etcdFiles, etcdMemberCommands, rebuildingLock } from './etcd-member.ts';
 import { etcdWaits, parseEtcdWaits } from './etcd-waits.ts';
 import { connect, type SshConnection } from './connection.ts';
 import { createTrust, readKeys, revocationFile, trustFiles, type Given, type TrustFile, type TrustOptions } from './trust.ts';
@@ -42,7 +42,6 @@ interface Installed {
 const connectEveryMs = 40;
 const askJupyterEveryMs = 25;
 const startAgainMs = 1_000;
-const snapshotsKept = 12;
 /** A Jupyter that is there answers within milliseconds; one that is being built does not yet. */
 const jupyterAnswersMs = 500;
 /** A process that was killed is taken apart within some tens of milliseconds, and until then its port is open. */
@@ -106,15 +105,21 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
     }
   }
 
+  const certificatesFor = (node: Node, keys: string): readonly KnownFile[] => [
+    ...trust.filesFor(node, keys),
+    // One file: etcd may read it at any moment, and must not find a key beside the certificate of another.
+    { path: etcdFiles.own, text: options.etcdAuthority.issueMember(node), mode: '400', owner: 'etcd' },
+  ];
+
   /** Gives a container its certificates and those that it trusts, and remembers the digests of its files. */
   async function installTrust(node: Node, signal: AbortSignal, then = ''): Promise<void> {
     const given = trust.given(node);
     const keys = await run(node, 'reading keys', readKeys, signal);
-    const files: readonly (InstalledFile & { readonly path: TrustFile['path'] | ConfigFile })[] = [
-      ...trust.filesFor(node, keys),
+    const files: readonly KnownFile[] = [
+      ...certificatesFor(node, keys),
       { path: etcdFiles.authority, text: options.etcdAuthority.certificate, mode: '644' },
-      // One file: etcd may read it at any moment, and must not find a key beside the certificate of another.
-      { path: etcdFiles.own, text: options.etcdAuthority.issueMember(node), mode: '400', owner: 'etcd' },
+      // Derived from the snapshots' key, so that it opens every snapshot that is accepted.
+      { path: etcdFiles.password, text: createHmac('sha256', options.snapshotKey).update('etcd root').digest('hex'), mode: '400' },
       { path: '/etc/regent/jupyter_cookie_secret', text: options.cookieSecret, mode: '600', owner: 'regent' },
       {
         path: '/etc/regent/jupyter_server_config.json',
@@ -197,52 +202,40 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
     );
   }
 
-  const snapshots = (node: Node, what: string, order: string, signal: AbortSignal): Promise<string> =>
-    run(node, what, `python3 -ISEB /usr/lib/regent/python/regent_snapshot.py ${order}`, signal, `${options.snapshotKey}\n`);
+  /** Connects, and checks the host key against the expected one or pins it. */
+  async function pin(node: Node, expectedFingerprint: string | null, signal: AbortSignal): Promise<string> {
+    if (expectedFingerprint !== null) pinned.set(keyOf(node), expectedFingerprint);
+    const connection = await firstContact(node, signal);
+    const { fingerprint } = connection;
+    // A connection from before the host key was pinned may lead to another host.
+    if (expectedFingerprint !== null && fingerprint !== expectedFingerprint) {
+      connections.delete(keyOf(node));
+      connection.close();
+      throw new RegentError('REGENT_HOST_KEY_CHANGED', `another host than the pinned one answers at ${node.address}`);
+    }
+    pinned.set(keyOf(node), fingerprint);
+    return fingerprint;
+  }
 
   return {
+    ...etcdMemberCommands(run, options.snapshotKey),
+
     async provision(node, { expectedFingerprint, keepsJupyter }, signal) {
-      if (expectedFingerprint !== null) pinned.set(keyOf(node), expectedFingerprint);
-      const connection = await firstContact(node, signal);
-      const { fingerprint } = connection;
-      // A connection from before the host key was pinned may lead to another host.
-      if (expectedFingerprint !== null && fingerprint !== expectedFingerprint) {
-        connections.delete(keyOf(node));
-        connection.close();
-        throw new RegentError('REGENT_HOST_KEY_CHANGED', `another host than the pinned one answers at ${node.address}`);
-      }
-      pinned.set(keyOf(node), fingerprint);
+      const fingerprint = await pin(node, expectedFingerprint, signal);
       const isIdle = keepsJupyter || (await lookAtStandby(node, signal)) === 'warm';
       await installTrust(node, signal, `${makeFolders}\n${isIdle ? '' : 'sv down jupyter'}`);
       return { hostKeyFingerprint: fingerprint };
     },
 
-    async startEtcd(node, start, signal) {
-      await run(
-        node,
-        'starting etcd',
-        'cat > /etc/regent/etcd.env.new && { cmp -s /etc/regent/etcd.env.new /etc/regent/etcd.env && sv status etcd | grep -q ' +
-          `^run: || { mv /etc/regent/etcd.env.new /etc/regent/etcd.env && flock -s ${rebuildingLock} sv up etcd; }; }`,
-        signal,
-        etcdEnvironment(node, start),
-      );
-    },
-
-    async rebuildEtcd(node, signal) {
-      return (await run(node, 'making etcd the only member', rebuildEtcd, signal)).trim();
-    },
-
-    async listSnapshots(node, signal) {
-      return JSON.parse(await snapshots(node, 'listing the snapshots of etcd', 'list', signal)) as readonly Snapshot[];
-    },
-
-    async saveSnapshot(node, signal) {
-      return JSON.parse(await snapshots(node, 'taking a snapshot of etcd', `save ${snapshotsKept}`, signal)) as readonly Snapshot[];
-    },
-
-    async restoreSnapshot(node, file, signal) {
-      if (!/^[\w.-]+$/.test(file)) throw new RegentError('REGENT_NODE_FAILED', 'that is no name of a snapshot');
-      await snapshots(node, 'restoring a snapshot of etcd', `restore ${file}`, signal);
+    async renewCertificates(node, fingerprint, signal) {
+      await pin(node, fingerprint, signal);
+      await queues.add(keyOf(node), async () => {
+        const standing = installed.get(keyOf(node));
+        if (standing !== undefined && !trust.isDue(standing.given)) return;
+        const given = trust.given(node);
+        const keys = await run(node, 'reading keys', readKeys, signal);
+        await install(node, signal, given, keys, certificatesFor(node, keys));
+      });
     },
 
     async writeHosts(node, table, signal) {
@@ -374,30 +367,6 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
   };
 }
 
-/**
- * Held while a member of etcd becomes the only one: whatever starts etcd meanwhile would end its container, or start it as it was. All
- * others share it, so that none of them is taken for such an order.
- */
-const rebuildingLock = '/run/regent/rebuilding';
-
-/**
- * Starts etcd once with `--force-new-cluster` (etcd documentation, "Disaster recovery"). Until it leads, runit has the order `once`: so a
- * start that fails does not end the container, which holds all that is left, and the next call tries again. A call that finds another at
- * work waits for it, and changes nothing where etcd leads then. Others may be added as soon as it leads, so only that is looked at:
- * without the setting no majority would answer a read.
- *
- * etcd is asked to end before it is killed: it has its latest commit index in memory alone, and with that setting discards what it does not
- * know to be committed (etcd pull request 20055). Whatever starts it next, it starts with the setting: etcd's `run` takes the file away.
- */
-const rebuildEtcd = `leads() { etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null |
-  sed -n 's/^"Revision" : //p' | grep .; }
-exec 9> ${rebuildingLock}; flock -n 9 || { flock 9; leads && exit; }
-order=/run/regent/force-new-cluster; touch $order; trap 'rm -f $order' EXIT
-ends() { for k in $(seq 200); do [ -e $order ] || return 0; sv status etcd | grep -q ^down: && return; sleep 0.02; done; false; }
-sv down etcd; ends || { sv kill etcd; ends; }; sv once etcd
-for k in $(seq 15); do sleep 0.1; revision=$(leads) && sv up etcd && echo $revision && exit; sv status etcd | grep -q ^run: || break; done
-echo 'it does not lead' >&2; exit 1`;
-
 /** At first contact only: storage that hangs must hold up no renewal of certificates, and no new names. */
 const makeFolders = '/usr/lib/regent/users-folder 755 /shared/notebooks /shared/.jupyter 2>/dev/null || true';
 
@@ -428,16 +397,15 @@ const takeRevocationList =
   `umask 022; read -r list; printf %b "$list" > ${revocationFile}.new && { cmp -s ` +
   `${revocationFile}.new ${revocationFile} || mv ${revocationFile}.new ${revocationFile}; } || exit 1`;
 
-/** The image's `etcdctl` names them, too: src/rig/image/rootfs/usr/local/bin/etcdctl. */
-const etcdFiles = { authority: '/etc/regent/etcd_ca.pem', own: '/etc/regent/etcd.pem' } as const;
-
 const configFiles = [
   '/etc/regent/jupyter_cookie_secret',
   '/etc/regent/jupyter_server_config.json',
   etcdFiles.authority,
   etcdFiles.own,
+  etcdFiles.password,
 ] as const;
 type ConfigFile = (typeof configFiles)[number];
+type KnownFile = InstalledFile & { readonly path: TrustFile['path'] | ConfigFile };
 
 /** A container without its keys or certificates accepts no new login and can make none, though open connections go on. */
 const isTrusting =
@@ -505,36 +473,6 @@ function installInput(files: readonly InstalledFile[]): string {
 /** On one line, as the shell's own `printf %b` reads it. */
 function escaped(bytes: Buffer): string {
   return bytes.toString('latin1').replaceAll(/[^!-[\]-~]/g, (one) => `\\0${one.charCodeAt(0).toString(8).padStart(3, '0')}`);
-}
-
-function etcdEnvironment(node: Node, start: EtcdStart): string {
-  const variables: Readonly<Record<string, string | number>> = {
-    ETCD_NAME: start.name,
-    ETCD_DATA_DIR: '/var/lib/etcd',
-    ETCD_LISTEN_PEER_URLS: peerUrlOf(node.address),
-    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrlOf(node.address),
-    ETCD_LISTEN_CLIENT_URLS: `${clientUrlOf(node.address)},${clientUrlOf('127.0.0.1')}`,
-    ETCD_ADVERTISE_CLIENT_URLS: clientUrlOf(node.address),
-    ...Object.fromEntries(
-      ['ETCD', 'ETCD_PEER'].flatMap((side) => [
-        [`${side}_TRUSTED_CA_FILE`, etcdFiles.authority],
-        [`${side}_CERT_FILE`, etcdFiles.own],
-        [`${side}_KEY_FILE`, etcdFiles.own],
-        [`${side}_CLIENT_CERT_AUTH`, 'true'],
-      ]),
-    ),
-    ETCD_INITIAL_CLUSTER: start.initialCluster,
-    ETCD_INITIAL_CLUSTER_STATE: start.initialClusterState,
-    ETCD_INITIAL_CLUSTER_TOKEN: start.clusterToken,
-    ETCD_HEARTBEAT_INTERVAL: start.heartbeatMs,
-    ETCD_ELECTION_TIMEOUT: start.electionMs,
-    ETCD_UNSAFE_NO_FSYNC: String(!start.fsync),
-    ETCD_LOG_LEVEL: 'warn',
-    ETCD_AUTO_COMPACTION_RETENTION: '1h',
-  };
-  return `${Object.entries(variables)
-    .map(([name, value]) => `${name}=${value}`)
-    .join('\n')}\n`;
 }
 
 /** Jupyter Server's configuration: the same in all containers but for the address. */

@@ -1,10 +1,13 @@
 /** What etcd holds: copies of it, and a way on where its quorum is lost for good. */
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { lastOfFormer, type Snapshot } from '../../domain/snapshots.ts';
+import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
-import { socketPath } from '../cluster-files.ts';
+import { formatOf } from '../../rig/description.ts';
+import { readCluster, socketPath } from '../cluster-files.ts';
 import { giveOrder } from '../daemon-client.ts';
+import { upgradeRequired } from '../earlier-release.ts';
+import { takeDirectSnapshot } from '../final-snapshot/direct-snapshot.ts';
 import type { Output } from '../output.ts';
 import { readStatusOf, untilStatus } from '../until-status.ts';
 
@@ -12,22 +15,29 @@ type Options = Readonly<Record<string, unknown>>;
 
 export async function snapshot(options: Options, output: Output): Promise<number> {
   const name = String(options['name']);
-  const before = (await readStatusOf(name)).snapshots[0]?.file;
-  const sinceMs = Date.now();
-  await giveOrder(socketPath(name), { type: 'etcd.snapshot' });
-  const { snapshots } = await untilStatus(name, (status) => {
-    refuseAfterTrouble(status, /^no snapshot of etcd could be taken/, sinceMs);
-    return status.snapshots[0] !== undefined && status.snapshots[0].file !== before;
-  });
+  const { rig } = readCluster(name);
+  const snapshots = formatOf(rig) === 1 ? await takeDirectSnapshot(rig) : await orderSnapshot(name);
   if (output.json) output.out(`${JSON.stringify({ name, snapshot: snapshots[0], kept: snapshots.length })}\n`);
   else output.out(`${say(snapshots[0])}\n${hint(`recover --snapshot ${snapshots[0]?.file}`, name)} gives etcd the same keys again.\n`);
   return 0;
 }
 
+async function orderSnapshot(name: string): Promise<readonly Snapshot[]> {
+  const before = (await readStatusOf(name)).snapshots[0]?.file;
+  const sinceMs = Date.now();
+  await giveOrder(socketPath(name), { type: 'etcd.snapshot' });
+  const { snapshots } = await untilStatus(name, (status) => {
+    refuseAfterTrouble(status, /^no snapshot of etcd could be taken/, sinceMs);
+    return isListCurrent(status) && status.snapshots[0] !== undefined && status.snapshots[0].file !== before;
+  });
+  return snapshots;
+}
+
 /** First a member goes on alone, where the quorum is lost; then the keys of a snapshot come back, where one is asked for. */
 export async function recover(options: Options, output: Output): Promise<number> {
   const name = String(options['name']);
-  const status = await readStatusOf(name);
+  if (formatOf(readCluster(name).rig) === 1) throw upgradeRequired(name);
+  const status = await untilStatus(name, (now) => options['snapshot'] === undefined || isListCurrent(now));
   const isLost = status.state.includes('membership.quorumLost');
   const chosen = chooseSnapshot(options['snapshot'] as string | undefined, status.snapshots);
   if (!isLost && chosen === null)
@@ -79,12 +89,15 @@ export async function recover(options: Options, output: Output): Promise<number>
   return 0;
 }
 
+const isListCurrent = ({ isSnapshotting }: ClusterStatus): boolean => isSnapshotting !== true;
+
 const say = (snapshot: Snapshot | undefined): string =>
   snapshot === undefined
     ? ''
     : `snapshot ${snapshot.file}, taken at ${snapshot.takenAt}, ` +
       `revision ${snapshot.revision}, ${Math.ceil(snapshot.bytes / 1_000)} kB` +
-      (snapshot.isFormer ? ', of an etcd cluster before the present one' : '');
+      (snapshot.isFormer ? ', of an etcd cluster before the present one' : '') +
+      (snapshot.isUndo === true ? ', taken before a restore' : '');
 
 const list = (snapshots: readonly Snapshot[]): string => `There are:\n${snapshots.map((each) => `  ${say(each)}`).join('\n')}`;
 
@@ -95,8 +108,7 @@ const noSnapshot: Readonly<Record<string, string>> = {
 
 function chooseSnapshot(wanted: string | undefined, snapshots: readonly Snapshot[]): Snapshot | null {
   if (wanted === undefined) return null;
-  const found =
-    wanted === 'newest' ? snapshots[0] : wanted === 'former' ? lastOfFormer(snapshots) : snapshots.find(({ file }) => file === wanted);
+  const found = findSnapshot(wanted, snapshots);
   if (found === undefined)
     throw new UsageError(noSnapshot[wanted] ?? `there is no snapshot ${wanted}`, {
       next: snapshots.length === 0 ? 'One is taken every 10 minutes.' : list(snapshots),

@@ -5,11 +5,12 @@ import { possibleMembers, presentContainers, presentNodes, reportOfTask, type Co
 import { renderHostsTable } from '../../domain/hosts-table.ts';
 import type { LaunchTroubles } from '../../domain/launch-troubles.ts';
 import type { Leader } from '../../domain/leadership.ts';
-import { bereavedFounders, type ListedMember, type OnQuorumLoss } from '../../domain/membership.ts';
+import { bereavedFounders, type ListedMember } from '../../domain/membership.ts';
 import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '../../domain/naming.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import { noOrders, type Order, type Orders } from '../../domain/orders.ts';
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/placement.ts';
+import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
 import type { Snapshot } from '../../domain/snapshots.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import type { ContainerInput } from '../container/context.ts';

@@ -51,6 +51,10 @@ export const etcdActions = {
 
   noteSnapshots: cluster.assign(({ event }) => (event.type === 'snapshots.kept' ? { snapshots: event.kept } : {})),
 
+  tellClusterId: cluster.enqueueActions(({ context, enqueue }) => {
+    enqueue.sendTo('snapshots', { type: 'etcd.identified', clusterId: context.leader?.clusterId ?? '' });
+  }),
+
   passSnapshotOrder: cluster.enqueueActions(({ event, enqueue }) => {
     if (event.type === 'etcd.snapshot' || event.type === 'etcd.restore') enqueue.sendTo('snapshots', event);
   }),

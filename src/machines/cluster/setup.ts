@@ -4,7 +4,9 @@ import type { Rebuilt } from '../../domain/membership.ts';
 import type { NameTable } from '../../domain/naming.ts';
 import type { Orders } from '../../domain/orders.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
+import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
+import { certificatesMachine } from '../certificates.machine.ts';
 import { containerMachine } from '../container.machine.ts';
 import { gatewayMachine } from '../gateway.machine.ts';
 import { leaderWatchMachine } from '../leader-watch.machine.ts';
@@ -24,6 +26,13 @@ interface Published {
   readonly refused: readonly string[];
 }
 
+/** The members that may be left after a quorum loss, and what may be done with them. */
+export interface Survivors {
+  readonly endpoints: readonly ReachableNode[];
+  readonly mayLive: readonly string[];
+  readonly policy: OnQuorumLoss;
+}
+
 /** Actions made with it (`cluster.assign`, `cluster.enqueueActions`) know the context and the events; those with parameters are here. */
 export const cluster = setup({
   types: {
@@ -41,6 +50,7 @@ export const cluster = setup({
     gateway: gatewayMachine,
     storage: storageMachine,
     snapshots: snapshotsMachine,
+    certificates: certificatesMachine,
     takeCharge: promiseSlot<void, Record<string, never>>('takeCharge'),
     watchCharge: callbackSlot<Record<string, never>>('watchCharge'),
     loadCluster: promiseSlot<StoredCluster, Record<string, never>>('loadCluster'),
@@ -48,7 +58,7 @@ export const cluster = setup({
     publishNames: promiseSlot<Published, { names: NameTable; table: string; nodes: readonly ReachableNode[] }>('publishNames'),
     forgetNames: promiseSlot<void, { names: NameTable }>('forgetNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
-    rebuildEtcd: promiseSlot<Rebuilt, { endpoints: readonly ReachableNode[]; mayLive: readonly string[] }>('rebuildEtcd'),
+    rebuildEtcd: promiseSlot<Rebuilt, Survivors>('rebuildEtcd'),
     recoverEtcd: promiseSlot<Rebuilt, { endpoints: readonly ReachableNode[]; taskId: string | null }>('recoverEtcd'),
     saveOrders: promiseSlot<void, { orders: Orders }>('saveOrders'),
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
@@ -58,6 +68,12 @@ export const cluster = setup({
     sayAlone: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
       type: 'decision',
       sentence: `${sayRevision(rebuilt)}: by Mesos' own word the majority of the members has ended, and what only those had is lost`,
+    })),
+    sayUnconfirmed: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
+      type: 'decision',
+      sentence:
+        `most etcd members have died, and recovery needs confirmation: ${rebuilt.kind === 'unconfirmed' ? rebuilt.why : '?'}. ` +
+        'Run `./regent recover`',
     })),
     sayRecovered: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
       type: 'decision',

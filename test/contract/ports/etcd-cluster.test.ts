@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
+import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
 import { createEtcdCluster } from '../../../src/adapters/etcd/cluster.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
@@ -271,6 +272,7 @@ function simulated(): World {
         heartbeatMs: 50,
         electionMs: 500,
         fsync: false,
+        limits: etcdLimits(512),
       }),
     kill: async (name) => etcd.stop(name),
     until: (promise) => passUntil(clock, promise),

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
+import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
@@ -132,6 +133,7 @@ function cases(makeWorld: () => Promise<World>): void {
       heartbeatMs: 50,
       electionMs: 500,
       fsync: false,
+      limits: etcdLimits(512),
     };
     await world.until(shell.startEtcd(node(), start, never));
     await world.until(shell.startEtcd(node(), start, never));
@@ -175,7 +177,7 @@ function cases(makeWorld: () => Promise<World>): void {
   });
 
   once('a snapshot of etcd is kept in the storage, and restored by its name alone', async () => {
-    const [saved] = await world.until(shell.saveSnapshot(node(), never));
+    const [saved] = await world.until(shell.saveSnapshot(node(), { isUndo: false }, never));
     assert.ok(saved !== undefined);
     assert.deepEqual(await world.until(world.daemon().listSnapshots(node(), never)), [saved]);
     world.putIntoEtcd('/later', 'x');

@@ -9,6 +9,7 @@ import {
   defineRebuildActor,
   defineRecoverActor,
 } from '../../../src/actors/etcd.actors.ts';
+import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { Leader, MemberStatus } from '../../../src/domain/leadership.ts';
 import type { RightToServe } from '../../../src/domain/right-to-serve.ts';
@@ -40,16 +41,16 @@ test('what was under way when its state was left, or Regent was paused, changes 
   });
   follow(defineAddLearnerActor(port), { endpoints, peerUrl }).stop();
   follow(defineHandOverActor(port), { leader, avoid: [] }).stop();
-  follow(defineGiveRightActor(port), { leader, holder: 'b' }).stop();
+  follow(defineGiveRightActor(port, new EtcdOrigin()), { leader, holder: 'b' }).stop();
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(calls.map(([name]) => name).toSorted(), ['members', 'members', 'readRight', 'statuses']);
 });
 
 test('the right to serve is given where it is not there already, and only over what was read', async () => {
   const { port, calls } = writtenDown<EtcdCluster>({ readRight: () => Promise.resolve({ holder: 'a', revision: '7' }) });
-  await ask(defineGiveRightActor(port), { leader, holder: 'a' });
+  await ask(defineGiveRightActor(port, new EtcdOrigin()), { leader, holder: 'a' });
   assert.deepEqual(calls, [['readRight', [leader]]]);
-  await ask(defineGiveRightActor(port), { leader, holder: null });
+  await ask(defineGiveRightActor(port, new EtcdOrigin()), { leader, holder: null });
   assert.deepEqual(calls.at(-1), ['giveRight', [leader], null, '7']);
 });
 
@@ -64,7 +65,7 @@ test('the right that this daemon gave last is given on without a question; where
       return isLost ? Promise.reject(new RegentError('REGENT_ETCD_UNREACHABLE', 'no answer')) : Promise.resolve(right.revision);
     },
   });
-  const actor = defineGiveRightActor(port);
+  const actor = defineGiveRightActor(port, new EtcdOrigin());
   const give = async (holder: string | null): Promise<readonly string[]> => {
     const before = calls.length;
     await ask(actor, { leader, holder }).catch(() => undefined);
@@ -213,7 +214,9 @@ test('the member that knows most goes on alone, and only where the majority is d
   const rebuilt = async (members: () => Promise<unknown>, mayLive: readonly string[]) => {
     const { port } = writtenDown<EtcdCluster>({ members, statuses, membersKnownTo: () => Promise.resolve(all) });
     const shell = writtenDown<NodeShell>();
-    const { kind } = (await ask(defineRebuildActor(port, shell.port), { endpoints: left, mayLive })) as { readonly kind: string };
+    const { kind } = (await ask(defineRebuildActor(port, shell.port), { endpoints: left, policy: 'accept-loss', mayLive })) as {
+      readonly kind: string;
+    };
     return [kind, ...shell.calls];
   };
   const noLeader = (): Promise<unknown> => Promise.reject(new Error('no leader'));
@@ -238,7 +241,11 @@ test('a member that is silent for a moment is waited for, because it may know mo
       },
       membersKnownTo: () => Promise.resolve(['a', 'b', 'c', 'd'].map((name, k) => voter(name, k))),
     });
-    const { taskId } = (await ask(defineRebuildActor(port, writtenDown<NodeShell>().port), { endpoints: left, mayLive: ['a', 'b'] })) as {
+    const { taskId } = (await ask(defineRebuildActor(port, writtenDown<NodeShell>().port), {
+      endpoints: left,
+      policy: 'accept-loss',
+      mayLive: ['a', 'b'],
+    })) as {
       readonly taskId: string;
     };
     return taskId;
@@ -254,7 +261,7 @@ test('learners never go on alone; that all that may live are learners is told, a
   });
   const shell = writtenDown<NodeShell>();
   const rebuilt = (mayLive: readonly string[]): Promise<unknown> =>
-    ask(defineRebuildActor(port, shell.port), { endpoints, mayLive }) as Promise<unknown>;
+    ask(defineRebuildActor(port, shell.port), { endpoints, policy: 'accept-loss', mayLive }) as Promise<unknown>;
   const recovered = (taskId: string | null): Promise<unknown> =>
     ask(defineRecoverActor(port, shell.port), { endpoints, taskId }) as Promise<unknown>;
   const voteless = { kind: 'voteless', taskIds: ['a'] };

@@ -1,6 +1,7 @@
 /** What only the daemon in charge may do. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { fenced } from '../../../src/actors/fence.ts';
 import type { SubscriptionEvent } from '../../../src/domain/observations.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
@@ -67,7 +68,16 @@ const effects: readonly (readonly [name: string, act: (ports: ReturnType<typeof 
     ({ shell }) =>
       shell.startEtcd(
         node,
-        { name: 't', initialCluster: '', initialClusterState: 'new', clusterToken: 'c', heartbeatMs: 1, electionMs: 1, fsync: false },
+        {
+          name: 't',
+          initialCluster: '',
+          initialClusterState: 'new',
+          clusterToken: 'c',
+          heartbeatMs: 1,
+          electionMs: 1,
+          fsync: false,
+          limits: etcdLimits(512),
+        },
         signal,
       ),
   ],

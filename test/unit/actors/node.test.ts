@@ -11,6 +11,8 @@ import {
   defineStartJupyterActor,
   defineStopJupyterActor,
 } from '../../../src/actors/node.actors.ts';
+import { EtcdOrigin } from '../../../src/actors/etcd-origin.ts';
+import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
@@ -83,12 +85,15 @@ for (const [etcdFsync, fsync] of [
   ['always', true],
 ] as const) {
   test(`etcd is started under the task's id, with the membership that was given; fsync ${etcdFsync}`, async () => {
-    const { port, calls } = writtenDown<NodeShell>();
-    await ask(defineStartEtcdActor(port, 'token', { heartbeatMs: 50, electionMs: 500, etcdFsync }), {
-      node: nodes[0],
-      initialCluster: 'a=https://10.0.0.1:2380',
-      initialClusterState: 'new',
-    });
+    const { port, calls } = writtenDown<NodeShell>({ startEtcd: () => Promise.resolve(null) });
+    await ask(
+      defineStartEtcdActor(port, 'token', { heartbeatMs: 50, electionMs: 500, etcdFsync, limits: etcdLimits(512) }, new EtcdOrigin()),
+      {
+        node: nodes[0],
+        initialCluster: 'a=https://10.0.0.1:2380',
+        initialClusterState: 'new',
+      },
+    );
     assert.deepEqual(calls, [
       [
         'startEtcd',
@@ -101,6 +106,7 @@ for (const [etcdFsync, fsync] of [
           heartbeatMs: 50,
           electionMs: 500,
           fsync,
+          limits: etcdLimits(512),
         },
       ],
     ]);

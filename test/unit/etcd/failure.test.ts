@@ -18,8 +18,5 @@ test('an etcd that does not answer is told without times and addresses, and one 
     words('8 RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded'),
     'etcd refuses: etcdserver: mvcc: database space exceeded',
   );
-  assert.equal(
-    words('3 INVALID_ARGUMENT: etcdserver: user name is empty'),
-    'etcd refuses: etcdserver: user name is empty; its authentication is on: switch it off with `etcdctl --user root auth disable`',
-  );
+  assert.equal(words('3 INVALID_ARGUMENT: etcdserver: user name is empty'), 'etcd refuses: etcdserver: user name is empty');
 });

@@ -1,0 +1,137 @@
+/** The commands that start, recover, snapshot and restore the etcd member of a container. */
+import { RegentError } from '../../domain/errors.ts';
+import { clientUrlOf, peerUrlOf } from '../../domain/membership.ts';
+import type { EtcdSeed, Snapshot } from '../../domain/snapshots.ts';
+import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
+
+/** Runs a script as root and returns its output; rejects if it fails. */
+type Run = (node: Node, what: string, script: string, signal: AbortSignal, stdin?: string) => Promise<string>;
+
+type EtcdCommands = Pick<NodeShell, 'startEtcd' | 'rebuildEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'>;
+
+/** The image's `etcdctl` and regent_etcd_client.py name them too. */
+export const etcdFiles = {
+  authority: '/etc/regent/etcd_ca.pem',
+  own: '/etc/regent/etcd.pem',
+  password: '/etc/regent/etcd_password',
+} as const;
+
+const snapshotsKept = 12;
+const python = 'python3 -ISEB /usr/lib/regent/python';
+const mib = 1024 ** 2;
+/** Between Regent's quota and etcd's own: more than clients can write between two checks. */
+const quotaHeadroomMib = 2048;
+
+export function etcdMemberCommands(run: Run, snapshotKey: string): EtcdCommands {
+  /** All initial members of a cluster derive their first revision from the same time. */
+  let formation = { token: '', atMs: 0 };
+  const snapshots = (node: Node, what: string, command: string, signal: AbortSignal): Promise<string> =>
+    run(node, what, `${python}/regent_snapshot.py ${command}`, signal, `${snapshotKey}\n`);
+
+  return {
+    async startEtcd(node, start, signal) {
+      const isInitial = start.initialClusterState === 'new';
+      if (isInitial && formation.token !== start.clusterToken) formation = { token: start.clusterToken, atMs: Date.now() };
+      const script = startScript(isInitial ? seedScript(formation.atMs) : '');
+      const report = await run(node, 'starting etcd', script, signal, `${snapshotKey}\n${etcdEnvironment(node, start)}`);
+      return report.trim() === '' ? null : (JSON.parse(report) as EtcdSeed);
+    },
+
+    async rebuildEtcd(node, signal) {
+      return (await run(node, 'making etcd the only member', rebuildEtcd, signal)).trim();
+    },
+
+    async readEtcdUsage(node, signal) {
+      const usage = (await run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, signal)).trim();
+      return usage === 'used' || usage === 'unused' ? usage : 'unknown';
+    },
+
+    async listSnapshots(node, signal) {
+      return JSON.parse(await snapshots(node, 'listing the snapshots of etcd', 'list', signal)) as readonly Snapshot[];
+    },
+
+    async saveSnapshot(node, { isUndo }, signal) {
+      const command = `save ${snapshotsKept}${isUndo ? ' undo' : ''}`;
+      return JSON.parse(await snapshots(node, 'taking a snapshot of etcd', command, signal)) as readonly Snapshot[];
+    },
+
+    async restoreSnapshot(node, file, signal) {
+      if (!/^[\w.-]+$/.test(file)) throw new RegentError('REGENT_NODE_FAILED', 'that is no name of a snapshot');
+      await snapshots(node, 'restoring a snapshot of etcd', `restore ${file}`, signal);
+    },
+  };
+}
+
+/**
+ * Held while a member of etcd becomes the only one: whatever starts etcd meanwhile would end its container, or start it as it was. All
+ * others share it, so that none of them is taken for such an order.
+ */
+export const rebuildingLock = '/run/regent/rebuilding';
+
+/** etcd.env appears only after the data is in place, because a health check starts any etcd that has one. */
+const startScript = (seed: string): string => `set -e; exec 8> /run/regent/starting-etcd; flock 8; cd /etc/regent
+read -r key; cat > etcd.env.new
+${seed}
+if cmp -s etcd.env.new etcd.env && sv status etcd | grep -q ^run:; then exit; fi
+mv etcd.env.new etcd.env; flock -s ${rebuildingLock} sv up etcd >&2`;
+
+/** Images of earlier releases lack the program and start empty. */
+const seedScript = (atMs: number): string => `seed=/usr/lib/regent/seed-etcd; [ ! -x $seed ] || echo "$key" | $seed ${atMs}`;
+
+/**
+ * Restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script does the work when it
+ * finds the order file. Until etcd leads, runit runs it `once`: a failed start must not stop the container, which holds the only copy.
+ * A concurrent call waits for this one, and changes nothing if etcd leads by then.
+ *
+ * etcd gets SIGTERM before SIGKILL: its latest commit index is in memory, and `--force-new-cluster` discards entries that are not known to
+ * be committed (etcd pull request 20055).
+ */
+const rebuildEtcd = `leads() { now=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null |
+  sed -n 's/^"Revision" : //p' | grep .) && { cat /run/regent/survivor-revision 2>/dev/null || echo $now; }; }
+runs() { sv status etcd | grep -q ^run:; }
+exec 9> ${rebuildingLock}; flock -n 9 || { flock 9; leads && exit; }
+order=/run/regent/force-new-cluster; touch $order; trap 'rm -f $order' EXIT
+ends() { for k in $(seq 200); do [ -e $order ] || return 0; sv status etcd | grep -q ^down: && return; sleep 0.02; done; false; }
+sv down etcd; ends || { sv kill etcd; ends; }; sv once etcd
+for k in $(seq 15); do
+  sleep 0.1; while [ -e /var/lib/etcd-survivor ] && runs; do sleep 0.05; done
+  revision=$(leads) && sv up etcd && echo $revision && exit; runs || break
+done
+echo 'it does not lead' >&2; exit 1`;
+
+function etcdEnvironment(node: Node, start: EtcdStart): string {
+  const variables: Readonly<Record<string, string | number>> = {
+    ETCD_NAME: start.name,
+    ETCD_DATA_DIR: '/var/lib/etcd',
+    ETCD_LISTEN_PEER_URLS: peerUrlOf(node.address),
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrlOf(node.address),
+    ETCD_LISTEN_CLIENT_URLS: `${clientUrlOf(node.address)},${clientUrlOf('127.0.0.1')}`,
+    ETCD_ADVERTISE_CLIENT_URLS: clientUrlOf(node.address),
+    ...Object.fromEntries(
+      ['ETCD', 'ETCD_PEER'].flatMap((side) => [
+        [`${side}_TRUSTED_CA_FILE`, etcdFiles.authority],
+        [`${side}_CERT_FILE`, etcdFiles.own],
+        [`${side}_KEY_FILE`, etcdFiles.own],
+        [`${side}_CLIENT_CERT_AUTH`, 'true'],
+      ]),
+    ),
+    ETCD_INITIAL_CLUSTER: start.initialCluster,
+    ETCD_INITIAL_CLUSTER_STATE: start.initialClusterState,
+    ETCD_INITIAL_CLUSTER_TOKEN: start.clusterToken,
+    ETCD_HEARTBEAT_INTERVAL: start.heartbeatMs,
+    ETCD_ELECTION_TIMEOUT: start.electionMs,
+    ETCD_UNSAFE_NO_FSYNC: String(!start.fsync),
+    ETCD_LOG_LEVEL: 'warn',
+    ETCD_AUTO_COMPACTION_RETENTION: '1h',
+    REGENT_ETCD_QUOTA_BYTES: start.limits.quotaMib * mib,
+    ETCD_QUOTA_BACKEND_BYTES: (start.limits.quotaMib + quotaHeadroomMib) * mib,
+    ETCD_SNAPSHOT_COUNT: start.limits.raftEntries,
+    ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES: start.limits.raftEntries,
+    GOMEMLIMIT: `${start.limits.heapMib}MiB`,
+    // The passwords are random, so a slow hash would only delay logins.
+    ETCD_BCRYPT_COST: 4,
+  };
+  return `${Object.entries(variables)
+    .map(([name, value]) => `${name}=${value}`)
+    .join('\n')}\n`;
+}

@@ -1,0 +1,33 @@
+/** Renews the containers' certificates while the cluster is paused. At other times each container's health check does it. */
+import { sendParent, setup } from 'xstate';
+import { limits } from './limits.ts';
+import { promiseSlot, reasonOf } from './slots.ts';
+import { certificatesWords as words, type StateMeta } from './words.ts';
+
+export const certificatesMachine = setup({
+  types: { meta: {} as StateMeta },
+  actors: { renewCertificates: promiseSlot<void, Record<string, never>>('renewCertificates') },
+  actions: {
+    reportFailure: sendParent((_, why: string) => ({
+      type: 'decision',
+      sentence: `certificate renewal failed and will be retried: ${why}`,
+    })),
+  },
+}).createMachine({
+  id: 'certificates',
+  initial: 'renewing',
+  states: {
+    renewing: {
+      meta: words.renewing,
+      invoke: {
+        id: 'renewCertificates',
+        src: 'renewCertificates',
+        input: {},
+        onDone: 'waiting',
+        onError: { target: 'waiting', actions: { type: 'reportFailure', params: ({ event }) => reasonOf(event.error) } },
+      },
+      after: { [limits.renewMs]: { target: 'waiting', actions: { type: 'reportFailure', params: 'a container is unresponsive' } } },
+    },
+    waiting: { meta: words.waiting, after: { [limits.renewEveryMs]: 'renewing' } },
+  },
+});

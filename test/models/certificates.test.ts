@@ -1,0 +1,22 @@
+/** The model of the statechart that renews certificates during a pause. */
+import assert from 'node:assert/strict';
+import { certificateLivesMs } from '../../src/adapters/ssh/authority.ts';
+import { certificatesMachine } from '../../src/machines/certificates.machine.ts';
+import { describeStatechart } from './statechart.ts';
+
+describeStatechart(certificatesMachine, {
+  inputs: [undefined],
+  events: () => [],
+  answers: { renewCertificates: () => [undefined] },
+  shape: () => null,
+  rests: [],
+  laws: {
+    'checks at least ten times within the life of a certificate, whatever the last check did': () => {
+      let checkedMs = 0;
+      return ({ started, atMs }) => {
+        assert.ok(atMs - checkedMs <= certificateLivesMs / 10);
+        if (started.length > 0) checkedMs = atMs;
+      };
+    },
+  },
+});
