@@ -213,6 +213,22 @@ test(
   },
 );
 
+for (const [release, aptCache, expected] of [
+  ['Debian 12', 'exit 100', ['docker.io']],
+  ['Debian 13', 'echo "Package: $2"', ['docker-cli', 'docker.io']],
+] as const)
+  test(`on ${release} Docker is installed from ${expected.join(' and ')}`, async () => {
+    using checkout = new FakeCheckout();
+    for (const tool of ['dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
+    checkout.program('unshare', 'exec "${@:3}"');
+    checkout.program('apt-cache', aptCache);
+    checkout.program('apt-get', 'exit 100');
+    await checkout.run(['up']);
+    const install = checkout.calls().find((call) => /^apt-get .* install /.test(call));
+    // Without root the launcher stops before it installs anything.
+    assert.deepEqual([...new Set(install?.match(/docker\S+/g))], isRoot ? expected : []);
+  });
+
 test('the tests are run by their own program', async () => {
   using checkout = new FakeCheckout();
   assert.match((await checkout.run(['test', 'unit'])).stdout, /^node: unit$/m);
@@ -284,7 +300,7 @@ test(
 
 test('the usual node image is built before up; another one is left to up, which alone knows all settings', { skip: !isRoot }, async () => {
   const rigPrograms =
-    'containerd conntrack docker dockerd glusterd gluster glusterfs ip ipset iptables mmdebstrap modprobe nft nsenter ps runc runsvdir ssh';
+    'containerd conntrack docker dockerd glusterd gluster glusterfs ip ipset iptables mmdebstrap modprobe mount nft nsenter ps runc runsvdir ssh';
   for (const [args, environment, isBuilt] of [
     [['up'], {}, true],
     [['up', '--notebook', 'minimal'], {}, false],
