@@ -2,11 +2,12 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createDockerEngine } from '../adapters/docker/engine.ts';
+import { formatAddress, parseNet } from './addresses.ts';
 import { containersCgroup } from './cgroups.ts';
 import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';
 import { addService, awaitReady } from './services.ts';
-import type { RigSettings } from './settings.ts';
+import { linkName, type RigSettings } from './settings.ts';
 
 export function addDockerServices(rig: RigDescription, services: string): void {
   const run = join(rig.runDir, 'containerd');
@@ -30,17 +31,19 @@ export function addDockerServices(rig: RigDescription, services: string): void {
   const engineConfig = join(rig.runDir, 'dockerd.json');
   writeFileSync(engineConfig, JSON.stringify({ 'deprecated-key-path': join(rig.runDir, 'docker-key.json') }));
   addService(services, rig.logDir, { name: 'containerd', command: ['containerd', '--config', config, '--log-level', 'warn'] });
+  // By default dockerd takes over the host's docker0, and with --bridge=none it deletes it. So it gets a bridge that no node uses, in the
+  // free upper half of the subnet. The packet rules drop everything that arrives from that bridge.
+  const bridge = linkName(rig.name, 'd');
   addService(services, rig.logDir, {
     name: 'dockerd',
     before: [
       // A pid file that a killed engine left keeps the next from starting.
       `rm -f ${rig.runDir}/docker.pid`,
+      `[ -e /sys/class/net/${bridge} ] || ip link add ${bridge} type bridge`,
+      `ip address replace ${formatAddress(parseNet(rig.subnet).base + 129)}/25 dev ${bridge}`,
       `until [ -S ${socket} ]; do sleep 0.05; done`,
     ],
     command: [
-      // With --bridge=none dockerd deletes the docker0 of its network namespace, so it gets an empty namespace.
-      'unshare',
-      '--net',
       'dockerd',
       '--config-file',
       engineConfig,
@@ -60,9 +63,10 @@ export function addDockerServices(rig: RigDescription, services: string): void {
       '--cgroup-parent',
       containersCgroup(rig.name),
       '--iptables=false',
+      '--ip6tables=false',
       '--ip-forward=false',
       '--ip-masq=false',
-      '--bridge=none',
+      `--bridge=${bridge}`,
       '--live-restore',
       '--log-opt',
       'max-size=4m',
