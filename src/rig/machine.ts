@@ -1,5 +1,5 @@
 /**
- * What all rigs of a machine share: IPv4 forwarding, and places that programs expect to exist. What it was like before the first
+ * What all rigs of a machine share: places that programs expect to exist. What it was like before the first
  * rig came is noted before it is changed, and put back when the last one goes.
  */
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { isMountPoint } from './mounts.ts';
 
 const root = '/run/regent';
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
-/** What forwarding was before the first rig of this machine. */
+/** The original value of ip_forward. Only earlier releases, which enabled forwarding on every link, write this file. */
 const formerForward = `${root}/.ip_forward`;
 /** Folders made for the first rig, one a line. */
 const madeFolders = `${root}/.folders`;
@@ -22,8 +22,6 @@ const expectedFolders = ['/run/calico', '/var/lib/calico', '/run/mesos'];
 /** To be called under the machine's lock. */
 export function prepareMachine(): void {
   mkdirSync(root, { recursive: true });
-  if (!existsSync(formerForward)) writeFileSync(formerForward, readFileSync(forwardSwitch, 'utf8'));
-  if (readFileSync(forwardSwitch, 'utf8').trim() !== '1') writeFileSync(forwardSwitch, '1');
   for (const folder of expectedFolders) {
     if (existsSync(folder)) continue;
     appendFileSync(madeFolders, `${folder}\n`);
@@ -34,7 +32,7 @@ export function prepareMachine(): void {
 
 /** In words, what all rigs need of the machine and is not so; nothing is changed. */
 export function missingOnMachine(): readonly string[] {
-  return readFileSync(forwardSwitch, 'utf8').trim() === '1' ? [] : ['IPv4 forwarding'];
+  return expectedFolders.filter((folder) => !existsSync(folder)).map((folder) => `the folder ${folder}`);
 }
 
 /** Puts the machine back when no rig is left on it. To be called under the machine's lock. */

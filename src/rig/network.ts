@@ -3,7 +3,7 @@
  * made in part, and to put back what other programs took away while it was up. What lives in a namespace goes on.
  */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { command, tryCommand } from './command.ts';
 import { servicesFolder, type RigAgent, type RigDescription } from './description.ts';
@@ -30,6 +30,7 @@ export async function makeNetwork(rig: RigDescription, journal: Journal, mayList
   }
   // Said again where it is true already: a killed `up` may have come between.
   await ipBatch([`addr replace ${rig.hostAddress}/${bits} dev ${rig.bridge}`, `link set ${rig.bridge} up`]);
+  writeFileSync(forwardingSwitch(rig), '1');
   await Promise.all(rig.agents.map((agent, k) => makeAgent(rig, agent, linkName(rig.name, `a${k + 1}`), bits, journal)));
   return letThroughFirewall(rig, journal, mayListen);
 }
@@ -39,6 +40,8 @@ export async function missingInNetwork(rig: RigDescription): Promise<readonly st
   const bits = bitsOf(rig);
   const links = linksIn((await tryCommand('ip', ['-j', 'addr', 'show'])).stdout);
   const missing = [...(await missingPacketRules(rig)), ...missingOf(links, rig.bridge, { address: `${rig.hostAddress}/${bits}` })];
+  if (linkExists(rig.bridge) && readFileSync(forwardingSwitch(rig), 'utf8').trim() !== '1')
+    missing.push(`IPv4 forwarding on ${rig.bridge}`);
   for (const [k, agent] of rig.agents.entries()) {
     missing.push(...missingOf(links, linkName(rig.name, `a${k + 1}`), { master: rig.bridge }));
     if (!isMountPoint(`/run/netns/${basename(agent.netns)}`)) {
@@ -158,6 +161,9 @@ function hardwareAddressOf(link: string): string {
   const digest = createHash('sha256').update(link).digest();
   return ['02', ...[0, 1, 2, 3, 4].map((k) => (digest[k] ?? 0).toString(16).padStart(2, '0'))].join(':');
 }
+
+/** Forwards only what arrives on the bridge. The global ip_forward belongs to the user: changing it resets every link of the host. */
+const forwardingSwitch = ({ bridge }: RigDescription): string => `/proc/sys/net/ipv4/conf/${bridge}/forwarding`;
 
 const bitsOf = (rig: RigDescription): string => rig.subnet.split('/')[1] ?? '24';
 

@@ -197,6 +197,7 @@ ip netns add ${netns}
 ip link add ${link} type veth peer name eth0 netns ${netns}
 ip addr add 198.18.77.1/30 dev ${link}
 ip link set ${link} up
+echo 1 > /proc/sys/net/ipv4/conf/${link}/forwarding
 ip -n ${netns} addr add 198.18.77.2/30 dev eth0
 ip -n ${netns} link set eth0 up
 ip -n ${netns} route add ${subnet} via 198.18.77.1

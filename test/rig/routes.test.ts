@@ -213,6 +213,11 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       () => sh('nft', ['delete', 'table', 'ip', tableOf(name)]),
       () => sh('nft', ['list', 'tables']).includes(` ${tableOf(name)}\n`),
     ],
+    [
+      'forwarding on the bridge',
+      () => sh('sysctl', ['--write', `net.ipv4.conf.${rig.bridge}.forwarding=0`]),
+      () => sh('sysctl', ['--values', `net.ipv4.conf.${rig.bridge}.forwarding`]).trim() === '1',
+    ],
     ["an agent's link", () => sh('ip', ['link', 'delete', linkName(name, 'a1')]), () => canReach(1)],
     ["an agent's address", () => sh('ip', ['-n', `${name}-agent2`, 'addr', 'flush', 'dev', 'eth0']), () => canReach(2)],
     ["a link's place in the bridge", () => sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']), () => canReach(2)],
