@@ -20,8 +20,7 @@ in_agent() { nsenter --net="/run/netns/$name$1" --mount="$folder/mounts/$1" "${@
 until_true() { until "$@" >/dev/null 2>&1; do sleep 0.02; done; }
 
 start_engine() {
-  setsid dockerd --host "unix://$folder/docker.sock" --data-root="$folder/data" --exec-root="$folder/exec" --pidfile="$folder/docker.pid" \
-    --bridge=none --iptables=false --ip-masq=false >"$folder/docker.log" 2>&1 &
+  setsid "$(dirname "$0")/isolated-dockerd.sh" "$folder" >"$folder/docker.log" 2>&1 &
   until_true engine version
   engine image inspect "$image_tag" >/dev/null 2>&1 || engine load --quiet --input "$image_file"
 }
@@ -30,6 +29,9 @@ make_agents() {
   ip link add "$name" type bridge
   ip address add "$gateway/24" dev "$name"
   ip link set "$name" up
+  echo 1 >"/proc/sys/net/ipv4/conf/$name/forwarding"
+  # The user's Docker sets the FORWARD policy to DROP.
+  iptables -w -I FORWARD -i "$name" -o "$name" -j ACCEPT
   mkdir -p "$folder/mounts"
   mount --bind "$folder/mounts" "$folder/mounts"
   mount --make-private "$folder/mounts"
@@ -179,6 +181,7 @@ case $action in
       rm -rf "$folder/agent$k" "$folder/generation$k"
     done
     umount "$folder/mounts" 2>/dev/null || true
+    iptables -w -D FORWARD -i "$name" -o "$name" -j ACCEPT 2>/dev/null || true
     ip link delete "$name" 2>/dev/null || true
     ;;
 esac

@@ -1,0 +1,68 @@
+/** The failover baseline: JupyterLab from the node image as a Docker Swarm service. */
+import { execFileSync, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { chooseNet, formatAddress, parseRoutes } from '../src/rig/addresses.ts';
+import { command, tryCommand } from '../src/rig/command.ts';
+import { nodeImage } from '../src/rig/image/image.ts';
+import { removeFolder } from '../src/rig/mounts.ts';
+import { waitUntil } from '../src/rig/services.ts';
+import { endsHere } from './ends.ts';
+import { untilCellRuns } from './until-cell-runs.ts';
+
+export const docker = (host: string, ...args: readonly string[]): string =>
+  execFileSync('docker', ['-H', host, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
+
+interface Swarm {
+  readonly url: string;
+  readonly token: string;
+  kill(): void;
+  end(): Promise<void>;
+}
+
+/** Starts an engine of its own: Swarm is incompatible with the --live-restore of Regent's engine. */
+export async function startSwarm(): Promise<Swarm> {
+  const folder = mkdtempSync(join(tmpdir(), 'regent-swarm-'));
+  const host = `unix://${folder}/docker.sock`;
+  const link = `swarm${process.pid}`;
+  const engine = spawn(join(import.meta.dirname, 'isolated-dockerd.sh'), [folder], { stdio: 'ignore' });
+  const exited = once(engine, 'exit');
+  const running = endsHere(() => engine.kill('SIGTERM'));
+  const end = async (): Promise<void> => {
+    await tryCommand('docker', ['-H', host, 'swarm', 'leave', '--force']);
+    await tryCommand('ip', ['link', 'delete', link]);
+    running[Symbol.dispose]();
+    await exited;
+    await removeFolder(folder);
+  };
+  try {
+    if (!(await waitUntil(() => existsSync(`${folder}/docker.sock`), 60_000))) throw new Error("Swarm's Docker engine did not start");
+    const address = await connectNamespace(link, String(engine.pid));
+    const { path, tag } = nodeImage();
+    docker(host, 'load', '--quiet', '--input', path);
+    docker(host, 'swarm', 'init', '--advertise-addr', '127.0.0.1', '--listen-addr', '127.0.0.1');
+    const [url, token] = [`http://${address}:8888`, randomUUID()];
+    const service = ['--detach', '--name=jupyter', '--network=host', '--restart-delay=0s', '--user=regent', '--env=HOME=/tmp'];
+    const lab = ['lab', '--no-browser', `--ip=${address}`, '--port=8888', `--IdentityProvider.token=${token}`, '--notebook-dir=/tmp'];
+    docker(host, 'service', 'create', ...service, '--no-resolve-image', '--entrypoint=/opt/jupyter/bin/jupyter', tag, ...lab);
+    await untilCellRuns(url, token, () => undefined);
+    return { url, token, kill: () => void docker(host, 'kill', docker(host, 'ps', '--quiet')), end };
+  } catch (error) {
+    await end();
+    throw error;
+  }
+}
+
+/** Connects the host to a process' network namespace by a veth pair. Resolves to the address inside the namespace. */
+async function connectNamespace(link: string, pid: string): Promise<string> {
+  const net = chooseNet(parseRoutes(readFileSync('/proc/net/route', 'utf8')), 240, 30);
+  if (net === null) throw new Error('no private IPv4 network is free for Swarm');
+  const [outer, inner] = [formatAddress(net.base + 1), formatAddress(net.base + 2)];
+  const configure = (name: string, address: string): string => `address add ${address}/30 dev ${name}\nlink set ${name} up\n`;
+  await command('ip', ['-batch', '-'], { input: `link add ${link} type veth peer name eth0 netns ${pid}\n${configure(link, outer)}` });
+  await command('nsenter', ['--target', pid, '--net', 'ip', '-batch', '-'], { input: configure('eth0', inner) });
+  return inner;
+}

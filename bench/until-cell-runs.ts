@@ -1,0 +1,24 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { runCell } from '../src/acceptance/jupyter-probe.ts';
+
+const askEveryMs = 10;
+
+/** Milliseconds from the moment before the kill until a cell that was asked for after it has run. */
+export async function untilCellRuns(url: string, token: string, kill: () => void): Promise<number> {
+  const headers = { authorization: `token ${token}` };
+  const beganMs = performance.now();
+  kill();
+  for (;;) {
+    try {
+      const made = await fetch(`${url}/api/kernels`, { method: 'POST', headers, signal: AbortSignal.timeout(10_000) });
+      const { id } = (await made.json()) as { id: string };
+      const printed = await runCell(`${url.replace('http', 'ws')}/api/kernels/${id}/channels?token=${token}`, 'print(6 * 7)');
+      const tookMs = performance.now() - beganMs;
+      await fetch(`${url}/api/kernels/${id}`, { method: 'DELETE', headers });
+      if (printed.trim() === '42') return tookMs;
+    } catch {
+      // Nothing answers yet, or what answered has just died.
+    }
+    await pause(askEveryMs);
+  }
+}
