@@ -9,14 +9,18 @@ import { waitUntil } from '../../rig/services.ts';
 import { verifyWorld } from '../conditions.ts';
 import { watchService } from '../service-watch.ts';
 import { look, type SeenContainer, type World } from '../world.ts';
-import { endpointOf, faults, setTheScene, type Done, type Scene } from './faults.ts';
+import { endpointOf, faults, setTheScene, type Done, type Fault, type Scene } from './faults.ts';
+import { FileWorkload } from './file-workload.ts';
 import { requireWhole, sentencesOf } from './round.ts';
+import { killBrick, killStorageClient } from './storage-faults.ts';
 import { useEtcd, useJupyter, useShare } from './users.ts';
 
+const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
+
 /** Each ends a member of etcd, or cuts it off. */
-const ofMembers: readonly FaultName[] = ['kill-follower', 'kill-leader', 'kill-process', 'exhaust-memory', 'partition', 'lose-agent'];
+const ofMembers = named('kill-follower', 'kill-leader', 'kill-process', 'exhaust-memory', 'partition', 'lose-agent');
 /** All members go on. */
-const ofOthers: readonly FaultName[] = ['move-leader', 'kill-daemon', 'kill-agent', 'kill-master'];
+const ofOthers = [...named('move-leader', 'kill-daemon', 'kill-agent', 'kill-master'), killBrick, killStorageClient];
 
 const mostPauseMs = 6_000;
 const takesHoldWithinMs = 15_000;
@@ -40,21 +44,22 @@ export interface Mixed {
 export async function playMix(world: World, count: number, random: () => number, tell: (sentence: string) => void): Promise<Mixed> {
   requireWhole(world, await verifyWorld(world));
   let containers: readonly SeenContainer[] = (await look(world)).containers;
-  const surroundings = { world, random, containers: () => containers };
+  // The workloads draw at unpredictable times. Sharing the seeded generator would make the faults unrepeatable.
+  const surroundings = { world, random: Math.random, containers: () => containers };
   const watch = await watchService(world.outside, world.token);
-  const users = [useEtcd(surroundings), useJupyter(surroundings), useShare(surroundings)];
+  const users = [useEtcd(surroundings), useJupyter(surroundings), useShare(surroundings), new FileWorkload(surroundings)];
   try {
     const struck: string[] = [];
     const aftermaths: Promise<readonly string[]>[] = [];
     let possible = [...ofMembers, ...ofOthers];
     while (struck.length < count && possible.length > 0) {
-      const name = possible[Math.floor(random() * possible.length)] as FaultName;
-      const scene = await sceneFor(world, random, ofMembers.includes(name));
+      const fault = possible[Math.floor(random() * possible.length)] as Fault;
+      const scene = await sceneFor(world, random, ofMembers.includes(fault));
       containers = [scene.leader, ...scene.followers];
-      const done = await faults[name].inject({ ...scene, isOneOfMany: true }).catch((error: unknown) => {
+      const done = await fault.inject({ ...scene, isOneOfMany: true }).catch((error: unknown) => {
         if (!(error instanceof RegentError)) throw error;
         // A rig with one master has none to spare; other errors are those of a master or a member that is away for a moment.
-        if (error.code === 'REGENT_CHAOS') possible = possible.filter((other) => other !== name);
+        if (error.code === 'REGENT_CHAOS') possible = possible.filter((other) => other !== fault);
         return null;
       });
       if (done === null) continue;

@@ -126,7 +126,7 @@ describe('C5', () => {
 
 describe('C6', () => {
   /** All containers on one agent, as one folder: what one writes there all read, mounted or not. */
-  async function onOneAgent(target: string): Promise<ConditionResult> {
+  async function onOneAgent(target: string, breakIt?: (cluster: FakeCluster) => void): Promise<ConditionResult> {
     const folder = mkdtempSync(join(tmpdir(), 'regent-c6-'));
     try {
       mkdirSync(join(folder, 'beneath'));
@@ -134,6 +134,7 @@ describe('C6', () => {
       mkdirSync(join(folder, 'shared/notebooks'), { recursive: true });
       const cluster = new FakeCluster();
       cluster.answer = (_, script) => shell(script.replaceAll('/shared', join(folder, 'shared')));
+      breakIt?.(cluster);
       return await condition(cluster, 'C6');
     } finally {
       // What is mounted stays; where others use such a folder there, too, it is not empty.
@@ -144,6 +145,18 @@ describe('C6', () => {
 
   test('holds where /shared is mounted', async () => {
     assert.deepEqual((await onOneAgent('/dev/shm')).failed, []);
+  });
+
+  test('fails if a container reads cached content after an overwrite', async () => {
+    const { failed } = await onOneAgent('/dev/shm', (cluster) => {
+      const { answer } = cluster;
+      let cached: ReturnType<typeof answer> | undefined;
+      cluster.answer = (id, script) => (id === 'id3' && script.startsWith('echo') ? (cached ??= answer(id, script)) : answer(id, script));
+    });
+    assert.deepEqual(
+      failed,
+      ['id1', 'id2'].map((id) => `id3 does not read what ${id} overwrote: the content differs`),
+    );
   });
 
   test('fails where the share is unmounted, though all containers read what one wrote in the folder beneath', async () => {

@@ -1,0 +1,87 @@
+/** The two ways in which the file workload reaches the share. Directories are relative to the notebook folder. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { whyNot, type SeenContainer, type World } from '../world.ts';
+import { contentOf, type Change, type Content, type Files } from './file-model.ts';
+
+export const notebookFolder = '/shared/notebooks';
+const timeoutMs = 10_000;
+const purgeTimeoutMs = 60_000;
+const program = readFileSync(join(import.meta.dirname, 'file_operation.py'), 'utf8');
+
+/** A method rejects if the outcome is unknown. */
+export interface FileClient {
+  readonly name: string;
+  /** Whether `read` also returns `null` for an existing file while the storage is unavailable. */
+  readonly reportsOutageAsMissing: boolean;
+  supports(change: Change, files: Files): boolean;
+  read(directory: string, file: string): Promise<Content>;
+  change(directory: string, change: Change): Promise<unknown>;
+}
+
+export interface ContainerClient extends FileClient {
+  makeDirectory(directory: string): Promise<unknown>;
+  purge(directory: string): Promise<unknown>;
+  /** Increments the number in the file under a POSIX lock, and returns the new value. */
+  increment(directory: string, file: string): Promise<number>;
+}
+
+export function containerClient({ engine }: World, { id, taskId }: SeenContainer): ContainerClient {
+  async function run(
+    directory: string,
+    operation: Change | { kind: 'read' | 'increment' | 'mkdir' | 'purge'; file: string },
+    withinMs = timeoutMs,
+  ): Promise<unknown> {
+    const command = ['python3', '-IS', '-c', program, join(notebookFolder, directory), JSON.stringify(operation)];
+    const { exitCode, stdout, stderr } = await engine.exec(id, command, { timeoutMs: withinMs });
+    if (exitCode !== 0) throw new Error(whyNot(exitCode, stderr).split('\n').at(-1));
+    return JSON.parse(stdout);
+  }
+  return {
+    name: taskId ?? id,
+    reportsOutageAsMissing: false,
+    supports: () => true,
+    read: async (directory, file) => parseContent(await run(directory, { kind: 'read', file })),
+    change: run,
+    makeDirectory: (directory) => run('.', { kind: 'mkdir', file: directory }),
+    purge: (directory) => run('.', { kind: 'purge', file: directory }, purgeTimeoutMs),
+    increment: async (directory, file) => Number(await run(directory, { kind: 'increment', file })),
+  };
+}
+
+export function jupyterClient({ outside, token }: World): FileClient {
+  async function request(method: string, path: string, body?: object): Promise<string | null> {
+    const response = await outside.ask(`/api/contents/${path}`, {
+      method,
+      headers: { authorization: `token ${token}`, 'content-type': 'application/json' },
+      signal: AbortSignal.timeout(timeoutMs),
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+    });
+    const text = await response.text();
+    if (method === 'GET' && response.status === 404) return null;
+    if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}`);
+    return text;
+  }
+  return {
+    name: 'Jupyter',
+    reportsOutageAsMissing: true,
+    supports: (change, files) =>
+      change.kind === 'rename' ? contentOf(files, change.to) === null : ['replace', 'delete'].includes(change.kind),
+    async read(directory, file) {
+      const body = await request('GET', `${directory}/${file}?type=file&format=text`);
+      return body === null ? null : parseContent((JSON.parse(body) as { content: unknown }).content);
+    },
+    change(directory, change) {
+      const path = `${directory}/${change.file}`;
+      if (change.kind === 'replace') return request('PUT', path, { type: 'file', format: 'text', content: change.data });
+      if (change.kind === 'rename') return request('PATCH', path, { path: `${directory}/${change.to}` });
+      if (change.kind === 'delete') return request('DELETE', path);
+      throw new Error(`Jupyter's contents API cannot ${change.kind} a file`);
+    },
+  };
+}
+
+function parseContent(value: unknown): Content {
+  if (value === null || typeof value === 'string') return value;
+  throw new Error('the response has no file content');
+}
