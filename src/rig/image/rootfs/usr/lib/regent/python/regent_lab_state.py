@@ -19,8 +19,8 @@ from regent_atomic import replacing
 
 def install() -> None:
     """Must run before JupyterLab registers its handlers."""
-    vars(settings_handler).update(save_settings=_save_settings)
-    vars(handlers).update(WorkspacesManager=_AtomicWorkspacesManager)
+    settings_handler.__dict__.update(save_settings=_save_settings)
+    handlers.__dict__.update(WorkspacesManager=_AtomicWorkspacesManager)
 
 
 class _AtomicWorkspacesManager(WorkspacesManager):
