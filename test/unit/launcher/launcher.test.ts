@@ -214,19 +214,19 @@ test(
 );
 
 for (const [release, aptCache, expected] of [
-  ['Debian 12', 'exit 100', ['docker.io']],
-  ['Debian 13', 'echo "Package: $2"', ['docker-cli', 'docker.io']],
+  ['Debian 12', 'exit 100', 'docker.io'],
+  ['Debian 13', 'echo "Package: $2"', 'docker-cli'],
 ] as const)
-  test(`on ${release} Docker is installed from ${expected.join(' and ')}`, async () => {
+  test(`on ${release} the docker command is installed from ${expected}`, async () => {
     using checkout = new FakeCheckout();
-    for (const tool of ['dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
+    for (const tool of ['dockerd', 'dpkg', 'mount', 'systemctl']) checkout.program(tool, '');
     checkout.program('unshare', 'exec "${@:3}"');
     checkout.program('apt-cache', aptCache);
     checkout.program('apt-get', 'exit 100');
     await checkout.run(['up']);
     const install = checkout.calls().find((call) => /^apt-get .* install /.test(call));
     // Without root the launcher stops before it installs anything.
-    assert.deepEqual([...new Set(install?.match(/docker\S+/g))], isRoot ? expected : []);
+    assert.deepEqual(install?.match(/docker\S+/g) ?? [], isRoot ? [expected] : []);
   });
 
 test('the tests are run by their own program', async () => {
