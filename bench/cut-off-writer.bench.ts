@@ -1,0 +1,45 @@
+/** How long rewriting a file blocks after the agent of a container that is writing to it is cut off. */
+import { setTheScene } from '../src/acceptance/chaos/faults.ts';
+import { verifyWorld } from '../src/acceptance/conditions.ts';
+import { holds } from '../src/acceptance/quickly-whole.ts';
+import { inside, type World } from '../src/acceptance/world.ts';
+import { openRigWorld } from '../src/cli/rig-world.ts';
+import { wholeMachine } from '../src/rig/cut-off.ts';
+import { waitUntil } from '../src/rig/services.ts';
+import { spread, withCluster } from './own-cluster.ts';
+import type { Row } from './run.ts';
+
+const rounds = 5;
+const targetMs = 5_000;
+
+export default function measure(): Promise<readonly Row[]> {
+  return withCluster(async ({ name }) => {
+    const world = await openRigWorld(name);
+    try {
+      const times: number[] = [];
+      for (let round = 0; round < rounds; round += 1) times.push(await blockedMs(world, `/shared/notebooks/cut-off-${round}`));
+      const what = `rewrite after the writer's agent is cut off, ${rounds} rounds`;
+      return [{ what, measured: spread(times).text, ratio: targetMs / Math.max(...times), atLeast: 1 }];
+    } finally {
+      await world.close();
+    }
+  });
+}
+
+async function blockedMs(world: World, file: string): Promise<number> {
+  const isHealthy = await waitUntil(async () => holds(await verifyWorld(world, ['C1', 'C3', 'C6'])), 120_000, 500);
+  const { leader, followers, pick } = await setTheScene(world, Math.random);
+  const writer = pick(followers);
+  const agent = (await world.tasks()).find(({ taskId }) => taskId === writer.taskId)?.hostname;
+  if (!isHealthy || agent === undefined) throw new Error('the cluster is not healthy');
+  const writing = inside(world, writer.id, `while echo old; do sleep 0.01; done > ${file}`, { timeoutMs: 60_000 });
+  await inside(world, leader.id, `until [ -s ${file} ]; do sleep 0.1; done; sleep 1`);
+  const reconnect = await world.cutOff(wholeMachine(agent));
+  const startMs = performance.now();
+  const { stdout, stderr } = await inside(world, leader.id, `echo new > ${file} && cat ${file}`, { timeoutMs: 60_000 });
+  const tookMs = performance.now() - startMs;
+  await writing;
+  await reconnect();
+  if (stdout !== 'new\n') throw new Error(`rewriting ${file} failed: ${stderr}`);
+  return tookMs;
+}

@@ -1,0 +1,57 @@
+/** A cluster for the file tests, accessed as its notebook user. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { setTheScene } from '../../src/acceptance/chaos/faults.ts';
+import { verifyWorld } from '../../src/acceptance/conditions.ts';
+import { runCell } from '../../src/acceptance/jupyter-probe.ts';
+import { holds, isQuicklyWhole } from '../../src/acceptance/quickly-whole.ts';
+import { inside, type SeenContainer, type World } from '../../src/acceptance/world.ts';
+import { until } from '../patience.ts';
+
+export const name = `files${process.pid.toString(36)}`;
+
+export function regent(...args: readonly string[]): Promise<{ ok: boolean; out: string; err: string }> {
+  const main = join(import.meta.dirname, '../../src/cli/main.ts');
+  return new Promise((resolve) => {
+    execFile(process.execPath, [main, ...args, '--name', name], (error, out, err) => resolve({ ok: error === null, out, err }));
+  });
+}
+
+/** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */
+export async function healthyContainers(world: World): Promise<readonly [SeenContainer, SeenContainer, SeenContainer]> {
+  const isHealthy = async (): Promise<boolean> => (await isQuicklyWhole(world, verifyWorld)) && holds(await verifyWorld(world, ['C6']));
+  await until('the cluster is healthy', isHealthy, 90_000, 250);
+  const { leader, followers } = await setTheScene(world, Math.random);
+  const [second, third] = followers;
+  assert.ok(second !== undefined && third !== undefined);
+  return [leader, second, third];
+}
+
+export async function agentOf(world: World, { taskId }: SeenContainer): Promise<string> {
+  return (await world.tasks()).find((task) => task.taskId === taskId)?.hostname ?? assert.fail(`${taskId} has no agent`);
+}
+
+/** Runs a script in the notebook folder and returns its output. */
+export async function shell(world: World, { id }: SeenContainer, script: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await inside(world, id, `set -e; cd /shared/notebooks; ${script}`, { timeoutMs: 180_000 });
+  assert.equal(exitCode, 0, stderr);
+  return stdout.trim();
+}
+
+export async function api<T>({ outside, token }: World, method: string, path: string, body?: object): Promise<T> {
+  const response = await outside.ask(`/api/${path}`, {
+    method,
+    headers: { authorization: `token ${token}` },
+    ...(body !== undefined && { body: JSON.stringify(body) }),
+  });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
+  return JSON.parse(text) as T;
+}
+
+/** Opens a notebook's session, and returns a function that runs a cell in its kernel. */
+export async function startKernel(world: World, path: string): Promise<(code: string) => Promise<string>> {
+  const { kernel } = await api<{ kernel: { id: string } }>(world, 'POST', 'sessions', { path, name: path, type: 'notebook' });
+  return async (code) => (await runCell(`${world.outside.socketUrl}/api/kernels/${kernel.id}/channels?token=${world.token}`, code)).trim();
+}
