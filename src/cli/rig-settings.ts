@@ -75,7 +75,7 @@ async function chooseImage(
 
 async function bringImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
   const built = nodeImage(cacheDirectory(), packages);
-  if (existsSync(join(cacheDirectory(), 'bin/etcdctl')) && (built.exists || image !== undefined)) return built;
+  if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
   return phase('node image', () =>
     withLock('the node image', buildsWithinMs, async () => {
       const { buildImage } = await import('../rig/image/build.ts');
