@@ -139,7 +139,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     alone(async () => {
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
       assert.equal(defaultRoute(1), '');
-      await until('the far end knows', () => sh('ip', ['link', 'show', linkName(name, 'a1')]).includes('state DOWN'));
+      await until('the far end knows', () => sh('ip', ['link', 'show', linkName(name, 'a1')]).includes('NO-CARRIER'));
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'up']);
       await until('the default route is back', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0', withinMs);
     }),
