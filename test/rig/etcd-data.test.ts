@@ -12,6 +12,8 @@ import { losePower } from './losses.ts';
 
 const name = `e${process.pid.toString(36)}`;
 const memMib = 640;
+/** `REGENT_REWRITES=40000` for a longer run. The default writes more than the bound that is asserted. */
+const rewrites = Number(process.env['REGENT_REWRITES'] ?? 10_000);
 const slow = { timeoutMs: 300_000 };
 const main = join(import.meta.dirname, '../../src/cli/main.ts');
 
@@ -60,10 +62,15 @@ function writeDirectly(to: ContainerStatus | undefined, count: number, entry: (k
       Array.from({ length: 8 }, async () => {
         while (next < count) {
           const [key, value] = entry(next++);
-          // A busy machine can miss a deadline. Any other refusal fails the test.
+          // A busy machine can miss a deadline, after which the client reconnects.
           await registers.write(endpoint, key, value).catch((error: unknown) => {
-            assert.match(String(error), /DEADLINE_EXCEEDED|timed out|leader changed/);
-            return registers.write(endpoint, key, value);
+            assert.doesNotMatch(String(error), /space exceeded/);
+            return eventually(`etcd takes a write after ${String(error)}`, () =>
+              registers.write(endpoint, key, value).then(
+                () => true,
+                () => false,
+              ),
+            );
           });
         }
       }),
@@ -153,15 +160,15 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     assert.ok((await put('after', 'x')) > revision);
   });
 
-  test('40,000 rewrites of a 20 kB key leave etcd below half of the memory limit', async (t) => {
+  test(`${rewrites} rewrites of a 20 kB key leave etcd below a quarter of the memory limit`, async (t) => {
     const containers = await healthy();
-    await writeDirectly(containers[0], 40_000, (k) => ['rewritten', `${k} `.padEnd(20_000, 'x')]);
-    assert.ok(Number.parseInt(await read('rewritten')) > 39_900);
+    await writeDirectly(containers[0], rewrites, (k) => ['rewritten', `${k} `.padEnd(20_000, 'x')]);
+    assert.ok(Number.parseInt(await read('rewritten')) > rewrites - 100);
     for (const container of containers) {
       const status = await asRoot('cat /proc/$(cat /etc/service/etcd/supervise/pid)/status', idOf(container));
       const peakMib = Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024;
       t.diagnostic(`${container.name}: peak ${peakMib.toFixed(0)} MiB`);
-      assert.ok(peakMib < memMib / 2, `${peakMib} MiB`);
+      assert.ok(peakMib < memMib / 4, `${peakMib} MiB`);
     }
   });
 

@@ -1,4 +1,4 @@
-"""Makes the keys of a running etcd equal to those of another. It writes only differences, so a repeated call finishes an interrupted one."""
+"""Makes the keys of a running etcd equal to those of another. It writes only differences, so a second call finishes an interrupted one."""
 
 import hashlib
 from collections.abc import Iterable, Iterator

@@ -10,6 +10,8 @@ import time
 from regent_etcd_client import Client, Json, RefusedError
 
 DEFRAGMENT_EVERY_S = 10
+REMEASURE_EVERY_S = 2
+REMEASUREMENTS = 3
 # Defragmenting blocks the member's reads, which the serving lease needs. The leader does it only if it has little to copy.
 LEADER_DEFRAGMENT_BYTES = 16 << 20
 
@@ -43,9 +45,14 @@ class Space:
         self._compacted = 0
         self._previous_revision = 0
         self._defragmented_at = -float("inf")
+        self._remeasurements = 0
+        self._remeasure_at = 0.0
 
     def check(self, status: Json) -> None:
         revision = int(status["header"]["revision"])
+        if revision != self._previous_revision:
+            self._remeasurements, self._remeasure_at = 0, time.monotonic() + REMEASURE_EVERY_S
+        status = self._remeasure(status)
         if is_leader(status):
             self._baseline = min(self._baseline, used_bytes(status))
             if has_alarm(status) or used_bytes(status) > self._quota:
@@ -56,6 +63,14 @@ class Space:
         self._previous_revision = revision
         self._defragment(status)
 
+    def _remeasure(self, status: Json) -> Json:
+        """etcd counts freed pages only at a later commit, which an idle member never makes. Asking for the hash forces one."""
+        if used_bytes(status) <= self._quota // 2 or self._remeasurements == REMEASUREMENTS or time.monotonic() < self._remeasure_at:
+            return status
+        self._remeasurements, self._remeasure_at = self._remeasurements + 1, time.monotonic() + REMEASURE_EVERY_S
+        self._client.call("maintenance/hash")
+        return self._client.call("maintenance/status")
+
     def _compact(self, revision: int) -> Json:
         """Returns the status afterwards."""
         if revision <= self._compacted:
@@ -65,7 +80,7 @@ class Space:
         except RefusedError as error:
             if "has been compacted" not in str(error):
                 raise
-        self._compacted = revision
+        self._compacted, self._remeasurements = revision, 0
         status = self._client.call("maintenance/status")
         self._baseline = used_bytes(status)
         return status
