@@ -492,8 +492,8 @@ export const mutants: readonly Mutant[] = [
     'etcd',
     'revision-of-the-log',
     'users are told that etcd has everything up to a number that counts more than their changes',
-    "    return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };\n  });\n}\n\n/**\n * As an",
-    "    await shell.rebuildEtcd(node, signal);\n    return { kind: 'alone', taskId: node.taskId, revision: survivor?.raftIndex ?? '' };\n  });\n}\n\n/**\n * As an",
+    "    return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };\n    },",
+    "    await shell.rebuildEtcd(node, signal);\n    return { kind: 'alone', taskId: node.taskId, revision: survivor?.raftIndex ?? '' };\n    },",
   ),
   domain(
     'right-to-serve',
@@ -924,8 +924,8 @@ export const mutants: readonly Mutant[] = [
     'store',
     'same-epoch',
     'an exposure is closed under the epoch that stands',
-    'const next = closing(expected);',
-    'const next = { ...closing(expected), epoch: expected.epoch };',
+    'const next = closing(expected, drain);',
+    'const next = { ...closing(expected, drain), epoch: expected.epoch };',
   ),
   actors(
     'store',
@@ -1163,11 +1163,11 @@ export const mutants: readonly Mutant[] = [
     "const isRepeatable = outcome === 'unanswered' ||",
   ),
   outward(
-    'gateway/proxy',
+    'gateway/exchanges',
     'connections-outlive-epoch',
     'connections go on after their exposure has ended',
-    'for (const connection of this.#open) connection.destroy();',
-    'for (const connection of this.#open) void connection;',
+    'for (const exchange of this.#open) exchange.destroy();',
+    'for (const exchange of this.#open) void exchange;',
   ),
   outward(
     'gateway/proxy',
