@@ -1,0 +1,40 @@
+/**
+ * Checkouts of earlier releases with their modules and node images. Start their clusters only on a test host: they delete the machine's
+ * docker0 and probe its listeners.
+ */
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, linkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { command } from '../../src/rig/command.ts';
+import { cacheDirectory } from '../../src/rig/image/image.ts';
+import { thisCheckout } from './test-host.ts';
+
+/** Returns the path of the checkout, which stays in the cache. Needs a clone with that commit. */
+export async function prepareRelease(commit: string): Promise<string> {
+  const checkout = join(cacheDirectory(), 'releases', commit);
+  const cache = join(checkout, '.cache');
+  const stamp = join(cache, 'image/stamp');
+  if (existsSync(stamp)) return checkout;
+
+  rmSync(checkout, { recursive: true, force: true });
+  mkdirSync(join(cache, 'image'), { recursive: true });
+  const archive = join(cache, 'source.tar');
+  await command('git', ['-C', thisCheckout, '-c', 'tar.umask=022', 'archive', '--output', archive, commit]);
+  await command('tar', ['--extract', '--file', archive, '--directory', checkout]);
+  shareDownloads(cache);
+  const options = { timeoutMs: 900_000, env: { ...process.env, REGENT_CACHE: cache } };
+  // For this command the launcher installs only the modules.
+  await command(join(checkout, 'regent'), ['--version'], options);
+  const image = join(checkout, 'src/rig/image');
+  await command(join(checkout, 'node_modules/.bin/node'), [join(image, 'build.ts')], options);
+  // The launcher compares this list to decide that the image is current.
+  writeFileSync(stamp, await command('env', ['--chdir', image, 'LC_ALL=C', 'sh', '-c', 'find . -type f -exec sha256sum {} + | sort']));
+  return checkout;
+}
+
+/** Base layers are named after the hash of their inputs, so a release reuses only what it would build itself. */
+function shareDownloads(cache: string): void {
+  const own = cacheDirectory();
+  for (const entry of readdirSync(own)) if (/^(npm|python|node-wheel)$/.test(entry)) symlinkSync(join(own, entry), join(cache, entry));
+  for (const entry of readdirSync(join(own, 'image')))
+    if (entry.startsWith('base-')) linkSync(join(own, 'image', entry), join(cache, 'image', entry));
+}

@@ -1,0 +1,175 @@
+/** This checkout against running clusters of the earlier releases, and against the data that they wrote. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { after, before, describe, test } from 'node:test';
+import type { Snapshot } from '../../src/domain/snapshots.ts';
+import type { ClusterStatus } from '../../src/domain/status.ts';
+import type { RigDescription } from '../../src/rig/description.ts';
+import { etcdctlOptions } from '../../src/rig/infra-etcd-copy.ts';
+import { certifiedInfraEtcdOf } from '../../src/rig/infra-etcd.ts';
+import { quote } from '../../src/rig/services.ts';
+import { until } from '../patience.ts';
+import { prepareRelease } from './releases.ts';
+import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
+
+const releases = [
+  { commit: '8e28db5', format: 1 },
+  { commit: 'ebfde5d', format: 2 },
+] as const;
+
+interface Started {
+  readonly token: string;
+  readonly jupyterUrl: string;
+  readonly inspectorUrl: string;
+}
+
+/** Runs the cell on standard input in a real kernel. The id is fixed, because saved variables are found by it. */
+const runCell = `
+import sys
+from jupyter_client import KernelManager
+manager = KernelManager(connection_file="/tmp/kernel-upgrade.json")
+manager.start_kernel()
+client = manager.client()
+client.start_channels()
+client.wait_for_ready()
+for cell in ("%load_ext regent", sys.stdin.read()):
+    client.execute_interactive(cell)
+manager.shutdown_kernel(now=True)
+`;
+
+let host: TestHost;
+let current: Launcher;
+
+before(async () => {
+  await Promise.all(releases.map(({ commit }) => prepareRelease(commit)));
+  host = await TestHost.start('compat');
+  current = await host.install();
+});
+after(() => host.destroy());
+
+for (const { commit, format } of releases) {
+  describe(`a cluster of release ${commit}`, () => {
+    const name = `compat${format}${process.pid.toString(36)}`;
+    const state = `/var/lib/regent/${name}`;
+    const fileContent = randomBytes(100_000).toString('base64');
+    let started: Started;
+    let storedBefore: readonly string[];
+    let snapshot: Snapshot;
+
+    async function run(launcher: Launcher, [verb = '', ...args]: readonly string[], input = ''): Promise<string> {
+      const { exitCode, stdout, stderr } = await launcher([verb, '--name', name, ...args], { input });
+      assert.equal(exitCode, 0, `${verb}: ${stdout}${stderr}`);
+      return stdout;
+    }
+    const json = async <T>(launcher: Launcher, ...args: string[]): Promise<T> => JSON.parse(await run(launcher, [...args, '--json'])) as T;
+    const asRoot = (script: string): Promise<string> => run(current, ['ssh', '--root', `${name}-1`, '--', script]);
+    const asUser = (script: string, input = ''): Promise<string> => run(current, ['ssh', `${name}-0`, '--', script], input);
+    const inKernel = (cell: string): Promise<string> => asUser(`/opt/jupyter/bin/python -c ${quote(runCell)}`, cell);
+    const userKeys = (): Promise<string> => asRoot('etcdctl get --prefix app/');
+    const cookieSecret = (): Promise<string> => asRoot('cat /etc/regent/jupyter_cookie_secret');
+
+    /** The key file, the description, the secrets and the store's version key. */
+    async function stored(): Promise<readonly string[]> {
+      const description = readFileSync(host.path(`${state}/rig.json`), 'utf8');
+      const rig = JSON.parse(description) as RigDescription;
+      const access = etcdctlOptions(format === 1 ? rig.infraEtcd : certifiedInfraEtcdOf(rig, 'root'));
+      const get = [`${thisCheckout}/.cache/bin/etcdctl`, ...access, 'get', '--prefix'].map(quote).join(' ');
+      const keys = await host.sh(`${get} /regent/${name}/secrets/; ${get} /regent/${name}/format`);
+      assert.match(keys, /jupyter-token/);
+      return [readFileSync(host.path(`${state}/key`), 'hex'), description, keys];
+    }
+
+    before(async () => {
+      const earlier = await host.install(await prepareRelease(commit));
+      started = await json(earlier, 'up', '--mem', '700');
+      storedBefore = await stored();
+      await asUser('cat > /shared/notebooks/data.txt', fileContent);
+      await asRoot('etcdctl put app/early 1');
+      if (format > 1) await inKernel('rates = {"a": 41}');
+    });
+    after(() => run(current, ['down', '--purge']));
+
+    test('is shown by status, inspect, logs and docker', async () => {
+      const text = await run(current, ['status']);
+      assert.ok(text.includes(`${name}-2`), text);
+      assert.doesNotMatch(text, /undefined|NaN/);
+      assert.equal((await json<ClusterStatus>(current, 'status')).containers.length, 3);
+      assert.equal((await run(current, ['inspect'])).trim(), started.inspectorUrl);
+      assert.match(await run(current, ['logs', 'daemon']), /daemon started/);
+      assert.match(await run(current, ['docker', 'ps']), /regent-node/);
+    });
+
+    test('takes a snapshot', async () => {
+      ({ snapshot } = await json<{ snapshot: Snapshot }>(current, 'snapshot'));
+      assert.equal(Number(await asRoot(`stat -c %s /shared/.regent/snapshots/${snapshot.file}`)), snapshot.bytes);
+    });
+
+    if (format === 1) {
+      test('refuses the commands that it does not support, and names the fix', async () => {
+        const orders = ['pause', 'resume', 'drain agent1', 'undrain agent1', 'scale 5', 'rebalance', 'rotate', 'recover --yes'];
+        for (const line of ['up', 'verify', 'chaos kill-leader', ...orders]) {
+          const { exitCode, stdout, stderr } = await current([...line.split(' '), '--name', name, '--json']);
+          assert.equal(exitCode, 1, `${line}: ${stderr}`);
+          assert.match(stdout, /REGENT_OLDER_CONTAINERS/, line);
+          assert.ok(stderr.includes(`./regent down --name ${name}`), `${line}: ${stderr}`);
+        }
+      });
+    } else {
+      test('is verified, and can be paused', async () => {
+        const { stdout, stderr } = await current(['verify', '--name', name, '--json']);
+        const { conditions = [] } = JSON.parse(stdout) as { conditions?: readonly { id: string; ok: boolean }[] };
+        // C6 may find the stale reads of that release's share.
+        const passed = conditions.filter(({ id, ok }) => ok && id !== 'C6').map(({ id }) => id);
+        assert.deepEqual(passed, ['C1', 'C2', 'C3', 'C4', 'C5', 'C7', 'C8', 'C9'], stdout + stderr);
+        assert.deepEqual(await json(current, 'pause'), { name, paused: true });
+        assert.deepEqual(await json(current, 'resume'), { name, paused: false });
+      });
+    }
+
+    test('is not migrated by any of these commands', async () => {
+      assert.deepEqual(await stored(), storedBefore);
+    });
+
+    if (format > 1) {
+      test('keeps its containers when up runs and the daemon restarts from this checkout', async () => {
+        const tasksOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).sort();
+        const earlier = await json<ClusterStatus>(current, 'status');
+        await run(current, ['up']);
+        await host.sh(`sv kill /run/regent/${name}/service/daemon`);
+        const healthyAgain = async (): Promise<ClusterStatus | null> => {
+          const status = await json<ClusterStatus>(current, 'status').catch(() => null);
+          return status?.whole === true && status.pid !== earlier.pid ? status : null;
+        };
+        assert.deepEqual(tasksOf(await until('the new daemon reports health', healthyAgain, 60_000, 500)), tasksOf(earlier));
+      });
+    }
+
+    test('keeps its etcd keys, files, tokens and settings through down and up', async () => {
+      const cookie = await cookieSecret();
+      await asRoot('etcdctl put app/late 2');
+      await run(current, ['down']);
+      const upgraded = await json<Started>(current, 'up');
+      assert.equal(await userKeys(), 'app/early\n1\napp/late\n2\n');
+      assert.equal(upgraded.token, started.token);
+      assert.equal(new URL(upgraded.inspectorUrl).search, new URL(started.inspectorUrl).search);
+      assert.equal(await cookieSecret(), cookie);
+      const url = new URL(`/files/data.txt?token=${started.token}`, started.jupyterUrl).href;
+      const download = 'import sys, urllib.request; sys.stdout.buffer.write(urllib.request.urlopen(sys.argv[1]).read())';
+      assert.equal(await host.sh(`python3 -c ${quote(download)} ${quote(url)}`), fileContent);
+      assert.match(readFileSync(host.path(`/run/regent/${name}/regent.yaml`), 'utf8'), /^mem: 700$/m);
+      await run(current, ['verify']);
+    });
+
+    if (format > 1) {
+      test('has its saved kernel variables after the upgrade', async () => {
+        assert.match(await inKernel('print("rate", rates["a"] + 1)'), /rate 42/);
+      });
+    }
+
+    test('restores a snapshot from before the upgrade', async () => {
+      await run(current, ['recover', '--snapshot', snapshot.file, '--yes']);
+      assert.equal(await userKeys(), 'app/early\n1\n');
+    });
+  });
+}
