@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
-import { closing, nothingExposed, opening } from '../../src/domain/exposure.ts';
+import { nothingExposed, opening } from '../../src/domain/exposure.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
 import { forgetTheDead } from '../../src/rig/forget.ts';
@@ -70,7 +70,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
       const store = await daemon();
       const { frameworkId, intents, names, exposure } = await store.load();
       assert.deepEqual({ frameworkId, intents, names }, { frameworkId: null, intents: [], names: [] });
-      assert.deepEqual(exposure, spoilt === 'exposure' ? nothingExposed : closing(open));
+      assert.deepEqual(exposure, spoilt === 'exposure' ? nothingExposed : { epoch: open.epoch + 1, container: null });
       assert.equal(await store.secret('token', () => Promise.resolve('another')), 'secret');
       await store.close();
     });

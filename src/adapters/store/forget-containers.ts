@@ -1,6 +1,6 @@
 /** Forgets containers that are all dead, while no daemon lives that could be in charge. */
 import { createPublicKey } from 'node:crypto';
-import { closing, parseExposure } from '../../domain/exposure.ts';
+import { parseExposure } from '../../domain/exposure.ts';
 import { createEtcdJsonClient, type EtcdServers, type Operation } from '../../clients/etcd-json.ts';
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { exposureKey } from './exposure-key.ts';
@@ -29,13 +29,13 @@ export async function forgetContainers(
     const name = standing.key.slice(prefix.length);
     if (name.startsWith('secrets/') || standing.key === formatKey(clusterName)) return [];
     if (name === 'framework-id' && keepsFramework && !isCorrupt(standing)) return [];
-    // Epochs only grow: a gateway may have heard of this one.
+    // Epochs only grow: a gateway may have heard of this one. The last container is not recorded, since a dead one needs no fencing.
     const signed = name === 'exposure' ? readSigned(createPublicKey(signer), standing.key, standing.value) : null;
     const exposure = signed === null ? null : parseExposure(signed);
     return [
       exposure === null
         ? { delete: standing.key }
-        : { put: standing.key, value: signJson(signer, standing.key, JSON.stringify(closing(exposure))) },
+        : { put: standing.key, value: signJson(signer, standing.key, JSON.stringify({ epoch: exposure.epoch + 1, container: null })) },
     ];
   };
   try {
