@@ -113,8 +113,12 @@ export async function makeStorage(rig: RigDescription, services: string): Promis
   };
   const isInUse = rig.agents.some((agent) => isMountPoint(agentFolders(rig, agent).share));
   // A recreated volume would treat an emptied brick as a valid replica, so the existing volume runs degraded instead.
-  const intact = bricksOf(rig).filter((agent) => existsSync(join(brickOf(rig, agent), '.glusterfs'))).length;
-  const mustKeepVolume = isInUse || (intact > 0 && intact < plan.bricks.length);
+  const emptied = emptiedBricks(rig);
+  if (!isSame && emptied.length > 0)
+    throw new MachineError(`cannot recreate the shared storage while a brick is empty: ${emptied.join(', ')}`, {
+      next: 'Mount its disk again, or restore the folder from another brick with `cp -a`, then run the same command again.',
+    });
+  const mustKeepVolume = isInUse || emptied.length > 0;
   const goOn = async (): Promise<void> => {
     await startGlusterd(rig, services);
     await awaitBricks(rig, mustKeepVolume ? Math.ceil(plan.bricks.length / 2) : plan.bricks.length);
@@ -130,6 +134,13 @@ export async function makeStorage(rig: RigDescription, services: string): Promis
   await prepareShare(rig);
   await Promise.all(bricksOf(rig).map((agent) => startService(services, `bricks-${agent.name}`)));
   if (JSON.stringify(made) !== JSON.stringify(plan)) writeMarker(rig, plan);
+}
+
+/** Bricks that have lost their content while another still holds files. An interrupted `disown` leaves content in `.former`. */
+function emptiedBricks(rig: RigDescription): readonly string[] {
+  const bricks = bricksOf(rig).map((agent) => brickOf(rig, agent));
+  const has = (brick: string, entry: string): boolean => [brick, `${brick}.former`].some((folder) => existsSync(join(folder, entry)));
+  return bricks.some((brick) => has(brick, 'notebooks')) ? bricks.filter((brick) => !has(brick, '.glusterfs')) : [];
 }
 
 async function startGlusterd(rig: RigDescription, services: string): Promise<void> {

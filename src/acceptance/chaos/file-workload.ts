@@ -81,7 +81,7 @@ export class FileWorkload implements User {
     };
   }
 
-  /** On the repaired cluster, every client must be able to read every file, and every container to take the lock. */
+  /** On the repaired cluster, every client must be able to read every file and save one, and every container to take the lock. */
   async #finalPass(containers: readonly SeenContainer[]): Promise<readonly string[]> {
     const failures: string[] = [];
     const readAll = async (client: FileClient): Promise<void> => {
@@ -89,6 +89,10 @@ export class FileWorkload implements User {
     };
     const fail = (client: FileClient, action: string) => (error: unknown) =>
       failures.push(`${client.name} cannot ${action} in ${this.#root} after the repair: ${wordsOf(error)}`);
+    const save = async (client: FileClient, file: string): Promise<void> => {
+      await client.change(this.#root, { kind: 'replace', file, data: file });
+      if ((await client.read(this.#root, file)) !== file) throw new Error('it reads back other content');
+    };
     await Promise.all([
       ...this.#clients(containers).map((client) => readAll(client).catch(fail(client, 'read files'))),
       ...this.#containerClients(containers).map((client) =>
@@ -98,6 +102,7 @@ export class FileWorkload implements User {
           .catch(fail(client, 'update the locked counter')),
       ),
     ]);
+    await Promise.all(this.#clients(containers).map((client, k) => save(client, `final-${k}.txt`).catch(fail(client, 'save a file'))));
     return failures;
   }
 

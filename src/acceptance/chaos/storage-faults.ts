@@ -1,5 +1,6 @@
 /** Faults of the shared storage, for `chaos mix`. */
 import { RegentError } from '../../domain/errors.ts';
+import { maxReplica } from '../../rig/bricks.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 
 type Processes = readonly { readonly role: string; readonly pid?: number | null }[];
@@ -25,7 +26,13 @@ async function killOne({ world, pick }: Scene, list: () => Promise<Processes>, d
 
 export const killBrick: Fault = {
   changesLeader: false,
-  inject: (scene) => killOne(scene, () => scene.world.parts.states('brick'), 'storage replica'),
+  async inject(scene) {
+    const bricks = await scene.world.parts.states('brick');
+    // Without a quorum, killing bricks in turn could split-brain the user's own files.
+    if (bricks.length < maxReplica) throw new RegentError('REGENT_CHAOS', 'the shared storage has no replica to spare');
+    if (bricks.some(({ state }) => state !== 'online')) throw new RegentError('REGENT_BUSY', 'a brick is still offline');
+    return killOne(scene, () => scene.world.parts.states('brick'), 'storage replica');
+  },
 };
 
 export const killStorageClient: Fault = {
