@@ -53,6 +53,7 @@ import {
   defineSaveFrameworkIdActor,
   defineSaveOrdersActor,
 } from './actors/store.actors.ts';
+import { SurvivorChoice } from './actors/survivor-choice.ts';
 import type { EtcdSeed } from './domain/snapshots.ts';
 import { certificatesMachine } from './machines/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster.machine.ts';
@@ -81,6 +82,7 @@ export interface CompositionOptions {
 export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, onEtcdSeeded }: CompositionOptions) {
   const { store, scheduler, etcd, shell } = fenced({ ...ports, store: inTurn(ports.store) });
   const members = listedAfterChanges(etcd);
+  const survivor = new SurvivorChoice();
   const origin = new EtcdOrigin(onEtcdSeeded);
   return clusterMachine.provide({
     actors: {
@@ -92,8 +94,8 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
       tearDown: defineTearDownActor(scheduler, store),
       saveOrders: defineSaveOrdersActor(store),
       certificates: certificatesMachine.provide({ actors: { renewCertificates: defineRenewCertificatesActor(shell, store) } }),
-      rebuildEtcd: defineRebuildActor(etcd, shell),
-      recoverEtcd: defineRecoverActor(etcd, shell),
+      rebuildEtcd: defineRebuildActor(etcd, shell, survivor),
+      recoverEtcd: defineRecoverActor(etcd, shell, survivor),
       handOver: defineHandOverActor(etcd),
       container: containerMachine.provide({
         actors: {

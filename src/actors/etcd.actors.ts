@@ -1,14 +1,6 @@
 /** Slots made from the etcd cluster inside the containers. */
 import { RegentError } from '../domain/errors.ts';
-import {
-  isSameLeadership,
-  mostAdvanced,
-  saysTheSame,
-  settledLeader,
-  witnessesOf,
-  type Leader,
-  type MemberStatus,
-} from '../domain/leadership.ts';
+import { isSameLeadership, saysTheSame, settledLeader, witnessesOf, type Leader, type MemberStatus } from '../domain/leadership.ts';
 import { isMajorityDead, type ListedMember, type Rebuilt } from '../domain/membership.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/quorum-recovery.ts';
@@ -17,6 +9,7 @@ import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';
+import { SurvivorChoice } from './survivor-choice.ts';
 
 /** One look at the members that could lead. */
 const handOverLookMs = 1_000;
@@ -140,7 +133,7 @@ export function defineGiveRightActor(etcd: EtcdCluster, origin: EtcdOrigin) {
  *
  * @param mayLive see `isMajorityDead`
  */
-export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell) {
+export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
   return effect<Rebuilt, Endpoints & { mayLive: readonly string[]; policy: OnQuorumLoss }>(
     async ({ endpoints, mayLive, policy }, signal) => {
       const unconfirmed = async (witness: ReachableNode | undefined): Promise<Rebuilt | null> => {
@@ -155,7 +148,7 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell) {
       );
       if (hasMajority) return { kind: 'unchanged', why: 'a majority of its members answers after all' };
       const statuses = await statusesOfAll(etcd, endpoints);
-      const survivor = mostAdvanced(statuses);
+      const survivor = choice.choose(endpoints, statuses);
       const voteless = votelessOf(statuses);
       if (survivor === undefined && mayLive.length > 0 && mayLive.every((taskId) => voteless.includes(taskId)))
         return (await unconfirmed(endpoints.find(({ taskId }) => voteless.includes(taskId)))) ?? { kind: 'voteless', taskIds: voteless };
@@ -170,7 +163,7 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell) {
       const refusal = await unconfirmed(node);
       if (refusal !== null) return refusal;
       signal.throwIfAborted();
-      return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };
+      return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
     },
   );
 }
@@ -180,10 +173,10 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell) {
  *
  * @param taskId the member; `null`: of those that answer, the one that knows most
  */
-export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell) {
+export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
   return effect<Rebuilt, Endpoints & { taskId: string | null }>(async ({ endpoints, taskId }, signal) => {
     const statuses = await statusesOfAll(etcd, endpoints);
-    const chosen = taskId === null ? mostAdvanced(statuses) : statuses.find((status) => status.taskId === taskId);
+    const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
     const voteless = votelessOf(statuses);
     if (taskId !== null && voteless.includes(taskId))
       throw new RegentError('REGENT_NO_VOTE', `${taskId} has no vote in etcd yet, and cannot go on alone`, {
@@ -194,7 +187,7 @@ export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell) {
     if (node === undefined)
       throw new RegentError('REGENT_ETCD_UNREACHABLE', taskId === null ? 'no member that has a vote answers' : `${taskId} does not answer`);
     signal.throwIfAborted();
-    return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };
+    return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
   });
 }
 

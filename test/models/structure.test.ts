@@ -38,6 +38,7 @@ const goesOn = [
   'subscription',
   'followReports',
   'watchCharge',
+  'certificates',
   'nodeWatch',
   'mesosSession',
   'leaderWatch',

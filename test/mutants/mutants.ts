@@ -492,7 +492,7 @@ export const mutants: readonly Mutant[] = [
     'etcd',
     'revision-of-the-log',
     'users are told that etcd has everything up to a number that counts more than their changes',
-    "    return { kind: 'alone', taskId: node.taskId, revision: await shell.rebuildEtcd(node, signal) };\n    },",
+    "    return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };\n    },",
     "    await shell.rebuildEtcd(node, signal);\n    return { kind: 'alone', taskId: node.taskId, revision: survivor?.raftIndex ?? '' };\n    },",
   ),
   domain(

@@ -85,6 +85,8 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
   test('the notebook user reads the status and the member list', async () => {
     assert.equal((await regent('ssh', `${name}-1`, '--', 'etcdctl', 'member', 'list')).match(/started/g)?.length, 3);
     assert.ok(JSON.parse(await asUser('etcdctl endpoint status --cluster -w json'))[2].Status.leader > 0);
+    // These must not count as writes, or the next test would wait for an operator.
+    await asUser('etcdctl lease list; etcdctl get lock; etcdctl put --help');
     assert.match((await readStatusOf(name)).state, /\bserving\.life\.running\b/);
   });
 

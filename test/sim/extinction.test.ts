@@ -21,7 +21,7 @@ async function becomesWhole(world: SimWorld, withinMs: number, seed: number): Pr
   const isNew = (): boolean => world.etcd.voters(world.name)?.every((name) => !before.includes(name)) === true;
   const isWhole = await world.run(withinMs, () => isNew() && world.isWhole());
   assert.ok(isWhole, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${storyOf(world)}`);
-  assert.match(storyOf(world), /a new etcd cluster is formed, and files in \/shared stay as they are/);
+  assert.match(storyOf(world), /a new etcd cluster is formed from the newest snapshot, and files in \/shared stay as they are/);
 }
 
 for (const fault of ['kill-all', 'power-loss', 'remove-framework']) {

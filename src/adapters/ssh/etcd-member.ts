@@ -51,6 +51,8 @@ export function etcdMemberCommands(run: Run, snapshotKey: string): EtcdCommands 
     },
 
     async saveSnapshot(node, { isUndo }, signal) {
+      // A linearizable read makes the member catch up. Without a quorum, what it has is still worth saving.
+      await run(node, 'reading from etcd', 'etcdctl --command-timeout=2s get /regent/serves >/dev/null 2>&1; true', signal);
       const command = `save ${snapshotsKept}${isUndo ? ' undo' : ''}`;
       return JSON.parse(await snapshots(node, 'taking a snapshot of etcd', command, signal)) as readonly Snapshot[];
     },

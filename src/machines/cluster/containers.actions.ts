@@ -37,8 +37,11 @@ export const containersActions = {
       formed: isFormed(context),
     });
     if (endpoints.length > 0) enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
-    for (const part of ['storage', 'snapshots'] as const)
-      enqueue.sendTo(part, { type: 'nodes.changed', nodes: presentNodes(reports, healthy) });
+    const nodes = presentNodes(reports, healthy);
+    enqueue.sendTo('storage', { type: 'nodes.changed', nodes });
+    // Snapshots come from the first one. A member without a leader may lack acknowledged writes.
+    const healthyFirst = nodes.toSorted((a, b) => Number(healthy.includes(b.taskId)) - Number(healthy.includes(a.taskId)));
+    enqueue.sendTo('snapshots', { type: 'nodes.changed', nodes: healthyFirst });
     if (event.type === 'container.changed' && event.report.phase === 'lost') {
       enqueue.sendTo('gateway', { type: 'container.gone', taskId: event.report.taskId });
     }

@@ -7,6 +7,7 @@ Prepares the data folder of a new etcd cluster, before its member starts:
 Both read the member's ETCD_* variables, may be interrupted and repeated, and raise the revision above any that clients have seen.
 """
 
+import errno
 import json
 import os
 import shutil
@@ -68,7 +69,13 @@ def from_snapshot(key: bytes, now_ms: int) -> Json:
     skipped: list[str] = []
     for snapshot in regent_snapshot.kept(folder, ""):
         database = SCRATCH / "snapshot"
-        if regent_snapshot.fetch(folder, key, snapshot["file"], database):
+        try:
+            is_intact = regent_snapshot.fetch(folder, key, snapshot["file"], database)
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            is_intact = False
+        if is_intact:
             install(database, revision_bump(int(snapshot["revision"]), now_ms), os.environ["ETCD_INITIAL_CLUSTER"], snapshot["file"])
             return {"snapshot": snapshot, "skipped": skipped}
         skipped.append(f"{snapshot['file']} is damaged or belongs to another key file")

@@ -68,7 +68,11 @@ def kept(folder, cluster):
     for name in sorted(os.listdir(folder), reverse=True):
         if match := NAME.fullmatch(name):
             taken = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.strptime(match[1], TAKEN))
-            size = os.stat(name, dir_fd=folder, follow_symlinks=False).st_size
+            try:
+                size = os.stat(name, dir_fd=folder, follow_symlinks=False).st_size
+            except OSError:
+                # One damaged file must not hide the others.
+                size = 0
             found.append({"file": name, "revision": match[2], "takenAt": taken, "bytes": size, "isFormer": match[3] != cluster})
             if match[5]:
                 found[-1]["isUndo"] = True

@@ -1,0 +1,23 @@
+import { RegentError } from '../domain/errors.ts';
+import { mostAdvanced, type MemberStatus } from '../domain/leadership.ts';
+import type { ReachableNode } from '../domain/observations.ts';
+
+/** Chooses the member to recover from. A recovery that timed out continues in its container, and a second one would split the cluster. */
+export class SurvivorChoice {
+  #unfinished: string | null = null;
+
+  /** @throws {RegentError} `REGENT_ETCD_NOT_YET` while an earlier choice may still be recovering */
+  choose(endpoints: readonly ReachableNode[], statuses: readonly MemberStatus[]): MemberStatus | undefined {
+    const earlier = statuses.find(({ taskId }) => taskId === this.#unfinished);
+    if (earlier === undefined && endpoints.some(({ taskId }) => taskId === this.#unfinished))
+      throw new RegentError('REGENT_ETCD_NOT_YET', `the recovery of ${this.#unfinished} is unfinished; wait, or kill that container`);
+    return earlier !== undefined && earlier.leaderId === earlier.memberId ? earlier : mostAdvanced(statuses);
+  }
+
+  async recover<T>(taskId: string, work: Promise<T>): Promise<T> {
+    this.#unfinished = taskId;
+    const result = await work;
+    this.#unfinished = null;
+    return result;
+  }
+}
