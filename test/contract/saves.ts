@@ -105,6 +105,15 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     assert.equal(read('chunks'), '1 2 end appended');
   });
 
+  test('saving the last chunk of an expired upload is refused', async () => {
+    await save('expired', 'old');
+    await save('expired', 'begun', 1);
+    asUser('touch -d "2 days ago" /shared/.jupyter/staging/upload-*');
+    asUser('PYTHONPATH=/usr/lib/regent/python /usr/bin/python3 -Bc "import regent_atomic; regent_atomic._sweep()"');
+    await assert.rejects(save('expired', 'end', -1), /: 409 /);
+    assert.equal(read('expired'), 'old');
+  });
+
   test('saving a copy of a folder is all or nothing', async () => {
     asUser('mkdir tree; printf leaf > tree/leaf; touch tree/secret; chmod 0 tree/secret');
     const copy = (from: string): Promise<unknown> => api('POST', '/api/contents/saves', { copy_from: `saves/${from}` });

@@ -75,11 +75,15 @@ def writable_target(path: str) -> str:
 def commit(staged: str, target: str, mode: int | None = None) -> None:
     """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
     with suppress(FileNotFoundError):
-        current = os.stat(target).st_mode
+        status = os.stat(target)
+        current = status.st_mode
         if not stat.S_ISREG(current):
             _overwrite(staged, target)
             return
         mode = current if mode is None else mode
+        if status.st_gid != os.getegid():
+            with suppress(PermissionError):
+                os.chown(staged, -1, status.st_gid)
         with suppress(OSError):
             for name in os.listxattr(target):
                 if name.startswith(("user.", "system.posix_acl")):
@@ -131,8 +135,16 @@ def _sweep() -> None:
     with suppress(OSError), os.scandir(STAGING) as entries:
         for entry in entries:
             is_resumable = entry.name.startswith(UPLOAD_PREFIX) and time.time() - entry.stat().st_mtime < UPLOAD_EXPIRY_S
-            if not is_resumable and not entry.name.startswith(_OWN_PREFIX):
+            if not is_resumable and not entry.name.startswith(_OWN_PREFIX) and not _records_unfinished_upload(entry):
                 _remove(entry.path)
+
+
+def _records_unfinished_upload(entry: os.DirEntry[str]) -> bool:
+    """Without its record, the late last chunk of an expired upload would be appended to the old file."""
+    if not (entry.name.startswith(UPLOAD_PREFIX) and entry.name.endswith(".json")):
+        return False
+    with open(entry.path, "rb") as record:
+        return not record.read().startswith(b"[-1,")
 
 
 def _overwrite(staged: str, target: str) -> None:
