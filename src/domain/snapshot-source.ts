@@ -4,6 +4,7 @@
 export interface MemberProgress {
   readonly id: string;
   readonly revision: bigint;
+  readonly clusterId?: string;
   readonly term: bigint;
   readonly isLeader: boolean;
 }
@@ -17,15 +18,15 @@ export interface Survey {
 export const hasLeader = ({ responding }: Survey): boolean => responding.some(({ isLeader }) => isLeader);
 
 /**
- * The members to take a snapshot from, most up-to-date first. A member whose term is below the leader's is left out: after a forced new
- * cluster, its revisions belong to an abandoned history.
+ * The members to take a snapshot from, most up-to-date first. A member with a lower term or another cluster id than the leader's is left
+ * out: after a forced new cluster, its revisions belong to an abandoned history.
  *
  * @param before the survey before replication was blocked, which makes the leader step down
  */
 export function rankSources(now: Survey, before: Survey = now): readonly MemberProgress[] {
   const leaders = before.responding.filter(({ isLeader }) => isLeader);
   return now.responding
-    .filter(({ term }) => leaders.every((leader) => term >= leader.term))
+    .filter(({ clusterId, term }) => leaders.every((leader) => clusterId === leader.clusterId && term >= leader.term))
     .sort((a, b) => Number(b.revision - a.revision) || Number(b.isLeader) - Number(a.isLeader));
 }
 

@@ -40,6 +40,8 @@ def endpoint_status() -> dict[str, Any]:
 
 def progress() -> dict[str, str | bool] | None:
     """Waits until the member has applied what it knows to be committed, since those writes are about to be acknowledged."""
+    if os.path.isdir("/var/lib/etcd-survivor"):
+        sys.exit("a recovery is unfinished")
     if not os.path.isdir("/var/lib/etcd/member"):
         return None
     status = endpoint_status()
@@ -51,6 +53,7 @@ def progress() -> dict[str, str | bool] | None:
         status = endpoint_status()
     return {
         "revision": str(status["header"]["revision"]),
+        "clusterId": str(status["header"]["cluster_id"]),
         "term": str(status.get("raftTerm", 0)),
         "isLeader": status.get("leader") == status["header"]["member_id"],
     }

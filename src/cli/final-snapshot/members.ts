@@ -49,10 +49,13 @@ export async function openMembers(rig: RigDescription): Promise<Members> {
   }
 
   async function poll(shell: RootShell): Promise<readonly MemberProgress[]> {
-    const status = JSON.parse(await run(shell, ['status'])) as { revision: string; term: string; isLeader: boolean } | null;
-    return status === null
-      ? []
-      : [{ id: shell.id, revision: BigInt(status.revision), term: BigInt(status.term), isLeader: status.isLeader }];
+    const status = JSON.parse(await run(shell, ['status'])) as {
+      revision: string;
+      term: string;
+      clusterId: string;
+      isLeader: boolean;
+    } | null;
+    return status === null ? [] : [{ ...status, id: shell.id, revision: BigInt(status.revision), term: BigInt(status.term) }];
   }
 
   async function saveFrom(shell: RootShell, revision: bigint, mayLag: boolean): Promise<Saved> {
