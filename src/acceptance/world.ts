@@ -43,6 +43,8 @@ export interface SeenListener {
 
 /** The programs around the containers, as the machine shows them. */
 export interface Parts {
+  /** As `recover --yes`; absent if the operator has reserved that decision with `on-quorum-loss: ask`. */
+  confirmRecovery?(): Promise<void>;
   /** Each service of the rig; its process id is `null` while it does not run. */
   list(): readonly { readonly role: string; readonly pid: number | null }[];
   /** What the rig's own masters, agents or ZooKeeper servers say that they are. */

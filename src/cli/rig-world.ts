@@ -14,7 +14,7 @@ import { partStates } from '../rig/part-states.ts';
 import { serviceNames, servicePid } from '../rig/services.ts';
 import { keyPath, readCluster, socketPath } from './cluster-files.ts';
 import { readToken } from './commands/up.ts';
-import { readStatus } from './daemon-client.ts';
+import { giveOrder, readStatus } from './daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../adapters/outside.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from './read-authority.ts';
@@ -63,6 +63,9 @@ export async function openRigWorld(name: string): Promise<World> {
       list: () => serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) })),
       states: (kind) => partStates(rig, kind),
       signal: (pid, signal) => frozen.signal(pid, signal),
+      ...(settings['on-quorum-loss'] !== 'ask' && {
+        confirmRecovery: () => giveOrder(socketPath(name), { type: 'etcd.recover', taskId: null }),
+      }),
       daemon: () => readStatus(socketPath(name), daemonAnswersWithinMs),
     },
     tasks: () => frameworkTasks(access, name),

@@ -50,7 +50,11 @@ const put = async (key: string, value: string, id?: string): Promise<number> =>
 
 async function inWorld<T>(use: (world: Awaited<ReturnType<typeof openRigWorld>>) => Promise<T>) {
   const world = await openRigWorld(name);
-  return use(world).finally(() => world.close());
+  try {
+    return await use(world);
+  } finally {
+    await world.close();
+  }
 }
 
 /** Writes with a client certificate, not through the containers' `etcdctl`. */
@@ -127,6 +131,11 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     assert.equal(await asUser('etcdctl put mine 1 >/dev/null; etcdctl get mine --print-value-only'), '1');
     assert.equal(await asUser('etcdctl lock my-lock echo held'), 'held');
     assert.equal(await asUser('etcdctl del mine'), '1');
+  });
+
+  test('chaos kill-majority confirms the recovery itself, and the keys stay', async () => {
+    assert.equal(JSON.parse(await regent('chaos', 'kill-majority', '--json')).ok, true);
+    assert.equal(await read('after'), 'x');
   });
 
   test('a restore is complete for large values, and repeating it changes nothing', async () => {

@@ -122,9 +122,11 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
         hasTakenHold: async () => (await Promise.all(victims.map(({ id }) => isGone(world, id)))).every(Boolean),
         successor: {
           what: 'a member that goes on alone',
-          isThere: async () =>
-            (await world.parts.daemon())?.decisions.some(({ atMs, sentence }) => atMs >= beganMs && sentence.includes(goesOnAlone)) ===
-            true,
+          async isThere() {
+            const status = await world.parts.daemon();
+            if (status?.state.includes('quorumLost.waiting') === true) await world.parts.confirmRecovery?.();
+            return status?.decisions.some(({ atMs, sentence }) => atMs >= beganMs && sentence.includes(goesOnAlone)) === true;
+          },
           aftermath: () => Promise.resolve([]),
         },
       };
