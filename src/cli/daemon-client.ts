@@ -9,6 +9,9 @@ import { completeStatus, upgradeRequired, type ReportedStatus } from './earlier-
 /** A daemon's socket is in the run folder that is named after its cluster. */
 const clusterOf = (socketPath: string): string => basename(dirname(socketPath));
 
+/** For a command whose work is under way: a busy machine must not make it fail. */
+export const patientMs = 15_000;
+
 /** Asks the daemon at its socket; `null` where none answers in time. */
 export async function readStatus(socketPath: string, timeoutMs = 3_000): Promise<ClusterStatus | null> {
   const answer = await ask(socketPath, 'GET', '/v1/status', timeoutMs);

@@ -58,7 +58,7 @@ export const limits = {
   gatewayFollowMs: 8_000,
   /** A drain that lasts this long probes the old leader; and the timeout of that probe. */
   drainProbeAfterMs: 50,
-  drainProbeMs: 300,
+  drainProbeMs: 1_000,
   /**
    * For one try to end Jupyter; before the next; how many that find the container answering and Jupyter running; how many unanswered looks.
    */

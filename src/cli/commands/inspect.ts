@@ -7,7 +7,7 @@ import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
 import { keyPath, readCluster, socketPath } from '../cluster-files.ts';
-import { readStatus } from '../daemon-client.ts';
+import { patientMs, readStatus } from '../daemon-client.ts';
 import type { Output } from '../output.ts';
 import { hint } from '../../domain/hint.ts';
 
@@ -58,7 +58,7 @@ export async function inspectorUrl(name: string, purpose: 'look' | 'control' = '
     throw new UsageError(`--control: the cluster ${name} was started without --allow-control`, {
       next: `Run ${hint('down', name)} and ${hint('up --allow-control', name)}, or omit --control.`,
     });
-  const status = await readStatus(socketPath(name));
+  const status = await readStatus(socketPath(name), patientMs);
   if (status === null)
     throw new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is not responding`, {
       next: `Run ${hint('up', name)} to start it, or check ${hint('logs daemon', name)}.`,
