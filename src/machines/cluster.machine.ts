@@ -307,6 +307,7 @@ export const clusterMachine = cluster
                 initial: 'unsubscribed',
                 on: {
                   'session.lost': { target: '.unsubscribed', actions: 'dropOffers' },
+                  'service.exposed': { actions: 'closeLateExposure' },
                   'offers.received': { actions: 'holdOffers' },
                 },
                 states: {

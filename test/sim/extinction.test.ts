@@ -72,7 +72,7 @@ test('while an old member may live, no cluster is formed, and the member is name
     for (const { taskId } of others) world.kill(taskId);
     await world.run(60_000);
     assert.deepEqual(world.violations, [], storyOf(world));
-    assert.doesNotMatch(storyOf(world), /a new etcd cluster is formed, and/, `seed ${seed}`);
+    assert.doesNotMatch(storyOf(world), /a new etcd cluster is formed from/, `seed ${seed}`);
     assert.match(storyOf(world), new RegExp(`these may still live: ${first.taskId}`), `seed ${seed}\n${storyOf(world)}`);
     world.kill(first.taskId);
     world.network.mendAll();

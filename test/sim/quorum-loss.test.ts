@@ -62,7 +62,9 @@ test('where the majority has ended, all is whole again before a new voter has be
     await world.run(60_000);
     assert.ok(world.isWhole(), `seed ${seed}\n${sayStory()}`);
     for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
-    const isWhole = await world.run(5_000, () => world.isWhole());
+    // An offer can be late, which is not what this measures.
+    await world.run(10_000, () => world.containers.living.length === 3);
+    const isWhole = await world.run(4_000, () => world.isWhole());
     assert.ok(isWhole, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${sayStory()}`);
     world.end();
   }

@@ -15,6 +15,11 @@ export const serviceActions = {
         : {},
   ),
 
+  /** The route was being opened when Mesos removed the framework. */
+  closeLateExposure: cluster.enqueueActions(({ event, enqueue }) => {
+    if (event.type === 'service.exposed') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });
+  }),
+
   tellJupyterDied: cluster.enqueueActions(({ event, enqueue }) => {
     if (event.type === 'container.died' && event.service === 'jupyter') {
       enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });
