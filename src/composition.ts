@@ -1,5 +1,5 @@
 /** The statecharts provided with actors that are made from ports: the same for the daemon and for the simulated world. */
-import { EtcdOrigin } from './actors/etcd-origin.ts';
+import { EtcdOrigin, type SeedListener } from './actors/etcd-origin.ts';
 import { fenced } from './actors/fence.ts';
 import { inTurn, listedAfterChanges } from './actors/in-turn.ts';
 import {
@@ -54,7 +54,6 @@ import {
   defineSaveOrdersActor,
 } from './actors/store.actors.ts';
 import { SurvivorChoice } from './actors/survivor-choice.ts';
-import type { EtcdSeed } from './domain/snapshots.ts';
 import { certificatesMachine } from './machines/certificates.machine.ts';
 import { clusterMachine } from './machines/cluster.machine.ts';
 import { containerMachine } from './machines/container.machine.ts';
@@ -75,7 +74,7 @@ export interface CompositionOptions {
   /** Time as this daemon knows it. */
   readonly pause: Pause;
   /** Called when the initial members of a new etcd cluster have their data. */
-  readonly onEtcdSeeded?: (seed: EtcdSeed) => void;
+  readonly onEtcdSeeded?: SeedListener;
 }
 
 /** The cluster's statechart with all of its children, ready for `createActor`. */

@@ -143,7 +143,8 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
       },
       tuning: { ...times, etcdFsync: settings.etcdFsync, limits },
       onEtcdSeeded: (seed) => {
-        etcdRestore = { ...seed, atMs: Date.now() };
+        const atMs = Date.now();
+        etcdRestore = { ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) };
         for (const sentence of describeRestore(etcdRestore)) tell(sentence);
       },
       random: Math.random,

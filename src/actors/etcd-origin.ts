@@ -1,12 +1,14 @@
 import type { EtcdSeed } from '../domain/snapshots.ts';
 
+export type SeedListener = (seed: EtcdSeed) => void;
+
 /** The snapshot from which this daemon started the etcd cluster. It is known once every initial member has reported the same one. */
 export class EtcdOrigin {
-  readonly #onKnown: (seed: EtcdSeed) => void;
+  readonly #onKnown: SeedListener;
   readonly #reports = new Map<string, string | undefined>();
   #revision = 0n;
 
-  constructor(onKnown: (seed: EtcdSeed) => void = () => undefined) {
+  constructor(onKnown: SeedListener = () => undefined) {
     this.#onKnown = onKnown;
   }
 

@@ -24,13 +24,15 @@ export interface EtcdSeed {
 /** A seed, and when it was used, in milliseconds since the epoch. */
 export interface EtcdRestore extends EtcdSeed {
   readonly atMs: number;
+  /** Of the snapshot at that time; 0 without one. */
+  readonly ageMs: number;
 }
 
 /** What an operator needs to know about it; empty for a first start. */
-export function describeRestore({ snapshot, skipped, atMs }: EtcdRestore): readonly string[] {
+export function describeRestore({ snapshot, skipped, ageMs }: EtcdRestore): readonly string[] {
   const warnings = skipped.map((why) => `an etcd snapshot was not restored: ${why}`);
   if (snapshot === null) return warnings;
-  const age = describeAge(Math.max(0, atMs - Date.parse(snapshot.takenAt)) / 1_000);
+  const age = describeAge(ageMs / 1_000);
   return [...warnings, `etcd was restored from the snapshot of ${snapshot.takenAt} (${age} old)`];
 }
 

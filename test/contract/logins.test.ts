@@ -113,7 +113,8 @@ function cases(): void {
     skewMs = 0;
     assert.notEqual(logIn(second, 'root', 'c-0'), 'root');
     const paused = newDaemon();
-    await paused.renewCertificates(second, hostKeyFingerprint, never).finally(() => paused.close());
+    await paused.renewCertificates(second, hostKeyFingerprint, never);
+    await paused.close();
     await until('sshd has reloaded', () => logIn(first, 'regent', 'c-1') === 'regent');
     bothLogIn();
     await shell.tend(second, { mayServe: true }, never);
