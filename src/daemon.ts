@@ -200,10 +200,7 @@ export async function runDaemon(settings: Settings, guard?: Guard): Promise<numb
       snapshots: actor.getSnapshot().context.snapshots,
       isSnapshotting: (actor.getSnapshot().children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
       ...(etcdRestore !== undefined && { etcdRestore }),
-      etcdWarnings:
-        known.isEtcdFull === true
-          ? [`etcd is over its quota of ${limits.quotaMib} MiB and refuses puts. Delete keys, or restart with a larger --etcd-quota.`]
-          : [],
+      isOnlyEtcdFull: known.isOnlyEtcdFull ?? false,
     };
   };
   const rotate = (toCaller: (sentence: string) => void, signal: AbortSignal): Promise<void> =>

@@ -1,6 +1,6 @@
 /** Has the daemon spread containers that share an agent, and waits until it has. */
 import { socketPath } from './cluster-files.ts';
-import type { ClusterStatus } from '../domain/status.ts';
+import { isOperational, type ClusterStatus } from '../domain/status.ts';
 import { giveOrder } from './daemon-client.ts';
 import { readStatusOf, untilStatus } from './until-status.ts';
 
@@ -27,6 +27,6 @@ export async function spread(name: string, tell: (sentence: string) => void): Pr
 }
 
 /** Whole, and no container is about to move. */
-const isAtRest = ({ whole, state }: ClusterStatus): boolean => whole && !/maintenance\.(seekingRoom|pausing)/.test(state);
+const isAtRest = (status: ClusterStatus): boolean => isOperational(status) && !/maintenance\.(seekingRoom|pausing)/.test(status.state);
 
 const placesOf = ({ containers }: ClusterStatus): Places => new Map(containers.map(({ taskId, agent }) => [taskId, agent ?? 'no agent']));

@@ -26,8 +26,8 @@ export interface ClusterStatus {
   readonly isSnapshotting?: boolean;
   /** The data from which this daemon started etcd; absent if it found etcd running. */
   readonly etcdRestore?: EtcdRestore;
-  /** Problems of etcd that do not affect Jupyter, each with its fix. Absent in earlier releases. */
-  readonly etcdWarnings?: readonly string[];
+  /** True if etcd's full quota is the only reason why `whole` is false. Absent in earlier releases. */
+  readonly isOnlyEtcdFull?: boolean;
   /** Containers whose etcd waits for a CPU for long, one sentence each; empty where there is none. */
   readonly starved: readonly string[];
   /** The inspector's address without its token; `null` while it is not served. */
@@ -58,6 +58,9 @@ export interface Decision {
   readonly times: number;
   readonly firstMs: number;
 }
+
+/** Whether Regent has nothing left to repair. Commands wait for this, because only users can free etcd's quota. */
+export const isOperational = (status: ClusterStatus): boolean => status.whole || status.isOnlyEtcdFull === true;
 
 /** A state path of the cluster's statechart while the master hears the daemon. */
 export const isSubscribed = (state: string): boolean => /\bsession\.subscribed\b/.test(state);

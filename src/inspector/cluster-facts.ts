@@ -103,7 +103,7 @@ export function createClusterFacts({
     const alarms = new Set(statuses.flatMap((status) => status.alarms ?? []));
     // A full quota stops neither Jupyter nor repairs.
     const isEtcdFull = alarms.delete('NOSPACE');
-    const whole =
+    const isOperational =
       // Nothing could be repaired.
       regions['session'] === 'subscribed' &&
       regions['membership'] === 'whole' &&
@@ -121,7 +121,7 @@ export function createClusterFacts({
       name: context.name,
       size: context.size,
       state: statePath(value),
-      whole,
+      whole: isOperational && !isEtcdFull,
       frameworkId: context.frameworkId,
       names: context.names,
       leader: context.leader,
@@ -133,7 +133,7 @@ export function createClusterFacts({
         ]),
       ),
       containers,
-      ...(isEtcdFull && { isEtcdFull }),
+      ...(isEtcdFull && isOperational && { isOnlyEtcdFull: true }),
       storage: storageOf(regions['storage']),
       masters: mastersOf(children['mesosSession'], masters),
       daemons: [{ ...daemon, leads: regions['membership'] !== undefined || statePath(value).startsWith('paused') }],
@@ -148,6 +148,7 @@ export function createClusterFacts({
         ...lost.map(
           ({ taskId }) => `etcd in ${nameOf(context.name, context.names, taskId) ?? taskId} does not answer, or follows no leader`,
         ),
+        ...(isEtcdFull ? ['etcd is over its quota and refuses puts. Delete keys, or restart with a larger --etcd-quota.'] : []),
         ...[...alarms].map(
           (alarm) =>
             `etcd refuses writes because of its alarm ${alarm}. Remove the cause, then run \`etcdctl alarm disarm\` as root in a container`,

@@ -13,8 +13,8 @@ export interface ClusterFacts {
   /** State path of the cluster's statechart. */
   readonly state: string;
   readonly whole: boolean;
-  /** Present while etcd is over its quota and refuses puts. */
-  readonly isEtcdFull?: boolean;
+  /** Present if etcd's full quota is the only reason why `whole` is false. */
+  readonly isOnlyEtcdFull?: boolean;
   readonly frameworkId: string | null;
   /** NAME-k by k: the task that carries it. */
   readonly names: readonly (string | null)[];

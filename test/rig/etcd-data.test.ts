@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { openRigWorld } from '../../src/cli/rig-world.ts';
 import { readStatusOf } from '../../src/cli/until-status.ts';
-import type { ContainerStatus } from '../../src/domain/status.ts';
+import { isOperational, type ContainerStatus } from '../../src/domain/status.ts';
 import { tryCommand } from '../../src/rig/command.ts';
 import { readRig } from '../../src/rig/description.ts';
 import { until } from '../patience.ts';
@@ -34,7 +34,7 @@ const idOf = (container: ContainerStatus | undefined) => container?.containerId 
 async function healthy(killed: readonly string[] = []) {
   const { containers } = await eventually('the cluster is healthy', async () => {
     const status = await readStatusOf(name);
-    return status.whole && !status.containers.some((container) => killed.includes(idOf(container))) ? status : null;
+    return isOperational(status) && !status.containers.some((container) => killed.includes(idOf(container))) ? status : null;
   });
   return containers.toSorted((a, b) => (a.name ?? '').localeCompare(b.name ?? ''));
 }
@@ -187,6 +187,7 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     const fill = 'head -c 1400000 /dev/zero > /tmp/value; for k in $(seq 120); do etcdctl put fill/$k < /tmp/value; done';
     assert.match((await exec('regent', fill)).stderr, /database space exceeded/);
     await eventually('status reports the quota', async () => /quota/.test(await regent('status')));
+    assert.match(await up(), /lab\?token=/);
     await asUser('echo saved > /shared/notebooks/quota.txt');
     const killed = [idOf((await healthy())[0])];
     await succeeds(docker('kill', ...killed));

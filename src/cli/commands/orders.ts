@@ -1,7 +1,7 @@
 /** What an operator orders before and after work by hand: a pause, and agents without containers. */
 import { UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import { isOperational, type ClusterStatus } from '../../domain/status.ts';
 import { isSize, sizes, type Order } from '../../domain/orders.ts';
 import { formatOf } from '../../rig/description.ts';
 import { noteSize, readCluster, socketPath } from '../cluster-files.ts';
@@ -41,12 +41,12 @@ export async function drain(agent: string, options: Options, output: Output): Pr
   const name = await give(options, { type: 'agent.drain', hostname: agent });
   sayWhenInterrupted(output.err, `${agent} goes on being drained; ${hint(`undrain ${agent}`, name)} takes that back.`);
   let told: readonly string[] = [];
-  await untilStatus(name, ({ containers, whole }) => {
-    const left = containers.filter((container) => container.agent === agent && container.state !== 'wanted');
+  await untilStatus(name, (status) => {
+    const left = status.containers.filter((container) => container.agent === agent && container.state !== 'wanted');
     const says = left.map((container) => `${container.name ?? container.taskId} is still on ${agent}: ${container.state}`);
     if (!output.quiet) for (const sentence of says) if (!told.includes(sentence)) output.err(`  ${sentence}\n`);
     told = says;
-    return left.length === 0 && whole;
+    return left.length === 0 && isOperational(status);
   });
   const tookMs = Math.round(performance.now() - startedMs);
   if (output.json) output.out(`${JSON.stringify({ name, agent, tookMs })}\n`);
@@ -77,7 +77,7 @@ export async function scale(containers: string, options: Options, output: Output
     const sentence = `${status.containers.length} containers`;
     if (!output.quiet && status.whole && sentence !== told) output.err(`  ${sentence}\n`);
     if (status.whole) told = sentence;
-    return status.size === size && status.whole;
+    return status.size === size && isOperational(status);
   });
   const tookMs = Math.round(performance.now() - startedMs);
   if (output.json) output.out(`${JSON.stringify({ name, size, tookMs })}\n`);

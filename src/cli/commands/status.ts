@@ -34,7 +34,7 @@ export async function status(options: Readonly<Record<string, unknown>>, output:
     const imageMade = await createDockerEngine(rig.dockerHost, pingMs)
       .imageMade(rig.image)
       .catch(() => null);
-    const warnings = [...(await storageProblems(rig)), ...(answer.etcdWarnings ?? [])];
+    const warnings = await storageProblems(rig);
     return {
       status: answer,
       url: labUrl({ listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'], hostNames: settings['host-names']?.split(',') }),

@@ -7,7 +7,7 @@ import { exposureSigner } from '../../adapters/store/exposure-key.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { inspectorPath, memoryByDefault, parseInspect, parseListen, type Settings } from '../../domain/settings.ts';
 import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
+import { isOperational, type ClusterStatus } from '../../domain/status.ts';
 import type { RigDescription } from '../../rig/description.ts';
 import { readRig, rigPaths } from '../../rig/description.ts';
 import { checkMachine } from '../../rig/preconditions.ts';
@@ -109,7 +109,7 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
   progress.end();
   const token = await readToken(rig, keyPath(name));
   const inspector = status.inspector === null ? null : await inspectorUrl(name);
-  for (const problem of [...(await storageProblems(rig)), ...(status.etcdWarnings ?? [])]) warn(`warning: ${problem}`);
+  for (const problem of [...(await storageProblems(rig)), ...status.waitingFor]) warn(`warning: ${problem}`);
   // An earlier restore was reported by the `up` that waited for it.
   const etcdRestore = status.etcdRestore != null && status.etcdRestore.atMs >= startedAtMs ? status.etcdRestore : null;
   report(output, rig, daemonSettings, status, etcdRestore, token, inspector, Math.round(performance.now() - startedMs));
@@ -217,7 +217,7 @@ async function awaitWhole(rig: RigDescription, progress: Progress): Promise<Clus
     const sentence = status?.waitingFor.at(0);
     // What an operator does about it is for a wait that lasts.
     if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
-    return status?.whole === true;
+    return status !== null && isOperational(status);
   }, wholeWithinMs);
   const last = status as ClusterStatus | null;
   if (isWhole && last !== null) return last;

@@ -136,7 +136,8 @@ test('a cluster is whole only when members, leader, names, service, storage and 
     ),
   );
   assert.equal(full.whole, false);
-  assert.match(full.waitingFor.join(), /^etcd takes no writes because of its alarm NOSPACE/);
+  assert.match(full.waitingFor.join(), /^etcd is over its quota/);
+  assert.equal(full.isOnlyEtcdFull, true);
   // Membership hears of a loss a little later than the cluster.
   assert.equal(facts(snapshotOf({ healthy, reports: { ...reports, 1: report(1, 'lost') } })).whole, false);
   const without = (region: string, state: string): boolean =>
