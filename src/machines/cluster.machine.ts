@@ -307,7 +307,7 @@ export const clusterMachine = cluster
                 initial: 'unsubscribed',
                 on: {
                   'session.lost': { target: '.unsubscribed', actions: 'dropOffers' },
-                  'service.exposed': { actions: 'closeLateExposure' },
+                  'service.exposed': { actions: 'closeRoute' },
                   'offers.received': { actions: 'holdOffers' },
                 },
                 states: {

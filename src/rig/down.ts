@@ -28,7 +28,7 @@ export interface Removal {
 }
 
 /**
- * Without `purge` the shared storage's bricks, the engine's images, the infra etcd, snapshots, settings and logs stay; with it nothing does.
+ * Without `purge` the share's bricks, the engine's images, the infra etcd, snapshots, settings and logs stay; with it nothing does.
  *
  * @throws {RegentError} `REGENT_BUSY` when another process is at work on this rig, `REGENT_LEFTOVERS` when something could not be
  * taken away; the journal stays then, and the next `down` tries again

@@ -131,7 +131,8 @@ function refuseOtherSettings(settings: RigSettings, standing: RigDescription): v
   if (settings.mesos === 'embedded') asked.push(['--masters', String(settings.masters ?? 1), String(standing.masters.length)]);
   if (settings.mesos !== standing.mesos) {
     throw new UsageError(
-      `--mesos: the cluster ${settings.name} ${standing.mesos === 'embedded' ? 'uses the embedded Mesos' : 'was created for an external Mesos'}`,
+      `--mesos: the cluster ${settings.name} ` +
+        (standing.mesos === 'embedded' ? 'uses the embedded Mesos' : 'was created for an external Mesos'),
       {
         next:
           `${standing.mesos === 'embedded' ? 'Omit --mesos' : 'Pass --mesos URL'}, run \`./regent down\` first, ` +

@@ -21,7 +21,9 @@ export function describeOffline({ role }: PartState, bricks: readonly PartState[
 
 /** Risks that come from the configuration and remain while every brick is online. */
 export function storageWarnings(rig: RigDescription): readonly string[] {
-  const outdated = `shared storage: mounted by an earlier release, so reads can be stale. Run ${hint('down', rig.name)}, then ${hint('up', rig.name)}`;
+  const outdated =
+    'shared storage: mounted by an earlier release, so reads can be stale. ' +
+    `Run ${hint('down', rig.name)}, then ${hint('up', rig.name)}`;
   return [...redundancyWarnings(rig.agents.length), ...(hasOutdatedMount(rig) ? [outdated] : [])];
 }
 

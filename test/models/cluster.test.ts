@@ -696,6 +696,8 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         else sinceMs ??= step.atMs;
         if (!step.to.matches({ serving: { membership: 'quorumLost' } }) || step.from.matches({ serving: { membership: 'quorumLost' } }))
           return;
+        // A dead majority needs no waiting.
+        if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
         assert.ok(isFormed(contextOf(step)) && sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
         assert.ok(aliveIn(contextOf(step)).length < 2, 'a majority answers');
       };

@@ -75,7 +75,9 @@ export class FileWorkload implements User {
         ?.purge(this.#root)
         .catch(() => undefined);
     return {
-      did: `${acknowledged} file changes (${changes.length - acknowledged} more interrupted), ${reads} checked reads, ${increments} locked updates`,
+      did:
+        `${acknowledged} file changes (${changes.length - acknowledged} more interrupted), ` +
+        `${reads} checked reads, ${increments} locked updates`,
       broken:
         broken.length > maxReported ? [...broken.slice(0, maxReported), `${broken.length - maxReported} more file violations`] : broken,
     };

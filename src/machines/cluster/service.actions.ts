@@ -16,7 +16,7 @@ export const serviceActions = {
   ),
 
   /** The route was being opened when Mesos removed the framework. */
-  closeLateExposure: cluster.enqueueActions(({ event, enqueue }) => {
+  closeRoute: cluster.enqueueActions(({ event, enqueue }) => {
     if (event.type === 'service.exposed') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });
   }),
 

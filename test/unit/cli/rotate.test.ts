@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,11 +11,12 @@ import { rotate } from '../../../src/cli/daemon-client.ts';
 /** What `rotate` tells, and how it ends, with a daemon that answers so. */
 async function rotated(answer: (response: ServerResponse) => void): Promise<{ readonly told: readonly string[]; readonly end: unknown }> {
   const folder = mkdtempSync(join(tmpdir(), 'regent-rotate-'));
-  const server = createServer((_, response) => answer(response)).listen(join(folder, 'socket'));
+  mkdirSync(join(folder, 'ops'));
+  const server = createServer((_, response) => answer(response)).listen(join(folder, 'ops/socket'));
   await once(server, 'listening');
   const told: string[] = [];
   try {
-    const end = await rotate(join(folder, 'socket'), (sentence) => told.push(sentence)).then(
+    const end = await rotate(join(folder, 'ops/socket'), (sentence) => told.push(sentence)).then(
       () => 'done',
       ({ code, message, next }: RegentError) => ({ code, message, next }),
     );
@@ -51,7 +52,7 @@ test('a daemon that ends in the middle is no success', async () => {
     assert.deepEqual(end, {
       code: 'REGENT_NO_DAEMON',
       message: 'the daemon did not answer to the end',
-      next: 'Run `./regent rotate` again: it goes on where it stopped.',
+      next: 'Run `./regent rotate --name ops` again: it goes on where it stopped.',
     });
   }
 });
