@@ -15,6 +15,13 @@ for port, path in ((2379, "/version"), (2380, "/members")):
         except (OSError, http.client.HTTPException): pass
 '`;
 
+const readJsonWithoutLogin = `python3 -c '
+import http.client, json
+link = http.client.HTTPConnection("127.0.0.1", 2378, timeout=4)
+link.request("POST", "/v3/kv/range", json.dumps({"key": "AA==", "range_end": "AA=="}))
+print(link.getresponse().read())
+'`;
+
 describe('from a container into its own etcd', { concurrency: 1 }, () => {
   test("10: the notebook user changes neither the members nor Regent's keys, and needs a login for that port", async () => {
     const id = await leader();
@@ -43,6 +50,7 @@ describe('from a container into its own etcd', { concurrency: 1 }, () => {
       assert.match(out + err, /permission denied/i, command);
     }
     assert.match((await inside(id, '/usr/bin/etcdctl --endpoints http://127.0.0.1:2378 put own x')).err, /user name is empty/);
+    assert.match((await inside(id, readJsonWithoutLogin)).out, /user name is empty/);
     assert.equal((await inside(id, askWithout)).out, '');
     assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'root of the container does');
   });
