@@ -533,6 +533,8 @@ export const clusterMachine = cluster
                   recovering: {
                     meta: words.rebuilding,
                     description: 'An operator says that the silent members are dead for good, which Mesos cannot know.',
+                    // The survivor may lead before the command returns, and its result must still be reported.
+                    on: { 'leader.settled': {} },
                     invoke: {
                       id: 'recoverEtcd',
                       src: 'recoverEtcd',

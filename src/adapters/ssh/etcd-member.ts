@@ -96,7 +96,7 @@ order=/run/regent/force-new-cluster; touch $order; trap 'rm -f $order' EXIT
 ends() { for k in $(seq 200); do [ -e $order ] || return 0; sv status etcd | grep -q ^down: && return; sleep 0.02; done; false; }
 sv down etcd; ends || { sv kill etcd; ends; }; sv once etcd
 for k in $(seq 15); do
-  sleep 0.1; while [ -e /var/lib/etcd-survivor ] && runs; do sleep 0.05; done
+  sleep 0.1; while ! ss -Hltn 'sport = 2379' | grep -q . && runs; do sleep 0.05; done
   revision=$(leads) && sv up etcd && echo $revision && exit; runs || break
 done
 echo 'it does not lead' >&2; exit 1`;

@@ -17,7 +17,9 @@ from regent_etcd_usage import REQUEST, detect_writes, record_use
 
 DATABASE = Path("/var/lib/etcd/member/snap/db")
 JOINED = Path("/run/regent/etcd-joined")
-JOIN_TIMEOUT_S = 0.3
+ETCD_PID = Path("/etc/service/etcd/supervise/pid")
+# runit pauses for a second before it restarts a service that is younger than this.
+RESTART_AGE_S = 1
 TICK_S = 0.1
 # An unchanged database is checked this often.
 IDLE_S = 5
@@ -34,12 +36,12 @@ def finish_join(client: Client) -> None:
     while True:
         has_snapshot = any(DATABASE.parent.glob("*.snap")) and not any(DATABASE.parent.glob("*.snap.db"))
         try:
-            client.call("maintenance/status", timeout_s=JOIN_TIMEOUT_S if has_snapshot else TICK_S)
+            client.call("maintenance/status", timeout_s=TICK_S)
             return
         except RefusedError:
             return
         except FAILURES:
-            if has_snapshot:
+            if has_snapshot and time.time() - ETCD_PID.stat().st_mtime >= RESTART_AGE_S:
                 break
             time.sleep(TICK_S / 2)
     print("restarting etcd, which has its snapshot and does not serve yet", flush=True)
