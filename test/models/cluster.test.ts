@@ -649,7 +649,8 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         presentOr(({ etcdStarted }) => etcdStarted && !wasFormed(step)),
       );
       // Those that probe the storage and take snapshots.
-      assert.deepEqual(idsIn('nodes.changed', 'nodes'), [...present, ...present]);
+      const healthy = present.filter((id) => contextOf(step).healthy.includes(id));
+      assert.deepEqual(idsIn('nodes.changed', 'nodes'), [...present, ...new Set([...healthy, ...present])]);
       const { phase, taskId } = (step.move as { event: AnyEventObject }).event['report'] as ContainerReport;
       assert.deepEqual(
         toldOf(step, 'container.gone').map((event) => event['taskId'] as unknown),

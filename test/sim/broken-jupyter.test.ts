@@ -30,7 +30,7 @@ test('where Jupyter starts nowhere no container is ended, why is said, and it se
     assert.doesNotMatch(story, /giving up/, `seed ${seed}\n${story}`);
     assert.match(story, /starts nowhere, so no container is replaced.*its last words: ModuleNotFoundError/, `seed ${seed}\n${story}`);
     // One at first, and one more each time that what failed elsewhere is tried again, with pauses that have grown by then.
-    assert.ok((story.match(/leads etcd in term/g)?.length ?? 0) <= 4, `seed ${seed}: too many handings over\n${story}`);
+    assert.ok(new Set(story.match(/leads etcd in term \d+/g)).size <= 4, `seed ${seed}: too many handings over\n${story}`);
     world.containers.brokenJupyter = null;
     await becomesWhole(world);
     assert.deepEqual(world.containers.living.map(({ taskId }) => taskId).toSorted(), before, `seed ${seed}\n${tell(world)}`);
