@@ -78,7 +78,7 @@ function replacement(): readonly string[] {
 /** From a Jupyter that is exposed on one leader to one on the next. */
 function move(): readonly string[] {
   const open: Exposure = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
-  const closed = closing(open);
+  const closed = closing(open, true);
   const next = opening(closed, { container: 'b', address: '10.0.0.2', port: 8888 });
   return modelled(
     gatewayMachine,
@@ -87,6 +87,7 @@ function move(): readonly string[] {
     [
       event('leader.changed', { leader: { taskId: 'b', address: '10.0.0.2' } }),
       answer('closeExposure', closed),
+      answer('gatewaysDrain'),
       answer('gatewaysFollow'),
       answer('stopJupyter', 'ended'),
       answer('giveRight', null),
