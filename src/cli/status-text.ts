@@ -1,5 +1,6 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
 import { sayDecision } from '../domain/decisions.ts';
+import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import type { PartState } from '../rig/part-states.ts';
 import { isDaemon } from '../rig/services.ts';
@@ -32,7 +33,8 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   const leader = status.containers.find(({ taskId }) => taskId === status.leader);
   const problems = [
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
-    ...status.waitingFor,
+    // All other waits follow from a lost quorum.
+    ...(status.state.includes('membership.quorumLost') && !verbose ? [quorumAdvice(status.name)] : status.waitingFor),
     ...status.distrusted,
     ...status.starved,
   ];
@@ -60,6 +62,10 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
+
+const quorumAdvice = (name: string): string =>
+  `etcd has lost its quorum. If the missing containers cannot come back, run ${hint('recover', name)}: ` +
+  'etcd writes that the survivors had not received are lost, and files are kept.';
 
 function healthOf({ status, processes, problems }: StatusReport): string {
   if (processes.some(({ role, pid }) => role === 'gateway' && pid === null)) return 'unavailable';

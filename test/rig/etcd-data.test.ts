@@ -121,7 +121,8 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
       return isReplaced || status.state.includes('quorumLost') ? status : null;
     });
     assert.match(state, /quorumLost/);
-    await regent('recover', '--yes');
+    assert.match(await regent('status'), /- etcd has lost its quorum.*regent recover/);
+    assert.match(await regent('recover', '--yes'), /is the only member of etcd now/);
     await healthy(killed);
     assert.equal(await read('missed/0'), '', 'the survivor did lag');
     assert.ok((await put('after', 'x')) > acknowledged);

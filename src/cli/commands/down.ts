@@ -42,6 +42,7 @@ export async function down(options: Readonly<Record<string, unknown>>, output: O
     if (output.json) output.out(`${JSON.stringify({ name, removed, kept, snapshot })}\n`);
     else {
       output.out(removed ? `The cluster ${name} is down.\n` : `No cluster called ${name} was up.\n`);
+      if (purge && removed) output.out('Its files, etcd keys and settings are deleted.\n');
       if (snapshot !== null) output.out(`Its etcd keys are saved in the snapshot ${snapshot.file}.\n`);
       if (kept.length > 0)
         output.out(
