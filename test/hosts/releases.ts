@@ -18,6 +18,8 @@ export async function prepareRelease(commit: string): Promise<string> {
   rmSync(checkout, { recursive: true, force: true });
   mkdirSync(join(cache, 'image'), { recursive: true });
   const archive = join(cache, 'source.tar');
+  if (existsSync(join(thisCheckout, '.git/shallow')))
+    await command('git', ['-C', thisCheckout, 'fetch', '--unshallow'], { timeoutMs: 300_000 });
   await command('git', ['-C', thisCheckout, '-c', 'tar.umask=022', 'archive', '--output', archive, commit]);
   await command('tar', ['--extract', '--file', archive, '--directory', checkout]);
   shareDownloads(cache);
