@@ -50,7 +50,10 @@ describe('from a container into its own etcd', { concurrency: 1 }, () => {
       assert.match(out + err, /permission denied/i, command);
     }
     assert.match((await inside(id, '/usr/bin/etcdctl --endpoints http://127.0.0.1:2378 put own x')).err, /user name is empty/);
-    assert.match((await inside(id, readJsonWithoutLogin)).out, /user name is empty/);
+    // The gateway picks one of etcd's listeners at random. On a TLS listener it presents the server's certificate.
+    assert.match((await inside(id, readJsonWithoutLogin)).out, /user name is empty|permission denied/);
+    const asServer = 'pem=$(sed -n s/^ETCD_CERT_FILE=//p /etc/regent/etcd.env); etcdctl --cert $pem --key $pem get /regent/serves';
+    assert.match((await inside(id, asServer, '0:0')).err, /etcdserver: permission denied/);
     assert.equal((await inside(id, askWithout)).out, '');
     assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'root of the container does');
   });

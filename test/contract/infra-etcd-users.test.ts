@@ -25,9 +25,7 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
   before(async () => {
     const authority = await openEtcdAuthority('infra', memorySecrets());
     const options = ['--initial-cluster', `infra=https://${address}:2380`, '--bcrypt-cost', '4'];
-    // As in the product, the server's own name is no account: the JSON gateway uses it for requests without a login.
-    const server = issueCertificate(authority, { subject: 'infra', names: [address], uses: ['server', 'client'] });
-    etcd = spawnEtcd('infra', address, options, { ...authority, issueMember: () => server.certificate + server.privateKey });
+    etcd = spawnEtcd('infra', address, options, authority);
     const file = (name: string, text: string): string => {
       writeFileSync(join(stateDir, name), text, { mode: 0o600 });
       return join(stateDir, name);

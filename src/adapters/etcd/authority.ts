@@ -14,13 +14,16 @@ export interface EtcdAuthority {
   /** What must not get out. */
   readonly privateKey: string;
   /** For a container's member, as a server and towards its peers: certificate and private key in one text, PEM. */
-  issueMember(node: Node): string;
+  issueMember(node: Node, account?: string): string;
   /** For a program that has the authority anyway. */
   issueClient(): TlsAccess;
 }
 
-/** etcd takes a certificate's common name for the account. */
-const rootAccount = 'root';
+/**
+ * etcd takes a certificate's common name for the account. The server's own certificate must name none: the JSON gateway presents it for
+ * requests without a login.
+ */
+export const rootAccount = 'root';
 
 /** Containers of a daemon that is away for longer than this are ended by Mesos. */
 const memberLivesMs = 30 * 24 * 3600 * 1000;
@@ -40,9 +43,9 @@ export async function openEtcdAuthority(clusterName: string, store: Pick<Cluster
   const authority = JSON.parse(await store.secret('etcd-ca', make)) as KeyedCertificate;
   return {
     ...authority,
-    issueMember({ address }) {
+    issueMember({ taskId, address }, account = taskId) {
       const { certificate, privateKey } = issueCertificate(authority, {
-        subject: rootAccount,
+        subject: account,
         names: [address, '127.0.0.1', etcdNameOf(address)],
         uses: ['server', 'client'],
         livesMs: memberLivesMs,

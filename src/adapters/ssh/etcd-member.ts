@@ -12,7 +12,8 @@ type EtcdCommands = Pick<NodeShell, 'startEtcd' | 'rebuildEtcd' | 'readEtcdUsage
 /** The image's `etcdctl` and regent_etcd_client.py name them too. */
 export const etcdFiles = {
   authority: '/etc/regent/etcd_ca.pem',
-  own: '/etc/regent/etcd.pem',
+  own: '/etc/regent/etcd_server.pem',
+  root: '/etc/regent/etcd.pem',
   password: '/etc/regent/etcd_password',
 } as const;
 

@@ -8,7 +8,7 @@ import { lastWords, type Death } from '../../domain/last-words.ts';
 import { clientUrlOf } from '../../domain/membership.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Node, NodeEvent, NodeShell } from '../../ports/node-shell.ts';
-import type { EtcdAuthority } from '../etcd/authority.ts';
+import { rootAccount, type EtcdAuthority } from '../etcd/authority.ts';
 import { hasEnded } from '../listener.ts';
 import { etcdFiles, etcdMemberCommands, rebuildingLock } from './etcd-member.ts';
 import { etcdWaits, parseEtcdWaits } from './etcd-waits.ts';
@@ -109,6 +109,8 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
     ...trust.filesFor(node, keys),
     // One file: etcd may read it at any moment, and must not find a key beside the certificate of another.
     { path: etcdFiles.own, text: options.etcdAuthority.issueMember(node), mode: '400', owner: 'etcd' },
+    // Members that an earlier release started still serve with this one.
+    { path: etcdFiles.root, text: options.etcdAuthority.issueMember(node, rootAccount), mode: '400', owner: 'etcd' },
   ];
 
   /** Gives a container its certificates and those that it trusts, and remembers the digests of its files. */
@@ -402,6 +404,7 @@ const configFiles = [
   '/etc/regent/jupyter_server_config.json',
   etcdFiles.authority,
   etcdFiles.own,
+  etcdFiles.root,
   etcdFiles.password,
 ] as const;
 type ConfigFile = (typeof configFiles)[number];

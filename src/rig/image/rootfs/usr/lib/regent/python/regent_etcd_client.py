@@ -15,7 +15,7 @@ Json = dict[str, Any]
 
 MEMBER_SOCKET = "/run/regent/etcd/client:0"
 ROOT_PASSWORD = Path("/etc/regent/etcd_password")
-LOGIN_REQUIRED = ("user name is empty", "invalid auth token", "revision of auth store is old")
+LOGIN_REQUIRED = ("user name is empty", "permission denied", "invalid auth token", "revision of auth store is old")
 START_TIMEOUT_S = 60
 
 
