@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { RigDescription } from '../../src/rig/description.ts';
+import { until } from '../patience.ts';
 import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
 
 const name = `host${process.pid.toString(36)}`;
@@ -47,6 +48,8 @@ test("up changes none of the host's network settings and writes nothing to /etc/
 
 test("verify connects only to the cluster's own ports and its canary", async () => {
   await user('start');
+  // A starting Docker drops forwarded packets, which partitions the agents until the upkeep has opened the firewall.
+  await until('the cluster has recovered', async () => (await launcher(['verify', '--name', name])).exitCode === 0, 90_000);
   const { agents, pool, hostAddress } = readRig();
   const nft = `nsenter --net=${agents[0]?.netns} nft`;
   // Records the container's connection attempts before Calico drops them.
