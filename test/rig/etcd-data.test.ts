@@ -187,6 +187,8 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
   test('with the quota full Jupyter fails over, and deleting keys makes etcd writable again', async () => {
     const fill = 'head -c 1400000 /dev/zero > /tmp/value; for k in $(seq 120); do etcdctl put fill/$k < /tmp/value; done';
     assert.match((await exec('regent', fill)).stderr, /database space exceeded/);
+    // The members' sizes differ by some pages, so the next leader could be just within the quota.
+    await asRoot('for k in 1 2 3 4; do until etcdctl put fill/over-$k < /tmp/value; do etcdctl alarm disarm; done; done');
     await eventually('status reports the quota', async () => /quota/.test(await regent('status')));
     assert.match(await up(), /lab\?token=/);
     await asUser('echo saved > /shared/notebooks/quota.txt');
