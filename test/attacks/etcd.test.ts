@@ -1,7 +1,7 @@
 /** What code in a notebook tries on the etcd of its own cluster. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { inside, leader } from './rig.ts';
+import { follower, inside, leader } from './rig.ts';
 
 /** A shell script that says which paths etcd answers to who has no certificate: on the port for clients, and on that of its peers. */
 const askWithout = `python3 -c '
@@ -54,6 +54,8 @@ describe('from a container into its own etcd', { concurrency: 1 }, () => {
     assert.match((await inside(id, readJsonWithoutLogin)).out, /user name is empty|permission denied/);
     const asServer = 'pem=$(sed -n s/^ETCD_CERT_FILE=//p /etc/regent/etcd.env); etcdctl --cert $pem --key $pem get /regent/serves';
     assert.match((await inside(id, asServer, '0:0')).err, /etcdserver: permission denied/);
+    const asUpkeep = `cd /usr/lib/regent/python && python3 -Bc 'import regent_etcd_client as c; print(c.Client().call("maintenance/status"))'`;
+    for (const each of [id, await follower()]) assert.match((await inside(each, asUpkeep, '0:0')).out, /dbSizeInUse/);
     assert.equal((await inside(id, askWithout)).out, '');
     assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'root of the container does');
   });

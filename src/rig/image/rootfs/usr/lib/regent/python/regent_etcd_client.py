@@ -15,7 +15,9 @@ Json = dict[str, Any]
 
 MEMBER_SOCKET = "/run/regent/etcd/client:0"
 ROOT_PASSWORD = Path("/etc/regent/etcd_password")
-LOGIN_REQUIRED = ("user name is empty", "permission denied", "invalid auth token", "revision of auth store is old")
+LOGIN_REQUIRED = ("user name is empty", "invalid auth token", "revision of auth store is old")
+# Without this header, etcd may attribute an anonymous request to its own certificate and not ask for a login.
+ANONYMOUS = {"Accept": "application/json"}
 START_TIMEOUT_S = 60
 
 
@@ -31,7 +33,7 @@ class Client:
 
     def __init__(self, path: str = MEMBER_SOCKET) -> None:
         self._connection = UnixConnection(path, None)
-        self._headers: dict[str, str] = {}
+        self._headers: dict[str, str] = ANONYMOUS
 
     def call(self, method: str, request: Json | None = None, timeout_s: float = 30) -> Json:
         """Raises one of FAILURES. The timeout includes a login: the serving lease depends on that bound."""
@@ -41,7 +43,7 @@ class Client:
         except RefusedError as error:
             if not any(reason in str(error) for reason in LOGIN_REQUIRED):
                 raise
-        self._headers = {}
+        self._headers = ANONYMOUS
         login = self._post("auth/authenticate", {"name": "root", "password": ROOT_PASSWORD.read_text()}, deadline)
         self._headers = {"Authorization": login["token"]}
         return self._post(method, request or {}, deadline)
