@@ -31,7 +31,9 @@ function fateOfConnection(host: string, port: number, withinMs: number): Promise
     const timer = setTimeout(() => settle('silent'), withinMs);
     let isMade = false;
     socket.on('connect', () => (isMade = true));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => settle(code === 'ECONNREFUSED' ? 'refused' : isMade ? 'ended' : 'silent'));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      settle(code === 'ECONNREFUSED' ? 'refused' : isMade || code === 'ECONNRESET' ? 'ended' : 'silent'),
+    );
     socket.on('close', () => settle('ended'));
     // Without it the other side's end would not be seen.
     socket.resume();

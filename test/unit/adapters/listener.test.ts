@@ -29,3 +29,11 @@ test('a program that takes connections goes on, and says nothing before the time
   assert.equal(await hasEnded(host, (server.address() as AddressInfo).port, 100), false);
   server.close();
 });
+
+test('a program that exits before it accepts the connection counts as ended', async () => {
+  const server = createServer().listen(0, host);
+  await once(server, 'listening');
+  const ended = hasEnded(host, (server.address() as AddressInfo).port, withinMs);
+  process.nextTick(() => server.close());
+  assert.equal(await ended, true);
+});
