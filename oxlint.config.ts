@@ -18,9 +18,13 @@ const mayImport: Record<string, readonly string[]> = {
   embedded: ['protocols', 'clients'],
   gateway: ['domain', 'protocols', 'clients'],
   inspector: ['domain', 'protocols'],
-  rig: ['ports', 'adapters', 'domain'],
-  acceptance: ['ports', 'adapters', 'machines', 'rig', 'domain'],
-  daemon: ['composition', 'machines', 'adapters', 'inspector', 'ports', 'domain'],
+  api: ['domain'],
+  provision: ['adapters', 'domain'],
+  local: ['provision', 'api', 'ports', 'adapters', 'domain'],
+  // Only the entry points of earlier releases.
+  rig: ['local', 'provision'],
+  acceptance: ['api', 'ports', 'adapters', 'machines', 'local', 'domain'],
+  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'ports', 'domain'],
 };
 /** Room → rooms of which it may know the types. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'] };
@@ -51,7 +55,7 @@ function forRoom(room: string, allowed: readonly string[]): OxlintOverride {
   const foreign = rooms.filter((other) => other !== room && !allowed.includes(other));
   const types = mayImportTypes[room] ?? [];
   // A folder's own parts (`./gateway/setup.ts` of a statechart) may be called like another room, which is always a step up.
-  const up = room === 'daemon' || room === 'composition' ? '^(\\.\\.?/)+' : '^(\\./)?(\\.\\./)+';
+  const up = room === 'composition' ? '^(\\.\\.?/)+' : '^(\\./)?(\\.\\./)+';
   const modules = pure.includes(room)
     ? [{ regex: '^(node:|fs$|os$|net$|http$|timers)', message: `src/${room} decides; what touches the world is an actor.` }]
     : clockless.includes(room)

@@ -4,8 +4,8 @@ import { verifyWorld } from '../src/acceptance/conditions.ts';
 import { holds } from '../src/acceptance/quickly-whole.ts';
 import { inside, type World } from '../src/acceptance/world.ts';
 import { openRigWorld } from '../src/cli/rig-world.ts';
-import { wholeMachine } from '../src/rig/cut-off.ts';
-import { waitUntil } from '../src/rig/services.ts';
+import { wholeMachine } from '../src/local/cut-off.ts';
+import { waitUntil } from '../src/local/services.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { nodeImage } from '../src/rig/image/image.ts';
-import { mountPointsUnder } from '../src/rig/mounts.ts';
+import { nodeImage } from '../src/provision/image/image.ts';
+import { mountPointsUnder } from '../src/local/mounts.ts';
 import { endsHere } from './ends.ts';
 
 const script = join(import.meta.dirname, 'plain-cluster.sh');

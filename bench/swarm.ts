@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chooseNet, formatAddress, parseRoutes } from '../src/rig/addresses.ts';
-import { command, tryCommand } from '../src/rig/command.ts';
-import { nodeImage } from '../src/rig/image/image.ts';
-import { removeFolder } from '../src/rig/mounts.ts';
-import { waitUntil } from '../src/rig/services.ts';
+import { chooseNet, formatAddress, parseRoutes } from '../src/local/addresses.ts';
+import { command, tryCommand } from '../src/local/command.ts';
+import { nodeImage } from '../src/provision/image/image.ts';
+import { removeFolder } from '../src/local/mounts.ts';
+import { waitUntil } from '../src/local/services.ts';
 import { endsHere } from './ends.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 

@@ -2,7 +2,7 @@
 import { shownHost } from '#inspector/shown-host.ts';
 import { UsageError } from '../domain/errors.ts';
 import { parseInspect, parseListen, type Settings } from '../domain/settings.ts';
-import { checkPortFree, freePort, isPortFree } from '../rig/preconditions.ts';
+import { checkPortFree, freePort, isPortFree } from '../local/preconditions.ts';
 
 /**
  * Jupyter's address. Unless it is fixed, the first free one of: the previous port, the default port, any port.

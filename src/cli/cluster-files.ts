@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { MachineError, RegentError } from '../domain/errors.ts';
 import { hint } from '../domain/hint.ts';
-import { readRig, requireKnownState, rigPaths, type RigDescription } from '../rig/description.ts';
-import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../rig/saved-settings.ts';
+import { readRig, requireKnownState, rigPaths, type RigDescription } from '../local/description.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../local/saved-settings.ts';
 import { settingSpecs, type Settings } from '../domain/settings.ts';
 
 export interface ClusterFiles {

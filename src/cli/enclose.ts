@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { keepEnclosed, type ControlPlane } from '../adapters/calico/enclosure.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { Guard } from '../daemon.ts';
+import type { Guard } from '../daemon/daemon.ts';
 import { parseMasters } from '../domain/masters.ts';
 import type { Settings } from '../domain/settings.ts';
 import { agentsOf } from './join-mesos.ts';

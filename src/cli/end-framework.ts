@@ -1,6 +1,6 @@
 /** Ends a cluster's framework in Mesos, through its daemon, and knows when that did not happen. */
 import { isSubscribed, type ClusterStatus } from '../domain/status.ts';
-import { waitUntil } from '../rig/services.ts';
+import { waitUntil } from '../local/services.ts';
 
 export interface RunningDaemon {
   /** `null` while it does not answer. */

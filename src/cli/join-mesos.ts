@@ -6,8 +6,8 @@ import { callOperator } from '../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../adapters/mesos-containerizer/agent.ts';
 import { MachineError, wordsOf } from '../domain/errors.ts';
 import type { Containerizer } from '../domain/task-info.ts';
-import type { RigDescription } from '../rig/description.ts';
-import { waitUntil } from '../rig/services.ts';
+import type { RigDescription } from '../local/description.ts';
+import { waitUntil } from '../local/services.ts';
 
 /** Agents that were started a moment ago register within it. */
 const registeredWithinMs = 20_000;

@@ -9,7 +9,7 @@ import {
   type SettingSource,
   type SettingSpec,
 } from '../domain/settings.ts';
-import { savedSpecs, type SettingValues } from '../rig/saved-settings.ts';
+import { savedSpecs, type SettingValues } from '../local/saved-settings.ts';
 
 export interface ExistingSettings {
   readonly saved: SettingValues;

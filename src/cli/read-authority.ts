@@ -4,7 +4,7 @@ import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { RegentError } from '../domain/errors.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import { hint } from '../domain/hint.ts';
-import { formatOf, readRig, type RigDescription } from '../rig/description.ts';
+import { formatOf, readRig, type RigDescription } from '../local/description.ts';
 import { keyPath } from './cluster-files.ts';
 import { upgradeRequired } from './earlier-release.ts';
 

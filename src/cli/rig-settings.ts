@@ -4,11 +4,11 @@ import { cpus, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { memoryByDefault, type Settings } from '../domain/settings.ts';
-import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from '../rig/image/image.ts';
-import { withLock } from '../rig/lock.ts';
-import type { Phase } from '../rig/phase.ts';
-import type { SavedSettings } from '../rig/saved-settings.ts';
-import type { RigSettings } from '../rig/settings.ts';
+import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from '../provision/image/image.ts';
+import { withLock } from '../local/lock.ts';
+import type { Phase } from '../local/phase.ts';
+import type { SavedSettings } from '../local/saved-settings.ts';
+import type { RigSettings } from '../local/settings.ts';
 
 /** Root of the checkout. */
 export const sourceDir = resolve(import.meta.dirname, '../..');
@@ -78,7 +78,7 @@ async function bringImage(image: string | undefined, packages: NotebookPackages,
   if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
   return phase('node image', () =>
     withLock('the node image', buildsWithinMs, async () => {
-      const { buildImage } = await import('../rig/image/build.ts');
+      const { buildImage } = await import('../provision/image/build.ts');
       return buildImage(cacheDirectory(), () => undefined, packages);
     }),
   );

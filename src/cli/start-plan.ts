@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
-import { membersOf } from '../rig/cgroups.ts';
-import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../rig/description.ts';
+import { membersOf } from '../local/cgroups.ts';
+import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../local/description.ts';
 import {
   isFile,
   nothingSaved,
@@ -13,8 +13,8 @@ import {
   writeSavedSettings,
   type SavedSettings,
   type SettingValues,
-} from '../rig/saved-settings.ts';
-import { quote } from '../rig/services.ts';
+} from '../local/saved-settings.ts';
+import { quote } from '../local/services.ts';
 import { readConfig } from './cluster-files.ts';
 import { mergeSettings, restartToApply, type MergedSettings } from './merge-settings.ts';
 import type { Output } from './output.ts';

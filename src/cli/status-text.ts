@@ -2,8 +2,8 @@
 import { sayDecision } from '../domain/decisions.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
-import type { PartState } from '../rig/part-states.ts';
-import { isDaemon } from '../rig/services.ts';
+import type { PartState } from '../local/part-states.ts';
+import { isDaemon } from '../local/services.ts';
 import { daysSince } from './commands/image.ts';
 import { table } from './output.ts';
 

@@ -1,9 +1,9 @@
 /** Stops a local cluster's daemons, and has them tear down the framework. */
 import { join } from 'node:path';
 import { RegentError } from '../domain/errors.ts';
-import { tryCommand } from '../rig/command.ts';
-import { servicesFolder, type RigDescription } from '../rig/description.ts';
-import { daemonServices, servicePid, startService, stopService } from '../rig/services.ts';
+import { tryCommand } from '../local/command.ts';
+import { servicesFolder, type RigDescription } from '../local/description.ts';
+import { daemonServices, servicePid, startService, stopService } from '../local/services.ts';
 import { readConfig, socketPath } from './cluster-files.ts';
 import { readStatus, tearDown } from './daemon-client.ts';
 import { awaitTearDownReady, endFramework, type RunningDaemon } from './end-framework.ts';

@@ -5,12 +5,12 @@ import { describe, test } from 'node:test';
 import { openRigWorld } from '../../src/cli/rig-world.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/clients/etcd-json.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { tableOf } from '../../src/rig/firewall.ts';
-import { controlListeners } from '../../src/rig/listeners.ts';
-import { loginFile } from '../../src/rig/infra-etcd-users.ts';
-import { mesosCredentials } from '../../src/rig/mesos-credentials.ts';
-import { withLock } from '../../src/rig/lock.ts';
-import { quote } from '../../src/rig/services.ts';
+import { tableOf } from '../../src/local/firewall.ts';
+import { controlListeners } from '../../src/local/listeners.ts';
+import { loginFile } from '../../src/local/infra-etcd-users.ts';
+import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
+import { withLock } from '../../src/local/lock.ts';
+import { quote } from '../../src/local/services.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedRig, clusterName, inside, leader, status, type Ran } from './rig.ts';
 

@@ -9,7 +9,7 @@ import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { socketPath } from '../../src/cli/cluster-files.ts';
 import { readStatus } from '../../src/cli/daemon-client.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import { readRig, type RigDescription } from '../../src/rig/description.ts';
+import { readRig, type RigDescription } from '../../src/local/description.ts';
 
 const root = join(import.meta.dirname, '../..');
 const variable = 'REGENT_ATTACKED';

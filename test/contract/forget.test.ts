@@ -8,7 +8,7 @@ import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { nothingExposed, opening } from '../../src/domain/exposure.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import { forgetTheDead } from '../../src/rig/forget.ts';
+import { forgetTheDead } from '../../src/local/forget.ts';
 import { endEtcd, eventually, noEtcd, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
 describe('the containers that died with the machine', { skip: noEtcd }, () => {

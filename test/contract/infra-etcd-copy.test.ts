@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import { copyInfraEtcd, mendInfraEtcd } from '../../src/rig/infra-etcd-copy.ts';
+import { copyInfraEtcd, mendInfraEtcd } from '../../src/local/infra-etcd-copy.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { endEtcd, eventually, noEtcd, programs, spawnEtcd } from './ports/real-etcd.ts';
 

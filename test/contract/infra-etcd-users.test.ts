@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { issueCertificate } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, type EtcdAccess, type EtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import { guardInfraEtcd, loginFile, makeLogins, type InfraUser } from '../../src/rig/infra-etcd-users.ts';
+import { guardInfraEtcd, loginFile, makeLogins, type InfraUser } from '../../src/local/infra-etcd-users.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { within } from '../patience.ts';
 import { endEtcd, eventually, noEtcd, programs, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';

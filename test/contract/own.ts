@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cacheDirectory } from '../../src/rig/image/image.ts';
+import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/clients/etcd-json.ts';
 import { until } from '../patience.ts';
 

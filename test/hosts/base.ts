@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/rig/command.ts';
-import { cacheDirectory } from '../../src/rig/image/image.ts';
+import { command } from '../../src/local/command.ts';
+import { cacheDirectory } from '../../src/provision/image/image.ts';
 
 const script = join(import.meta.dirname, 'base.sh');
 let archive: Promise<string> | undefined;

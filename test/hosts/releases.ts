@@ -4,8 +4,8 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, linkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/rig/command.ts';
-import { cacheDirectory } from '../../src/rig/image/image.ts';
+import { command } from '../../src/local/command.ts';
+import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { thisCheckout } from './test-host.ts';
 
 /** Returns the path of the checkout, which stays in the cache. Needs a clone with that commit. */

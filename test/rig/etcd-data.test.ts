@@ -5,8 +5,8 @@ import { after, before, describe, test } from 'node:test';
 import { openRigWorld } from '../../src/cli/rig-world.ts';
 import { readStatusOf } from '../../src/cli/until-status.ts';
 import { isOperational, type ContainerStatus } from '../../src/domain/status.ts';
-import { tryCommand } from '../../src/rig/command.ts';
-import { readRig } from '../../src/rig/description.ts';
+import { tryCommand } from '../../src/local/command.ts';
+import { readRig } from '../../src/local/description.ts';
 import { until } from '../patience.ts';
 import { losePower } from './losses.ts';
 

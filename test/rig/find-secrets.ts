@@ -12,9 +12,9 @@ import { inspectorUrl } from '../../src/cli/commands/inspect.ts';
 import { readStatus } from '../../src/cli/daemon-client.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import type { RigDescription } from '../../src/rig/description.ts';
-import { nodeImage } from '../../src/rig/image/image.ts';
-import { mesosCredentials } from '../../src/rig/mesos-credentials.ts';
+import type { RigDescription } from '../../src/local/description.ts';
+import { nodeImage } from '../../src/provision/image/image.ts';
+import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
 
 async function secretsOf(name: string, rig: RigDescription): Promise<Readonly<Record<string, string>>> {

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { membersOf, removeCgroups, rigCgroup } from '../../src/rig/cgroups.ts';
-import { tryCommand } from '../../src/rig/command.ts';
-import { readRig, rigPaths } from '../../src/rig/description.ts';
-import { linksOf, namespacesOf } from '../../src/rig/leftovers.ts';
-import { mesosCredentials } from '../../src/rig/mesos-credentials.ts';
-import { removeFolder, unmountUnder } from '../../src/rig/mounts.ts';
+import { membersOf, removeCgroups, rigCgroup } from '../../src/local/cgroups.ts';
+import { tryCommand } from '../../src/local/command.ts';
+import { readRig, rigPaths } from '../../src/local/description.ts';
+import { linksOf, namespacesOf } from '../../src/local/leftovers.ts';
+import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
+import { removeFolder, unmountUnder } from '../../src/local/mounts.ts';
 import { until } from '../patience.ts';
 import { leadingMaster } from './leading-master.ts';
 

@@ -7,8 +7,8 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createCalicoDatastore, type EtcdServers } from '../../src/adapters/calico/datastore.ts';
-import { imageConfig } from '../../src/rig/image/image.ts';
-import { leftovers } from '../../src/rig/down.ts';
+import { imageConfig } from '../../src/provision/image/image.ts';
+import { leftovers } from '../../src/local/down.ts';
 import { until } from '../patience.ts';
 
 const root = join(import.meta.dirname, '../..');

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { command, tryCommand } from '../../src/rig/command.ts';
-import { rigPaths } from '../../src/rig/description.ts';
-import { downRig, leftovers } from '../../src/rig/down.ts';
-import { journalOf } from '../../src/rig/journal.ts';
-import { isMountPoint } from '../../src/rig/mounts.ts';
+import { command, tryCommand } from '../../src/local/command.ts';
+import { rigPaths } from '../../src/local/description.ts';
+import { downRig, leftovers } from '../../src/local/down.ts';
+import { journalOf } from '../../src/local/journal.ts';
+import { isMountPoint } from '../../src/local/mounts.ts';
 
 const name = `d${process.pid.toString(36)}`;
 const { state } = rigPaths(name);

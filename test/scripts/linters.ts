@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdtempDisposableSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { command, tryCommand, type CommandResult } from '../../src/rig/command.ts';
-import { cacheDirectory, pythonLocks, rootfsDirectory } from '../../src/rig/image/image.ts';
-import { pythonOf } from '../../src/rig/image/packages.ts';
+import { command, tryCommand, type CommandResult } from '../../src/local/command.ts';
+import { cacheDirectory, pythonLocks, rootfsDirectory } from '../../src/provision/image/image.ts';
+import { pythonOf } from '../../src/provision/image/packages.ts';
 import { installFixture } from '../fixtures/install.ts';
 
 export const root: string = resolve(import.meta.dirname, '../..');

@@ -1,7 +1,7 @@
 /** The names of all containers, read in the containers themselves. */
 import { parseHostsTable } from '../../domain/hosts-table.ts';
 import { nameAt } from '../../domain/naming.ts';
-import { waitUntil } from '../../rig/services.ts';
+import { waitUntil } from '../../local/services.ts';
 import { inside, look, type World } from '../world.ts';
 
 /** Task ids by NAME-k. */

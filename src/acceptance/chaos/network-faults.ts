@@ -1,7 +1,7 @@
 /** The leader's machine is lost, or its container is cut off: another Jupyter serves while the old one is out of reach. */
 import { RegentError } from '../../domain/errors.ts';
-import { wholeMachine, type Cut } from '../../rig/cut-off.ts';
-import { waitUntil } from '../../rig/services.ts';
+import { wholeMachine, type Cut } from '../../local/cut-off.ts';
+import { waitUntil } from '../../local/services.ts';
 import { inside, type SeenContainer, type World } from '../world.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 

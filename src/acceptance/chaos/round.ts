@@ -1,6 +1,6 @@
 /** One round: a fault, the service watched from outside while it is mended, all conditions, and what was promised for the way. */
 import { RegentError } from '../../domain/errors.ts';
-import { waitUntil } from '../../rig/services.ts';
+import { waitUntil } from '../../local/services.ts';
 import { verifyWorld, type ConditionResult } from '../conditions.ts';
 import { holds, isQuicklyWhole, quickConditions } from '../quickly-whole.ts';
 import { watchService, type ServiceWatch } from '../service-watch.ts';

@@ -372,7 +372,7 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
 /** At first contact only: storage that hangs must hold up no renewal of certificates, and no new names. */
 const makeFolders = '/usr/lib/regent/users-folder 755 /shared/notebooks /shared/.jupyter 2>/dev/null || true';
 
-/** Where a Jupyter takes orders: src/rig/image/rootfs/usr/lib/regent/python/regent_standby.py. */
+/** Where a Jupyter takes orders: image/rootfs/usr/lib/regent/python/regent_standby.py. */
 const jupyterControl = '/run/regent/jupyter/control';
 
 /**

@@ -2,7 +2,7 @@ import { UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import { playMix } from '../../acceptance/chaos/mix.ts';
 import type { Round } from '../../acceptance/chaos/round.ts';
-import { withLock } from '../../rig/lock.ts';
+import { withLock } from '../../local/lock.ts';
 import { openRigWorld } from '../rig-world.ts';
 import type { Output } from '../output.ts';
 import { generator, openRounds } from '../rounds.ts';

@@ -1,5 +1,5 @@
 import { MachineError } from '../../domain/errors.ts';
-import type { RigDescription } from '../../rig/description.ts';
+import type { RigDescription } from '../../local/description.ts';
 import { readCluster } from '../cluster-files.ts';
 import { enginePings } from '../engine-pings.ts';
 import { hint } from '../../domain/hint.ts';

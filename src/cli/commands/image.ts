@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { nodeImage } from '../../rig/image/image.ts';
+import { nodeImage } from '../../provision/image/image.ts';
 import type { Output } from '../output.ts';
 
 /** What the launcher built or renewed before this. */

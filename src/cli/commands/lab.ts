@@ -48,7 +48,7 @@ async function compare({ name }: Protocol, scenario: Scenario, options: Options,
       next: 'Run: ./regent lab raft --scenario election --compare-etcd',
     });
   }
-  const [{ openRigWorld }, { withLock }] = await Promise.all([import('../rig-world.ts'), import('../../rig/lock.ts')]);
+  const [{ openRigWorld }, { withLock }] = await Promise.all([import('../rig-world.ts'), import('../../local/lock.ts')]);
   const cluster = String(options['name']);
   // Not while another fault is under way.
   const comparison = await withLock(`the faults of ${cluster}`, 0, async () => {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../domain/errors.ts';
-import { rigPaths } from '../../rig/description.ts';
+import { rigPaths } from '../../local/description.ts';
 import { readCluster, requireRoot } from '../cluster-files.ts';
 import { runInteractively } from '../interactive.ts';
 import type { Output } from '../output.ts';

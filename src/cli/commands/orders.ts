@@ -3,7 +3,7 @@ import { UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isOperational, type ClusterStatus } from '../../domain/status.ts';
 import { isSize, sizes, type Order } from '../../domain/orders.ts';
-import { formatOf } from '../../rig/description.ts';
+import { formatOf } from '../../local/description.ts';
 import { noteSize, readCluster, socketPath } from '../cluster-files.ts';
 import { giveOrder } from '../daemon-client.ts';
 import { upgradeRequired } from '../earlier-release.ts';

@@ -3,7 +3,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
-import { formatOf } from '../../rig/description.ts';
+import { formatOf } from '../../local/description.ts';
 import { readCluster, socketPath } from '../cluster-files.ts';
 import { giveOrder } from '../daemon-client.ts';
 import { upgradeRequired } from '../earlier-release.ts';

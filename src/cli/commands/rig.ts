@@ -1,9 +1,9 @@
 /** `rig up`, `rig down`: the data centre out of one machine without a daemon and without a Mesos, for a Mesos of its user's. */
 import { UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { agentCommand, masterCommand, shellLine } from '../../rig/mesos.ts';
-import type { RigDescription } from '../../rig/description.ts';
-import { upRig } from '../../rig/up.ts';
+import { agentCommand, masterCommand, shellLine } from '../../local/mesos.ts';
+import type { RigDescription } from '../../local/description.ts';
+import { upRig } from '../../local/up.ts';
 import { phasesOf, type Output } from '../output.ts';
 import { rigSettings } from '../rig-settings.ts';
 import { planStart, savePlan } from '../start-plan.ts';

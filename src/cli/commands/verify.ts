@@ -1,7 +1,7 @@
 import { staleProcessesIn } from '../../acceptance/stale-processes.ts';
 import { starvedIn } from '../../acceptance/starvation.ts';
 import { verifyWorld, type ConditionResult } from '../../acceptance/conditions.ts';
-import { storageWarnings } from '../../rig/storage-health.ts';
+import { storageWarnings } from '../../local/storage-health.ts';
 import { readCluster } from '../cluster-files.ts';
 import { openRigWorld } from '../rig-world.ts';
 import type { Output } from '../output.ts';

@@ -6,7 +6,7 @@ import { snapshotKey } from '../../adapters/store/key-file.ts';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import type { MemberProgress, Survey } from '../../domain/snapshot-source.ts';
 import type { Snapshot } from '../../domain/snapshots.ts';
-import type { RigDescription } from '../../rig/description.ts';
+import type { RigDescription } from '../../local/description.ts';
 import { keyPath } from '../cluster-files.ts';
 import { openRootShells, type RootShell } from './root-shells.ts';
 

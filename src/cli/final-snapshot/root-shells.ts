@@ -1,10 +1,10 @@
 /** Root access to a local cluster's containers that does not depend on the daemon. */
 import { createDockerEngine } from '../../adapters/docker/engine.ts';
 import { connect } from '../../adapters/ssh/connection.ts';
-import { tryCommand, type CommandResult } from '../../rig/command.ts';
-import type { RigDescription } from '../../rig/description.ts';
-import { containerPids } from '../../rig/replication-block.ts';
-import { quote } from '../../rig/services.ts';
+import { tryCommand, type CommandResult } from '../../local/command.ts';
+import type { RigDescription } from '../../local/description.ts';
+import { containerPids } from '../../local/replication-block.ts';
+import { quote } from '../../local/services.ts';
 import { openReadOnlyStore, readAuthority } from '../read-authority.ts';
 
 export interface RootShell {

@@ -2,7 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import type { Leader } from '../../domain/leadership.ts';
 import { play, type Frame, type Scenario } from '../../labs/kernel/scenario.ts';
-import { waitUntil } from '../../rig/services.ts';
+import { waitUntil } from '../../local/services.ts';
 import { endpointOf, faults, setTheScene } from '../../acceptance/chaos/faults.ts';
 import { watchLeaders } from '../../acceptance/chaos/leaders-watch.ts';
 import { table } from '../output.ts';

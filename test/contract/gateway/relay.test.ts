@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { startRelay } from '../../../src/gateway/relay.ts';
 import { takePath } from '#inspector/take-path.ts';
-import { freePort } from '../../../src/rig/preconditions.ts';
+import { freePort } from '../../../src/local/preconditions.ts';
 
 /** Answers each connection with a name and what it is told; one that hangs answers nothing. */
 async function daemon(t: TestContext, path: string, name: string, hangs = false): Promise<Server> {

@@ -6,7 +6,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeImage } from '../../../src/rig/image/image.ts';
+import { nodeImage } from '../../../src/provision/image/image.ts';
 
 /** Why there can be none here, or false. */
 export const noNode: string | false =

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { clusterServices } from '../../../src/cli/commands/up.ts';
-import { addService } from '../../../src/rig/services.ts';
+import { addService } from '../../../src/local/services.ts';
 
 test('the gateway is told how it is reached, and by which pages', () => {
   const [gateway] = clusterServices({

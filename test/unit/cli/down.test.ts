@@ -6,7 +6,7 @@ import { endFramework, type RunningDaemon } from '../../../src/cli/end-framework
 import { isSubscribed } from '../../../src/domain/status.ts';
 import { statePath } from '../../../src/inspector/cluster-facts.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { withLock } from '../../../src/rig/lock.ts';
+import { withLock } from '../../../src/local/lock.ts';
 
 const withinMs = 200;
 /** Answers one state after the other, the last one for ever. */

@@ -5,7 +5,7 @@ import { containerizerOf, doubtAbout, findMaster } from '../../../src/cli/join-m
 import { up } from '../../../src/cli/commands/up.ts';
 import { refuseLoopback } from '../../../src/cli/commands/rig.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
-import type { RigAgent } from '../../../src/rig/description.ts';
+import type { RigAgent } from '../../../src/local/description.ts';
 
 const agent = (k: number): RigAgent => ({
   name: `agent${k}`,

@@ -16,7 +16,7 @@ test('words of several lines, as a program that cannot start says them, are one 
 });
 
 test("the node image's first program ends with statuses that have words", () => {
-  const init = readFileSync(join(import.meta.dirname, '../../../src/rig/image/rootfs/usr/lib/regent/init'), 'utf8');
+  const init = readFileSync(join(import.meta.dirname, '../../../image/rootfs/usr/lib/regent/init'), 'utf8');
   const statuses = [...init.matchAll(/ended=(?:\$\{ended:-)?([1-9]\d*)/g)].map(([, status]) => status);
   assert.deepEqual([...new Set(statuses)], ['70', '71']);
   for (const status of statuses) assert.match(explainEnding(`exited with status ${status}`), /because/);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jupyterPort } from '../../../src/domain/exposure.ts';
 import { askRightEveryMs, rightKey, rightMs, servesUntilMs, surelyOverMs } from '../../../src/domain/right-to-serve.ts';
-import { rootfsDirectory } from '../../../src/rig/image/image.ts';
+import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 /** Until when, asked when, who has it (`''`: no container, `null`: no answer); until when after that. */
 const cases: readonly (readonly [number, number, string | null, number])[] = [

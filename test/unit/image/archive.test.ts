@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { planArchive, type ArchivePlan } from '../../../src/rig/image/archive.ts';
-import { imageConfig } from '../../../src/rig/image/image.ts';
+import { planArchive, type ArchivePlan } from '../../../src/provision/image/archive.ts';
+import { imageConfig } from '../../../src/provision/image/image.ts';
 import { law } from '../laws.ts';
 
 const plan = (digests: readonly string[], config: object = imageConfig): ArchivePlan =>

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rootfsDirectory } from '../../../src/rig/image/image.ts';
+import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 const confine = join(rootfsDirectory, 'usr/lib/regent/confine');
 /** Numbers of x86-64; each answer is an errno, 0 where it was done. Arguments that would do nothing, where it is not refused. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { cacheDirectory, nodeImage, renewedFile, rootfsDirectory } from '../../../src/rig/image/image.ts';
+import { cacheDirectory, nodeImage, renewedFile, rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 const imageDirectory = join(rootfsDirectory, '..');
 

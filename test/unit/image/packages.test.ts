@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MachineError, UsageError } from '../../../src/domain/errors.ts';
-import { resolvePackages, whyNot } from '../../../src/rig/image/packages.ts';
+import { resolvePackages, whyNot } from '../../../src/provision/image/packages.ts';
 
 const notFound = (requirement: string, versions: string): string =>
   `ERROR: Could not find a version that satisfies the requirement ${requirement} (from versions: ${versions})\nERROR: ` +
@@ -79,8 +79,7 @@ describe('packages out of a folder', { skip: !hasPip && 'there is no pip' }, () 
     wheel('ours', '1.5', 'py3-none-any', 'theirs>=2');
     wheel('theirs', '2.0', 'cp313-cp313-manylinux_2_17_x86_64', 'tornado');
     wheel('elsewhere', '1.0', 'cp312-cp312-win_amd64', '');
-    const tornado =
-      /^tornado==(\S+)/m.exec(readFileSync(join(import.meta.dirname, '../../../src/rig/image/requirements.txt'), 'utf8'))?.[1] ?? '';
+    const tornado = /^tornado==(\S+)/m.exec(readFileSync(join(import.meta.dirname, '../../../image/requirements.txt'), 'utf8'))?.[1] ?? '';
     wheel('tornado', tornado, 'py3-none-any', '');
     wheel('tornado', '99.0', 'py3-none-any', '');
     const before = { ...process.env };

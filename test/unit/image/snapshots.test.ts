@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rootfsDirectory } from '../../../src/rig/image/image.ts';
+import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 const folder = join(rootfsDirectory, 'usr/lib/regent/python');
 

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rootfsDirectory } from '../../../src/rig/image/image.ts';
+import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 const python = '/usr/bin/python3';
 const told = `import json, sys

@@ -52,7 +52,8 @@ export class FakeCheckout implements Disposable {
     for (const folder of [
       this.bin,
       join(this.root, 'src/cli'),
-      join(this.root, 'src/rig/image'),
+      join(this.root, 'image'),
+      join(this.root, 'src/provision/image'),
       join(this.root, 'src/inspector'),
       join(this.root, 'packages/inspector/src'),
       join(this.root, 'test'),

@@ -16,8 +16,8 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/machines/imports-actor.ts', "import '../actors/x.ts';", 'no-restricted-imports'],
   ['src/machines/imports-port-value.ts', "import { x } from '../ports/x.ts'; x();", 'no-restricted-imports'],
   ['src/actors/imports-machine.ts', "import '../machines/x.ts';", 'no-restricted-imports'],
-  ['src/adapters/imports-rig.ts', "import '../rig/x.ts';", 'no-restricted-imports'],
-  ['src/adapters/imports-daemon.ts', "import '../daemon.ts';", 'no-restricted-imports'],
+  ['src/adapters/imports-rig.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ['src/adapters/imports-daemon.ts', "import '../daemon/daemon.ts';", 'no-restricted-imports'],
   ['src/sim/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
   ['src/embedded/mesos/imports-domain.ts', "import '../../domain/x.ts';", 'no-restricted-imports'],
   ['src/gateway/imports-port.ts', "import '../ports/x.ts';", 'no-restricted-imports'],
@@ -27,9 +27,9 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/inspector/reads-clock.ts', 'export const now = Date.now();', 'no-restricted-globals'],
   ['src/domain/imports-inspector.ts', "import '#inspector/x.ts';", 'no-restricted-imports'],
   ['packages/inspector/src/web/nameless.tsx', 'export const x = <img src="a.png" />;', 'alt-text'],
-  ['src/rig/imports-embedded.ts', "import '../embedded/x.ts';", 'no-restricted-imports'],
-  ['src/rig/imports-cli.ts', "import '../cli/x.ts';", 'no-restricted-imports'],
-  ['src/daemon.ts', "import './rig/x.ts';", 'no-restricted-imports'],
+  ['src/local/imports-embedded.ts', "import '../embedded/x.ts';", 'no-restricted-imports'],
+  ['src/local/imports-cli.ts', "import '../cli/x.ts';", 'no-restricted-imports'],
+  ['src/daemon/daemon.ts', "import '../local/x.ts';", 'no-restricted-imports'],
   ['src/gateway/writes-policies.ts', "import '../protocols/calico/resources.ts';", 'no-restricted-imports'],
   ['src/machines/does-io.ts', "import 'node:fs';", 'no-restricted-imports'],
   ['src/domain/does-io.ts', "import 'node:child_process';", 'no-restricted-imports'],
@@ -56,7 +56,7 @@ const violations: [file: string, source: string, rule: string][] = [
 /** What the same rules must let through. */
 const permitted: [file: string, source: string][] = [
   ['src/machines/knows-port-type.ts', "import type { X } from '../ports/x.ts';\nexport type Y = X;"],
-  ['src/cli/composes.ts', "import '../rig/x.ts';\nimport '../daemon.ts';\nsetTimeout(() => {}, 1);"],
+  ['src/cli/composes.ts', "import '../local/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
   ['src/adapters/waits.ts', "import '../ports/x.ts';\nsetTimeout(() => {}, Math.random() * Date.now());"],
   ['src/domain/beside.ts', "import './x.ts';\nimport '../domain/y.ts';"],
   ['packages/inspector/src/web/reads-clock.ts', 'export const now = Date.now();'],
@@ -76,7 +76,7 @@ before(async () => {
     writeFileSync(join(folder, file), `${source}\n`);
   };
   for (const [file, source] of [...violations, ...permitted]) plant(file, source);
-  for (const room of ['ports', 'machines', 'actors', 'adapters', 'rig', 'domain', 'cli'])
+  for (const room of ['ports', 'machines', 'actors', 'adapters', 'local', 'domain', 'cli'])
     plant(`src/${room}/x.ts`, 'export type X = number;\nexport function x(): void {}');
   plant('src/domain/y.ts', 'export {};');
 

@@ -1,7 +1,7 @@
 /** Which chains of a machine's firewall can drop what goes over a rig's bridge, and what lets it through. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { closesLegacy, closingChains, openingRules } from '../../../src/rig/firewall.ts';
+import { closesLegacy, closingChains, openingRules } from '../../../src/local/firewall.ts';
 
 const rig = {
   bridge: 'rgx-b',

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MachineError, UsageError, type RegentError } from '../../domain/errors.ts';
-import { pythonLocks, type NotebookPackages } from './image.ts';
+import { imageSources, pythonLocks, type NotebookPackages } from './image.ts';
 
 /** A Python with pip; the launcher brings one where the machine has none. */
 export function pythonOf(cache: string): string {
@@ -41,7 +41,7 @@ export async function resolvePackages(cache: string, { kind, requirements }: Not
         .join(''),
     );
     await writeFile(wanted, requirements);
-    const { ok, out, err } = await run(join(import.meta.dirname, 'resolve.sh'), [known, '-r', wanted], { PYTHON: python });
+    const { ok, out, err } = await run(join(imageSources, 'resolve.sh'), [known, '-r', wanted], { PYTHON: python });
     if (!ok) {
       const missing = missingIn(err);
       const isThere = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).ok;

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { parseMasters } from '../../../src/domain/masters.ts';
-import { openingRules } from '../../../src/rig/firewall.ts';
-import { planRig, type RigSettings } from '../../../src/rig/settings.ts';
-import { zooKeeperMode } from '../../../src/rig/zookeeper.ts';
+import { openingRules } from '../../../src/local/firewall.ts';
+import { planRig, type RigSettings } from '../../../src/local/settings.ts';
+import { zooKeeperMode } from '../../../src/local/zookeeper.ts';
 
 const settings: RigSettings = {
   name: 'm',

@@ -7,6 +7,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 import { wordsOf } from '../../domain/errors.ts';
+import { imageSources } from './image.ts';
 import { fromSource, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
 
 const programs = ['etcd', 'etcdctl', 'etcdutl'];
@@ -21,7 +22,7 @@ export async function buildEtcdLayer(cache: string, target: string, log: (line: 
     const bin = join(folder, 'layer/usr/bin');
     await mkdir(bin, { recursive: true });
     const obtain = (source: string, script: string): Promise<void> =>
-      timed(log, source, () => fromSource(source, join(import.meta.dirname, 'etcd', script), [bin], { TMPDIR: folder }));
+      timed(log, source, () => fromSource(source, join(imageSources, 'etcd', script), [bin], { TMPDIR: folder }));
     try {
       await obtain('etcd from Debian 14', 'from-debian.sh');
     } catch (error) {

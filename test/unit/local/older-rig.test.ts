@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planRig } from '../../../src/rig/settings.ts';
+import { planRig } from '../../../src/local/settings.ts';
 import { trial } from './trial.ts';
 
 test('a rig that stands is planned as it is; one of an older version, without certificates, is refused with what to do', () => {

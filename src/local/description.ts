@@ -1,4 +1,4 @@
-/** What a rig consists of; the only thing that code outside of `src/rig` reads of it. */
+/** What a rig consists of; the only thing that code outside of `src/local` reads of it. */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../adapters/calico/datastore.ts';

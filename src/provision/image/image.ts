@@ -7,7 +7,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { archiveLayout } from './archive.ts';
 
-const here = import.meta.dirname;
+/** The build scripts, package lists and root file system of the node image. */
+export const imageSources: string = resolve(import.meta.dirname, '../../../image');
 
 /** What the Debian and Python part is made from; changing one of them costs a whole build. */
 const baseInputs = ['base.sh', 'customize.sh', 'packages.txt'];
@@ -27,11 +28,13 @@ export const usualPackages: NotebookPackages = { kind: 'full', requirements: '' 
 
 /** Lists of Python packages with versions and hashes that the base is made from: pip, JupyterLab, and what a notebook computes with. */
 export function pythonLocks(kind: NotebookPackages['kind']): readonly string[] {
-  return ['installer.txt', 'requirements.txt', ...(kind === 'full' ? ['requirements-science.txt'] : [])].map((file) => join(here, file));
+  return ['installer.txt', 'requirements.txt', ...(kind === 'full' ? ['requirements-science.txt'] : [])].map((file) =>
+    join(imageSources, file),
+  );
 }
 
 /** Files of ours that are laid over the base as they are. */
-export const rootfsDirectory: string = join(here, 'rootfs');
+export const rootfsDirectory: string = join(imageSources, 'rootfs');
 
 export interface NodeImage {
   /** Name in the Docker engine, `regent-node:<hash>`. */
@@ -52,7 +55,7 @@ export interface NodeImage {
 
 /** The project's one cache folder: `REGENT_CACHE`, or `.cache` in the checkout. */
 export function cacheDirectory(environment: Record<string, string | undefined> = process.env): string {
-  return resolve(environment['REGENT_CACHE'] ?? join(here, '../../../.cache'));
+  return resolve(environment['REGENT_CACHE'] ?? join(imageSources, '../.cache'));
 }
 
 /** Holds the moment for which Debian's packages were fetched anew; absent where that never was. */
@@ -68,12 +71,12 @@ export function nodeImage(
   renewed: string = renewedAt(cache),
 ): NodeImage {
   const base = createHash('sha256').update(renewed);
-  const inputs = [...baseInputs.map((file) => join(here, file)), ...pythonLocks(packages.kind)];
+  const inputs = [...baseInputs.map((file) => join(imageSources, file)), ...pythonLocks(packages.kind)];
   for (const file of inputs) base.update(`${basename(file)}\0`).update(readFileSync(file));
   const baseHash = shortOf(base);
 
   const etcd = createHash('sha256');
-  for (const file of etcdPins) etcd.update(readFileSync(join(here, file)));
+  for (const file of etcdPins) etcd.update(readFileSync(join(imageSources, file)));
   const etcdHash = shortOf(etcd);
 
   const whole = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { favour, hierarchies, leaveSomeCpu, makeServicesCgroup, type Hierarchy } from '../../../src/rig/cgroups.ts';
+import { favour, hierarchies, leaveSomeCpu, makeServicesCgroup, type Hierarchy } from '../../../src/local/cgroups.ts';
 
 /** Folders in the place of mounted hierarchies. */
 function fake(context: TestContext, ...kinds: readonly Omit<Hierarchy, 'path'>[]): readonly Hierarchy[] {

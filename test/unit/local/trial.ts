@@ -1,4 +1,4 @@
-import type { RigSettings } from '../../../src/rig/settings.ts';
+import type { RigSettings } from '../../../src/local/settings.ts';
 
 /** A rig that is only planned. */
 export const trial: RigSettings = {

@@ -35,7 +35,7 @@ export function addControlPlaneServices(rig: RigDescription, services: string, s
   makeInfraCertificates(rig);
   makeLogins(rig.stateDir);
   addService(services, rig.logDir, { name: 'infra-etcd', command: etcdCommand(rig, settings.etcdProgram) });
-  addService(services, rig.logDir, { name: 'upkeep', env, command: [...program('src/rig/upkeep.ts'), rig.name, etcdctlOf(settings)] });
+  addService(services, rig.logDir, { name: 'upkeep', env, command: [...program('src/local/upkeep.ts'), rig.name, etcdctlOf(settings)] });
   for (const service of zooKeeperServices(rig)) addService(services, rig.logDir, service);
   const credentials = rig.mesos === 'embedded' ? makeMesosCredentials(rig.runDir) : null;
   for (const [k, master] of rig.masters.entries()) {

@@ -1,0 +1,28 @@
+import type { Command } from 'commander';
+import { UsageError } from '../../domain/errors.ts';
+import type { Act } from './action.ts';
+import { common } from './options.ts';
+
+export function addDevelopmentCommands(program: Command, act: Act): void {
+  program.commandsGroup('Develop:');
+  program
+    .command('test')
+    .description('run the tests, installing what they need')
+    .argument('[suite...]', 'unit, contract, model, sim, lab, rig, attacks, browser (default: all)')
+    .addHelpText('after', '\nExample:\n  ./regent test unit')
+    .action(() => {
+      throw new UsageError('the tests are run by the launcher', { next: 'Run: ./regent test' });
+    });
+
+  common(program.command('statecharts'))
+    .description('generate statecharts/: every statechart as JSON and as a diagram')
+    .option('--check', 'list outdated files without writing them')
+    .addHelpText('after', '\nExample:\n  ./regent statecharts --check')
+    .action(act(async (_, options, output) => (await import('../commands/statecharts.ts')).statecharts(options, output)));
+
+  common(program.command('settings'))
+    .description('generate the settings reference, JSON Schema and example file in docs/')
+    .option('--check', 'list outdated files without writing them')
+    .addHelpText('after', '\nExample:\n  ./regent settings --check')
+    .action(act(async (_, options, output) => (await import('../commands/settings.ts')).settings(options, output)));
+}

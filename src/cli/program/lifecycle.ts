@@ -1,0 +1,35 @@
+import type { Command } from 'commander';
+import type { Act } from './action.ts';
+import { common, withName, withSettings } from './options.ts';
+
+export function addLifecycleCommands(program: Command, act: Act): void {
+  program.commandsGroup('Start, use and stop:');
+  common(withSettings(program.command('up'), 'up'))
+    .description('start a local cluster and wait until it serves Jupyter')
+    .addHelpText('after', '\nExample:\n  ./regent up --nodes 3 --listen 127.0.0.1:8888')
+    .action(act(async (_, options, output) => (await import('../commands/up.ts')).up(options, output)));
+
+  common(withName(program.command('status')))
+    .description('show health, URL, leader, containers and recent events')
+    .option('--verbose', 'also show raw state paths, task ids and election timing')
+    .option('--watch', 'refresh on every change until interrupted')
+    .addHelpText('after', '\nExample:\n  ./regent status --json')
+    .action(act(async (_, options, output) => (await import('../commands/status.ts')).status(options, output)));
+
+  withName(program.command('ssh'))
+    .description('open a shell or run a command in a container, as the user regent')
+    .argument('<container>', 'NAME-k, such as regent-0')
+    .argument('[command...]', 'command to run (default: a shell)')
+    .option('--root', 'log in as root')
+    .passThroughOptions()
+    .addHelpText('after', '\nExample:\n  ./regent ssh --root regent-1 -- etcdctl member list')
+    .action(act(async (args, options, output) => (await import('../commands/ssh.ts')).ssh(args, options, output)));
+
+  common(withName(program.command('down')))
+    .description('stop the cluster; keep its data, settings and logs')
+    .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
+    .option('--yes', 'do not ask before --purge')
+    .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
+    .addHelpText('after', '\nExample:\n  ./regent down --purge')
+    .action(act(async (_, options, output) => (await import('../commands/down.ts')).down(options, output)));
+}

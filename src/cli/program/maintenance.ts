@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import type { Act } from './action.ts';
+import { common, withName } from './options.ts';
+
+export function addMaintenanceCommands(program: Command, act: Act): void {
+  program.commandsGroup('Maintain:');
+  common(withName(program.command('scale')))
+    .description('change the number of containers while Jupyter keeps serving')
+    .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
+    .addHelpText('after', '\nExample:\n  ./regent scale 5')
+    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).scale(args[0] ?? '', options, output)));
+
+  common(withName(program.command('pause')))
+    .description('suspend automatic repair and failover; containers keep running')
+    .addHelpText('after', '\nExample:\n  ./regent pause')
+    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).pause(options, output)));
+
+  common(withName(program.command('resume')))
+    .description('resume automatic repair and failover')
+    .addHelpText('after', '\nExample:\n  ./regent resume')
+    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).resume(options, output)));
+
+  common(withName(program.command('drain')))
+    .description('move all containers off a Mesos agent, one at a time')
+    .argument('<agent>', 'agent hostname, such as agent1')
+    .addHelpText('after', '\nExample:\n  ./regent drain agent1')
+    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).drain(args[0] ?? '', options, output)));
+
+  common(withName(program.command('undrain')))
+    .description('allow containers on a drained agent again')
+    .argument('<agent>', 'agent hostname, such as agent1')
+    .addHelpText('after', '\nExample:\n  ./regent undrain agent1')
+    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).undrain(args[0] ?? '', options, output)));
+
+  common(withName(program.command('rebalance')))
+    .description('spread containers across agents now (automatic within two minutes)')
+    .addHelpText('after', '\nExample:\n  ./regent rebalance')
+    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).rebalance(options, output)));
+
+  common(withName(program.command('rotate')))
+    .description('rotate all SSH keys without downtime')
+    .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
+    .action(act(async (_, options, output) => (await import('../commands/rotate.ts')).rotate(options, output)));
+
+  common(program.command('image'))
+    .description('show the node image and its build date')
+    .option('--renew', "rebuild it with Debian's updates; a cluster uses it after `down` and `up`")
+    .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent down && ./regent up')
+    .action(act(async (_, _options, output) => (await import('../commands/image.ts')).image(output)));
+}

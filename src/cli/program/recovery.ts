@@ -1,0 +1,19 @@
+import type { Command } from 'commander';
+import type { Act } from './action.ts';
+import { common, withName } from './options.ts';
+
+export function addRecoveryCommands(program: Command, act: Act): void {
+  program.commandsGroup('Back up and recover:');
+  common(withName(program.command('snapshot')))
+    .description('save an etcd snapshot to the shared storage')
+    .addHelpText('after', '\nExample:\n  ./regent snapshot')
+    .action(act(async (_, options, output) => (await import('../commands/recover.ts')).snapshot(options, output)));
+
+  common(withName(program.command('recover')))
+    .description('recover etcd from a permanent quorum loss, or restore a snapshot')
+    .option('--from <NAME-k>', 'member to force a new cluster from (default: the most up-to-date survivor)')
+    .option('--snapshot <FILE>', 'snapshot to restore: a file name, "newest", or "former" (the last snapshot of the previous etcd cluster)')
+    .option('--yes', 'confirm the recovery (default: dry run)')
+    .addHelpText('after', '\nExample:\n  ./regent recover --snapshot newest --yes')
+    .action(act(async (_, options, output) => (await import('../commands/recover.ts')).recover(options, output)));
+}

@@ -1,0 +1,52 @@
+/** Puts back what other hands take from a rig while it is up: what `up` made of the machine, its routes, Calico's datastore. */
+import { basename } from 'node:path';
+import { collectCalico } from '../adapters/calico/collector.ts';
+import { endpointUse } from '../adapters/calico/endpoint-use.ts';
+import { keepCalico } from '../adapters/calico/keeper.ts';
+import { createDockerEngine } from '../adapters/docker/engine.ts';
+import { tryCommand } from './command.ts';
+import { completeCalico } from './control-plane.ts';
+import { readRig } from './description.ts';
+import { keepInfraEtcdCopied } from './infra-etcd-copy.ts';
+import { certifiedInfraEtcdOf } from './infra-etcd.ts';
+import { keepDisk } from './keep-disk.ts';
+import { keepMade } from './keep-made.ts';
+import { keepRoutes } from './routes.ts';
+
+const [, , name = '', etcdctl] = process.argv;
+const rig = readRig(name) ?? fail('usage: upkeep.ts NAME [ETCDCTL], of a rig that is up', 2);
+const docker = createDockerEngine(rig.dockerHost);
+const nodes = rig.agents.map(({ name }) => name);
+
+keepRoutes(rig, (why) => fail(why, 1));
+keepMade(rig, tell);
+keepDisk(rig, tell);
+if (etcdctl !== undefined) keepInfraEtcdCopied(rig.stateDir, certifiedInfraEtcdOf(rig, 'root'), etcdctl);
+keepCalico(rig.infraEtcd, {
+  complete: () => completeCalico(rig),
+  isInUse: endpointUse({ nodes, linksOf, containers: rig.mesos === 'embedded' ? () => docker.list() : null }),
+  told: tell,
+});
+collectCalico(rig.infraEtcd, {
+  network: rig.network,
+  nodes,
+  linksOf,
+  told: tell,
+});
+
+/** Of an agent, by its name; `null` where they cannot be told. */
+async function linksOf(node: string): Promise<ReadonlySet<string> | null> {
+  const agent = rig.agents.find(({ name }) => name === node);
+  const shown = agent === undefined ? null : await tryCommand('ip', ['-n', basename(agent.netns), '-j', 'link', 'show']);
+  if (shown?.exitCode !== 0) return null;
+  return new Set((JSON.parse(shown.stdout) as { ifname: string }[]).map(({ ifname }) => ifname));
+}
+
+function tell(sentence: string): void {
+  process.stdout.write(`${sentence}\n`);
+}
+
+function fail(why: string, status: number): never {
+  process.stderr.write(`${why}\n`);
+  process.exit(status);
+}
