@@ -3,7 +3,7 @@
 set -eu
 
 packages='conntrack containerd curl dbus docker.io glusterfs-cli glusterfs-client glusterfs-server iproute2 ipset iptables kmod
-  libatomic1 mmdebstrap mount nftables openssh-client procps python3 runc runit systemd-sysv busybox-static'
+  libatomic1 mmdebstrap mount nftables openssh-client procps python3 restic runc runit systemd-sysv busybox-static'
 
 # Test hosts are offline. A local repository lets tests remove these packages and have the launcher install them.
 export MAKE_REPOSITORY='mkdir /srv/packages && cd /srv/packages
