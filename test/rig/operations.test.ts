@@ -1,0 +1,13 @@
+/** Day-to-day operations on one local cluster. Select a topic with --test-name-pattern. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
+
+describe('operations', { concurrency: 1 }, () => {
+  before(() => startCluster());
+  after(removeCluster);
+
+  test('the cluster starts with three containers', async () => {
+    assert.equal((await healthy()).containers.length, 3);
+  });
+});
