@@ -1,3 +1,4 @@
+import type { BackupStatus } from './backups.ts';
 import type { ElectionTimes } from './election-times.ts';
 import type { EtcdRestore, Snapshot } from './snapshots.ts';
 
@@ -28,6 +29,8 @@ export interface ClusterStatus {
   readonly etcdRestore?: EtcdRestore;
   /** True if etcd's full quota is the only reason why `whole` is false. Absent in earlier releases. */
   readonly isOnlyEtcdFull?: boolean;
+  /** Absent in earlier releases. */
+  readonly backup?: BackupStatus;
   /** Containers whose etcd waits for a CPU for long, one sentence each; empty where there is none. */
   readonly starved: readonly string[];
   /** The inspector's address without its token; `null` while it is not served. */

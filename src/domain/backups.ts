@@ -1,0 +1,98 @@
+/** Backups in a repository: which one to restore, which ones expire, and when the next one is due. */
+import { RegentError, UsageError } from './errors.ts';
+
+/** A complete backup. Times are milliseconds since the epoch. */
+export interface Backup {
+  /** The id of the restic snapshot that holds the files. */
+  readonly id: string;
+  readonly cluster: string;
+  /** Derived from the key file. It distinguishes clusters that have the same name, and survives a restore. */
+  readonly clusterId: string;
+  /** When the backup started. */
+  readonly atMs: number;
+  /** Before deduplication and compression. */
+  readonly bytes: number;
+}
+
+export interface BackupResult extends Backup {
+  readonly warnings: readonly string[];
+}
+
+export interface BackupStatus {
+  /** The configured repository. */
+  readonly repository: string | null;
+  /** `null` if backups are not scheduled. */
+  readonly intervalMs: number | null;
+  readonly nextAtMs: number | null;
+  readonly isRunning: boolean;
+  readonly lastSuccess: Backup | null;
+  /** The latest failure since this daemon became active; it may be older than `lastSuccess`. */
+  readonly lastFailure: { readonly atMs: number; readonly code: string; readonly message: string } | null;
+}
+
+const unitsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+const retryMs = 5 * 60_000;
+
+export const shortId = ({ id }: Pick<Backup, 'id'>): string => id.slice(0, 8);
+
+/** Converts a duration such as `6h` to milliseconds; `null` for any other text. */
+export function parseDuration(text: string): number | null {
+  const [, count, unit = ''] = /^([1-9]\d{0,4})([a-z])$/.exec(text) ?? [];
+  const unitMs = unitsMs[unit];
+  return unitMs === undefined ? null : Number(count) * unitMs;
+}
+
+/** A success that lies in the future, because a clock was wrong, delays the next backup by one interval at most. */
+export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null): number {
+  if (last === 'failed') return nowMs + Math.min(retryMs, intervalMs);
+  return last === null ? nowMs : Math.max(nowMs, Math.min(last.atMs, nowMs) + intervalMs);
+}
+
+export type ClusterIdentity = Pick<Backup, 'cluster' | 'clusterId'>;
+
+export const isSameCluster = (a: ClusterIdentity, b: ClusterIdentity): boolean => a.cluster === b.cluster && a.clusterId === b.clusterId;
+
+export const newestFirst = <T extends Backup>(backups: readonly T[]): readonly T[] => backups.toSorted((a, b) => b.atMs - a.atMs);
+
+/**
+ * The earlier backups to delete once `latest` is complete. Those of other clusters never expire.
+ *
+ * @param keep a count that includes `latest`, a duration, or `all`
+ */
+export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
+  const own = newestFirst(earlier).filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id);
+  const keepMs = parseDuration(keep);
+  if (keepMs !== null) return own.filter(({ atMs }) => atMs < latest.atMs - keepMs);
+  return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];
+}
+
+/**
+ * @param wanted the start of an id, or `latest`; default: the latest backup, provided that only one cluster matches
+ * @throws {RegentError} `REGENT_NO_BACKUP`, or a usage error if the choice is ambiguous
+ */
+export function chooseBackup<T extends Backup>(backups: readonly T[], cluster: string | undefined, wanted: string | undefined): T {
+  const isById = wanted !== undefined && wanted !== 'latest';
+  const matching = newestFirst(backups).filter(
+    (backup) => (cluster === undefined || backup.cluster === cluster) && (!isById || (wanted !== '' && backup.id.startsWith(wanted))),
+  );
+  const [chosen] = matching;
+  if (chosen === undefined) {
+    const subject = `${isById ? ` "${wanted}"` : ''}${cluster === undefined ? '' : ` of the cluster "${cluster}"`}`;
+    throw new RegentError('REGENT_NO_BACKUP', `the repository has no complete backup${subject}`, {
+      next: backups.length === 0 ? 'Check the location of the repository.' : `Its latest backups are: ${describeLatest(backups)}.`,
+    });
+  }
+  if (isById && matching.length > 1) throw new UsageError(`several backup ids start with "${wanted}"`, { next: 'Pass a longer id.' });
+  if (!matching.every((backup) => (wanted === 'latest' ? backup.cluster === chosen.cluster : isSameCluster(backup, chosen))))
+    throw new UsageError('the repository has backups of several clusters', {
+      next: `Pass the id of a backup. The latest of each cluster, newest first: ${describeLatest(matching)}.`,
+    });
+  return chosen;
+}
+
+function describeLatest(backups: readonly Backup[]): string {
+  return newestFirst(backups)
+    .filter((backup, _, all) => all.find((other) => isSameCluster(backup, other)) === backup)
+    .map((backup) => `${shortId(backup)} (${backup.cluster})`)
+    .join(', ');
+}
