@@ -1,0 +1,35 @@
+/** Upkeep of a host and of Calico's datastore. */
+import { defineEvent, defineFailure } from './define.ts';
+
+export const hostEvents = {
+  'calico.key_restored': defineEvent(
+    'warning',
+    { path: 'string', damage: ['deleted', 'corrupted'] },
+    (f) => `restored ${f.path}, which was ${f.damage}`,
+  ),
+  'calico.restore_failed': defineFailure('warning', "cannot repair Calico's datastore, retrying"),
+  'calico.check_failed': defineEvent(
+    'warning',
+    { path: 'string', reason: 'string' },
+    (f) => `cannot check whether ${f.path} is in use: ${f.reason}`,
+  ),
+  'calico.addresses_released': defineEvent(
+    'info',
+    { containerId: 'string', addresses: 'strings' },
+    (f) => `released ${f.addresses.join(', ') || 'the Calico records'} of the removed container ${f.containerId}`,
+  ),
+  'calico.collection_failed': defineFailure('warning', 'cannot collect leaked addresses, retrying'),
+  'disk.container_killed': defineEvent(
+    'error',
+    { containerId: 'string', writtenMib: 'number', freeMib: 'number' },
+    (f) => `only ${f.freeMib} MiB of disk space left: killed container ${f.containerId}, which wrote ${f.writtenMib} MiB outside /shared`,
+  ),
+  'host.resource_restored': defineEvent('warning', { resource: 'string' }, (f) => `restored ${f.resource}, which another program removed`),
+  'host.firewall_reopened': defineEvent(
+    'warning',
+    { chain: 'string' },
+    (f) => `reopened the firewall for the cluster's bridge: ${f.chain}`,
+  ),
+  'host.share_remounted': defineEvent('warning', { agent: 'string' }, (f) => `remounted the shared storage on ${f.agent}`),
+  'host.repair_failed': defineFailure('warning', 'cannot repair the host configuration, retrying'),
+};

@@ -1,0 +1,14 @@
+/** Certificates, key rotation and the network policy. */
+import { defineEvent, defineFailure } from './define.ts';
+
+const containers = { containers: 'number' } as const;
+
+export const securityEvents = {
+  'certificate.renewal_failed': defineFailure('warning', 'certificate renewal failed, retrying'),
+  'rotation.prepared': defineEvent('info', containers, (f) => `${f.containers} containers trust the old and the new keys`),
+  'rotation.switched': defineEvent('info', containers, (f) => `${f.containers} containers have certificates from the new authorities`),
+  'rotation.finished': defineEvent('info', containers, (f) => `${f.containers} containers no longer trust the old keys`),
+  'policy.enforced': defineEvent('info', {}, () => 'Calico isolates the containers from the control plane'),
+  'policy.open': defineEvent('warning', { services: 'strings' }, (f) => `open to containers: ${f.services.join(', ')}`),
+  'policy.check_failed': defineFailure('warning', 'cannot check the network policy'),
+};
