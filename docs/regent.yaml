@@ -13,8 +13,28 @@ nodes: 3
 # (a whole number from 1 to 9)
 agents: 3
 
+# CPUs per container
+# (a number from 0.1 to 64, at most three decimals)
+cpus: 0.5
+
+# MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on your own Mesos)
+# (256 to 1048576 MiB, such as 512 or 2G)
+#mem: MIB
+
+# the node image: a file for `up`, a name for `run`
+# (the path of an image archive, or an image name)
+#image: IMAGE
+
+# preinstalled packages; full adds numpy, pandas and matplotlib
+# (full or minimal)
+notebook: full
+
+# extra Python packages to build into the node image
+# (a pip requirements file)
+#requirements: FILE
+
 # address at which Jupyter is served
-# (an IPv4 address and a port, such as 127.0.0.1:8888)
+# (an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
 listen: 127.0.0.1:8888
 
 # serve Jupyter and the inspector over TLS; without tls-cert, `up` creates a certificate and a CA
@@ -38,7 +58,7 @@ insecure: false
 #host-names: NAME[,NAME]
 
 # other web origins that may call Jupyter with the user's session
-# (origins as browsers write them, separated by commas, such as https://hub.example.org)
+# (origins, separated by commas, such as https://hub.example.org)
 #allow-origin: ORIGIN[,ORIGIN]
 
 # reverse proxies whose X-Forwarded-Proto, -Host and -For headers are trusted
@@ -46,28 +66,8 @@ insecure: false
 #trusted-proxy: ADDRESS[,ADDRESS]
 
 # the Calico pool of container addresses
-# (an IPv4 network of 64 addresses or more that hosts may have, such as 10.60.0.0/16)
+# (a unicast IPv4 network from /8 to /26, such as 10.60.0.0/16)
 #pool: CIDR
-
-# CPUs per container
-# (a number from 0.1 to 64, at most three decimals)
-cpus: 0.5
-
-# MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on your own Mesos)
-# (a whole number from 256 to 1048576)
-#mem: MIB
-
-# the node image: a file for `up`, a name for `run`
-# (the path of an image archive, or an image name)
-#image: IMAGE
-
-# preinstalled packages; full adds numpy, pandas and matplotlib
-# (full or minimal)
-notebook: full
-
-# extra Python packages to build into the node image
-# (a file as `pip install -r` takes it)
-#requirements: FILE
 
 # Mesos masters (default: the embedded Mesos)
 # (http://host:port, a list of them, or zk://host:port,…/path)
@@ -90,7 +90,7 @@ notebook: full
 mesos-roles: ["*"]
 
 # Mesos containerizer (default: detected from the agents)
-# (docker, where Mesos' Docker executor joins CNI networks, or mesos)
+# (docker (if Mesos' Docker executor supports CNI) or mesos)
 #containerizer: KIND
 
 # directory with the Calico binaries (default: the embedded ones)
@@ -98,11 +98,11 @@ mesos-roles: ["*"]
 #calico-bin: DIR
 
 # etcd's heartbeat interval, in milliseconds; auto: a tenth of the election timeout
-# (auto, or a whole number from 5 to 5000)
+# (auto, or 5 to 5000 ms, such as 500 or 2s)
 heartbeat-ms: auto
 
 # etcd's election timeout in milliseconds, at least five heartbeats; auto derives it from stall-ms (see `status --verbose`)
-# (auto, or a whole number from 25 to 50000)
+# (auto, or 25 to 50000 ms, such as 500 or 2s)
 election-ms: auto
 
 # whether etcd syncs its writes to disk; auto does not, because a lost container is never restarted
@@ -110,7 +110,7 @@ election-ms: auto
 etcd-fsync: auto
 
 # size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)
-# (a whole number from 16 to 4096)
+# (16 to 4096 MiB, such as 512 or 2G)
 #etcd-quota: MIB
 
 # warm preloads Jupyter in every container (up to 140 MB) for fast failover; cold starts it on failover
@@ -118,7 +118,7 @@ etcd-fsync: auto
 standby: warm
 
 # when to force a new etcd cluster after most members have died: auto, if no user write can be lost; accept-loss, always; ask, only on `regent recover`
-# (auto, accept-loss or ask)
+# (auto, ask or accept-loss)
 on-quorum-loss: auto
 
 # number of standby daemons that can take over from the active one
@@ -134,7 +134,7 @@ masters: 1
 log-level: info
 
 # address of the inspector
-# (an IPv4 address and a port, 0 for any that is free, such as 127.0.0.1:7000; or off)
+# (off, or an IPv4 address or localhost, and a port (0 picks a free one), such as 127.0.0.1:7000)
 inspect: 127.0.0.1:0
 
 # allow sending events to the statecharts from the URL of `regent inspect --control`

@@ -31,6 +31,7 @@ export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings
 export function sourcesOf(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
+  { imageIsPath = false } = {},
 ): readonly GivenSource[] {
   const sources: GivenSource[] = [];
   const file = options['config'];
@@ -43,7 +44,7 @@ export function sourcesOf(
     place: (flag) => (options[camelCase(flag)] === false ? `--no-${flag}` : `--${flag}`),
     values: Object.fromEntries(settingSpecs.map(({ flag }) => [flag, optionText(options[camelCase(flag)])])),
   });
-  for (const { values } of sources) keepPathsWhole(values);
+  for (const { values } of sources) keepPathsWhole(values, imageIsPath);
   return sources;
 }
 
@@ -52,10 +53,11 @@ interface GivenSource extends SettingSource {
 }
 
 /** The daemon reads them in another folder. */
-function keepPathsWhole(values: GivenSource['values']): void {
+function keepPathsWhole(values: GivenSource['values'], imageIsPath: boolean): void {
   for (const { flag, isPath } of settingSpecs as readonly SettingSpec[]) {
     const given = values[flag];
-    if (isPath === true && given !== undefined && given !== '') values[flag] = resolve(given);
+    if (given !== undefined && given !== '' && (isPath?.(given) === true || (imageIsPath && flag === 'image')))
+      values[flag] = resolve(given);
   }
 }
 

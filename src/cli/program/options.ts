@@ -2,17 +2,10 @@
 import { Option, type Command } from 'commander';
 import { settingSpecs, type SettingsCommand } from '../../domain/settings.ts';
 
-const optionGroups: readonly (readonly [heading: string, flags: RegExp])[] = [
-  ['Cluster and image:', /^(name|nodes|agents|cpus|mem|image|notebook|requirements)$/],
-  ['Access and TLS:', /^(listen|tls.*|insecure|host-names|allow-origin|trusted-proxy)$/],
-  ['Mesos, Calico and storage:', /^(pool|mesos.*|containerizer|calico-bin|network.*|infra-etcd.*|key-file|storage)$/],
-  ['Monitoring:', /^(socket|log-level|inspect|allow-control)$/],
-];
-
 export function withSettings(command: Command, which: SettingsCommand): Command {
-  for (const { flag, placeholder, help, allowed, fallback, commands } of settingSpecs) {
-    if (!(commands as readonly string[]).includes(which)) continue;
-    command.optionsGroup(optionGroups.find(([, flags]) => flags.test(flag))?.[0] ?? 'Availability and etcd:');
+  for (const { flag, placeholder, help, allowed, fallback, commands, heading } of settingSpecs) {
+    if (!commands.includes(which)) continue;
+    command.optionsGroup(heading);
     const standard = fallback === undefined ? '' : ` (default ${String(fallback)})`;
     const option =
       placeholder === '' ? new Option(`--${flag}`, help) : new Option(`--${flag} <${placeholder}>`, `${help}: ${allowed}${standard}`);
@@ -20,7 +13,7 @@ export function withSettings(command: Command, which: SettingsCommand): Command 
     if (placeholder === '') command.option(`--no-${flag}`, `turn --${flag} off`);
   }
   command.optionsGroup('General options:').helpOption('-h, --help', 'show this help');
-  if (which !== 'run')
+  if (which === 'up' || which === 'rig')
     command
       .option('--reset', 'forget the settings saved by earlier runs; data and tokens are kept')
       .option('--unset <SETTING[,SETTING]>', 'forget these saved settings', (value, before?: string) =>

@@ -1,0 +1,68 @@
+/** Combines sources into validated settings. */
+import { UsageError } from '../errors.ts';
+import { whyNotPlain } from './addresses.ts';
+import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
+
+/** One place that settings come from; later ones override earlier ones. */
+export interface SettingSource {
+  /** Such as `--nodes`, `REGENT_NODES` or `regent.yaml, key nodes`. */
+  readonly place: (flag: string) => string;
+  /** Canonical text by flag name. */
+  readonly values: Readonly<Record<string, string | undefined>>;
+}
+
+/** @throws {UsageError} if the text is not a valid value */
+export function readSetting(
+  { read, allowed }: Pick<SettingSpec, 'read' | 'allowed'>,
+  given: string,
+  place: string,
+): Settings[keyof Settings] {
+  const value = read(given);
+  if (value === null) throw new UsageError(`${place}: "${given}" is not allowed`, { next: `Give ${allowed}.` });
+  return value;
+}
+
+/** Reads all sources in order; an invalid value is an error even if a later source overrides it. */
+export function readSettings(sources: readonly SettingSource[]): Settings {
+  const settings: Record<string, unknown> = {};
+  const places: Partial<Record<keyof Settings, string>> = {};
+  for (const spec of settingSpecs) {
+    const { key, flag, fallback } = spec;
+    settings[key] = fallback;
+    for (const source of sources) {
+      const given = source.values[flag];
+      if (given === undefined) continue;
+      settings[key] = readSetting(spec, given, source.place(flag));
+      places[key] = source.place(flag);
+    }
+  }
+  const result = settings as unknown as Settings;
+  const { heartbeatMs, electionMs } = result;
+  if (heartbeatMs !== 'auto' && electionMs !== 'auto' && electionMs < 5 * heartbeatMs) {
+    throw new UsageError(
+      `${places.electionMs ?? 'election-ms'}: an election timeout of ${electionMs} ms is less than five heartbeats of ${heartbeatMs} ms`,
+      {
+        next: 'Give election-ms at least five times heartbeat-ms (etcd refuses less).',
+      },
+    );
+  }
+  return result;
+}
+
+/**
+ * Refuses settings that would expose tokens and notebooks to other machines.
+ *
+ * @throws {UsageError} if Jupyter or the inspector would be served to them without TLS, or half of a certificate is given
+ */
+export function requireSafeAddresses({ listen, inspect, tls, tlsCert, tlsKey, insecure }: Settings): void {
+  if ((tlsCert === undefined) !== (tlsKey === undefined))
+    throw new UsageError('tls-cert and tls-key belong together, and one of them is missing', { next: 'Give both, or --tls alone.' });
+  if (tls || tlsCert !== undefined || insecure) return;
+  for (const [flag, address] of Object.entries({ listen, inspect })) {
+    const why = whyNotPlain(address);
+    if (why !== null)
+      throw new UsageError(`--${flag}: ${why}`, {
+        next: 'Give --tls, or --tls-cert and --tls-key; or keep 127.0.0.1 and use `ssh -L`; or, on a trusted network, give --insecure.',
+      });
+  }
+}

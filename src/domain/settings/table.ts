@@ -1,0 +1,15 @@
+/** All settings, in the order of `--help` and the reference. */
+import type { Setting } from './spec.ts';
+import { accessSettings } from './topics/access.ts';
+import { availabilitySettings } from './topics/availability.ts';
+import { clusterSettings } from './topics/cluster.ts';
+import { infrastructureSettings } from './topics/infrastructure.ts';
+import { monitoringSettings } from './topics/monitoring.ts';
+
+const table = [...clusterSettings, ...accessSettings, ...infrastructureSettings, ...availabilitySettings, ...monitoringSettings] as const;
+
+export type Settings = { readonly [S in (typeof table)[number] as S['key']]: S['fallback'] };
+
+export type SettingSpec = Setting<keyof Settings, Settings[keyof Settings]> & { readonly heading: string };
+
+export const settingSpecs: readonly SettingSpec[] = table;

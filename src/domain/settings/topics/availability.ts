@@ -1,0 +1,55 @@
+import { maxEtcdQuotaMib } from '../../etcd-limits.ts';
+import { quorumLossPolicies } from '../../quorum-recovery.ts';
+import { setting, topic } from '../spec.ts';
+import { mebibytes, milliseconds, oneOf, orWord, wholeNumber } from '../values.ts';
+
+export const availabilitySettings = topic('Availability and etcd:', [
+  setting('heartbeatMs', orWord('auto', milliseconds(5, 5_000)), {
+    help: "etcd's heartbeat interval, in milliseconds; auto: a tenth of the election timeout",
+    fallback: 'auto',
+    commands: ['up', 'run'],
+  }),
+  setting('electionMs', orWord('auto', milliseconds(25, 50_000)), {
+    help: "etcd's election timeout in milliseconds, at least five heartbeats; auto derives it from stall-ms (see `status --verbose`)",
+    fallback: 'auto',
+    commands: ['up', 'run'],
+  }),
+  setting('stallMs', milliseconds(0, 60_000), {
+    help: 'expected scheduling, disk or network stall on the agents, in milliseconds; `up` measures it',
+    commands: ['run'],
+  }),
+  setting('etcdFsync', oneOf('auto', 'always'), {
+    placeholder: 'WHEN',
+    help: 'whether etcd syncs its writes to disk; auto does not, because a lost container is never restarted',
+    fallback: 'auto',
+    commands: ['up', 'run'],
+  }),
+  setting('etcdQuota', mebibytes(16, maxEtcdQuotaMib), {
+    help: 'size of the keys in etcd above which it refuses puts, in MiB (default: an eighth of mem, at most 256)',
+    commands: ['up', 'run'],
+  }),
+  setting('standby', oneOf('warm', 'cold'), {
+    help: 'warm preloads Jupyter in every container (up to 140 MB) for fast failover; cold starts it on failover',
+    fallback: 'warm',
+    commands: ['up', 'run'],
+  }),
+  setting('onQuorumLoss', oneOf(...quorumLossPolicies), {
+    placeholder: 'WHAT',
+    help:
+      'when to force a new etcd cluster after most members have died: auto, if no user write can be lost; ' +
+      'accept-loss, always; ask, only on `regent recover`',
+    fallback: 'auto',
+    commands: ['up', 'run'],
+  }),
+  setting('standbys', wholeNumber(0, 2), {
+    help: 'number of standby daemons that can take over from the active one',
+    fallback: 0,
+    commands: ['up'],
+  }),
+  setting('masters', oneOf(1, 3), {
+    placeholder: 'N',
+    help: 'number of embedded Mesos masters; 3 installs ZooKeeper for their election',
+    fallback: 1,
+    commands: ['up'],
+  }),
+]);

@@ -1,0 +1,82 @@
+import { isPool } from '../../ipv4.ts';
+import { httpUrls, mesosMasters } from '../network-values.ts';
+import { setting, topic } from '../spec.ts';
+import { anyText, listOf, matching, offAliases, oneOf, path, withAliases } from '../values.ts';
+
+/** See "Roles" in the Apache Mesos documentation; `*` is the default role. */
+const roles = listOf(
+  (role) => role === '*' || role.split('/').every((part) => /^[^\s/*-][^\s/*]*$/.test(part) && part !== '.' && part !== '..'),
+);
+
+const distinctRoles: typeof roles = {
+  ...roles,
+  read: (text) => (new Set(text.split(',')).size === text.split(',').length ? roles.read(text) : null),
+};
+
+export const infrastructureSettings = topic('Mesos, Calico and storage:', [
+  setting('pool', matching(/^\d{1,3}(\.\d{1,3}){3}\/\d{1,2}$/, isPool), {
+    placeholder: 'CIDR',
+    help: 'the Calico pool of container addresses',
+    allowed: 'a unicast IPv4 network from /8 to /26, such as 10.60.0.0/16',
+    commands: ['up', 'rig'],
+  }),
+  setting('mesos', mesosMasters, { help: 'Mesos masters (default: the embedded Mesos)', commands: ['up', 'run', 'rig'] }),
+  setting('mesosPrincipal', matching(/^[^\s:]+$/), {
+    placeholder: 'NAME',
+    help: 'principal for framework authentication',
+    allowed: 'a name without spaces and colons',
+    commands: ['up', 'run'],
+  }),
+  setting('mesosSecretFile', path(), { help: "the principal's secret (mode 0600)", commands: ['up', 'run'] }),
+  setting('mesosCa', path(), { help: 'PEM CA certificate of Mesos masters that use TLS', commands: ['up', 'run'] }),
+  setting('mesosRoles', distinctRoles, {
+    placeholder: 'ROLE[,ROLE]',
+    help: 'Mesos roles to subscribe with; reserved resources are used first',
+    allowed: 'Mesos roles, separated by commas, such as * or web/staging',
+    fallback: ['*'],
+    commands: ['up', 'run'],
+  }),
+  setting('containerizer', oneOf('docker', 'mesos'), {
+    help: 'Mesos containerizer (default: detected from the agents)',
+    allowed: "docker (if Mesos' Docker executor supports CNI) or mesos",
+    commands: ['up', 'run'],
+  }),
+  setting('calicoBinDir', path('DIR'), {
+    flag: 'calico-bin',
+    help: 'directory with the Calico binaries (default: the embedded ones)',
+    allowed: 'a folder with calico, calico-ipam and calico-felix',
+    commands: ['up', 'rig'],
+  }),
+  setting('network', anyText, {
+    placeholder: 'NETWORK',
+    help: 'the Calico network that containers join',
+    allowed: 'the name of a CNI network',
+    commands: ['run'],
+  }),
+  setting('networkPolicy', withAliases(oneOf('write', 'check', 'off'), offAliases), {
+    help: 'write a Calico policy that isolates the containers, only check your own policies, or do neither',
+    fallback: 'write',
+    commands: ['run'],
+  }),
+  setting('infraEtcd', httpUrls, { help: 'etcd that stores the state of Calico and the daemon', commands: ['run', 'gateway'] }),
+  setting('infraEtcdCa', path(), {
+    help: 'PEM CA certificate of the infra etcd (default: the system trust store)',
+    commands: ['run', 'gateway'],
+  }),
+  setting('infraEtcdCert', path(), {
+    help: 'PEM client certificate for the infra etcd; reloaded when it changes',
+    commands: ['run', 'gateway'],
+  }),
+  setting('infraEtcdKey', path(), { help: "that certificate's private key, in PEM (mode 0600)", commands: ['run', 'gateway'] }),
+  setting('infraEtcdLogin', path(), {
+    help: 'a file with USER:PASSWORD (mode 0600), for an infra etcd with authentication',
+    commands: ['run', 'gateway'],
+  }),
+  setting('keyFile', path(), { help: "the key that the cluster's secrets are encrypted with (mode 0600)", commands: ['run', 'gateway'] }),
+  setting('storage', matching(/^\//), {
+    placeholder: 'PATH',
+    help: "the folder on each agent that holds the shared storage as `share`; an agent's attribute `storage` overrides it",
+    allowed: 'an absolute path',
+    commands: ['run'],
+  }),
+]);

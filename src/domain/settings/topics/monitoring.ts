@@ -1,0 +1,23 @@
+import { listenAddressOrFreePort } from '../network-values.ts';
+import { setting, topic } from '../spec.ts';
+import { onOff, oneOf, orWord, path, withAliases } from '../values.ts';
+
+export const monitoringSettings = topic('Monitoring:', [
+  setting('socket', path('PATH'), { help: "the UNIX socket of the daemon's API", commands: ['run', 'gateway'] }),
+  setting('logLevel', withAliases(oneOf<string>('fatal', 'error', 'warn', 'info', 'debug', 'trace'), { warning: 'warn' }), {
+    placeholder: 'LEVEL',
+    help: 'daemon log level',
+    fallback: 'info',
+    commands: ['up', 'run', 'gateway', 'apply'],
+  }),
+  setting('inspect', orWord('off', listenAddressOrFreePort), {
+    help: 'address of the inspector',
+    fallback: '127.0.0.1:0',
+    commands: ['up', 'run'],
+  }),
+  setting('allowControl', onOff, {
+    help: 'allow sending events to the statecharts from the URL of `regent inspect --control`',
+    fallback: false,
+    commands: ['up', 'run'],
+  }),
+]);
