@@ -1,6 +1,7 @@
 /** The command line. Each command is imported on demand, to keep start-up fast. */
 import { Command, CommanderError } from 'commander';
 import { UsageError } from '../domain/errors.ts';
+import { version, withCommandName } from '../installation.ts';
 import { leave } from './leave.ts';
 import { describeError, errorDocument, exitStatusOf, printable } from './output.ts';
 import { createAct } from './program/action.ts';
@@ -19,7 +20,7 @@ export function makeProgram(finish: (status: number) => void): Command {
   const act = createAct(finish);
   const program = new Command('regent')
     .description('An etcd cluster of Docker containers, launched through Mesos on a Calico network, with Jupyter on its leader.')
-    .version('0.1.0')
+    .version(version)
     .enablePositionalOptions()
     .configureHelp({ helpWidth: 110 })
     .addHelpText('after', '\nExample:\n  ./regent up && ./regent verify');
@@ -35,7 +36,10 @@ export function makeProgram(finish: (status: number) => void): Command {
 
   for (const command of [program, ...program.commands, ...program.commands.flatMap(({ commands }) => commands)]) {
     command.exitOverride();
-    command.configureOutput({ writeErr: (text) => void process.stderr.write(text) });
+    command.configureOutput({
+      writeOut: (text) => void process.stdout.write(withCommandName(text)),
+      writeErr: (text) => void process.stderr.write(withCommandName(text)),
+    });
     command.showHelpAfterError(`Run \`./${pathOf(command)} --help\` for usage.`);
   }
   return program;
@@ -59,7 +63,7 @@ export async function main(argv: readonly string[]): Promise<number> {
       if (argv.includes('--json')) process.stdout.write(errorDocument(new UsageError(error.message.replace(/^error: /, ''))));
       return 2;
     }
-    process.stderr.write(printable(describeError(error)));
+    process.stderr.write(printable(withCommandName(describeError(error))));
     return exitStatusOf(error);
   }
 }

@@ -1,4 +1,5 @@
 import { RegentError, wordsOf } from '../domain/errors.ts';
+import { withCommandName } from '../installation.ts';
 
 /** What a command may write to; injected, so that tests read it. What it writes may hold names and words of containers' users. */
 export interface Output {
@@ -38,8 +39,8 @@ export function createOutput(
   stderr: Stream = process.stderr,
 ): Output {
   return {
-    out: (text) => void stdout.write(printable(text, json)),
-    err: (text) => void stderr.write(printable(text)),
+    out: (text) => void stdout.write(printable(withCommandName(text), json)),
+    err: (text) => void stderr.write(printable(withCommandName(text))),
     move: (sequence) => void (sequence.startsWith('\r') ? stderr : stdout).write(sequence),
     json,
     quiet,

@@ -1,0 +1,21 @@
+/** The copy of Regent that this process runs from. */
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+export const installationRoot: string = dirname(import.meta.dirname);
+
+export const { version } = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
+
+/** The launcher writes this marker when it copies an npm package. A checkout has none. */
+export const isInstalled: boolean = existsSync(join(import.meta.dirname, '.installed'));
+
+/** What the user types to run Regent. */
+export const commandName: string = isInstalled ? 'regent' : './regent';
+
+/**
+ * Replaces `./regent` in the commands that a text suggests. Paths such as `./regent.yaml`, and user input, which starts with a double
+ * quote, stay unchanged.
+ */
+export function withCommandName(text: string, name: string = commandName): string {
+  return text.replace(/(?<=^ *|`|(?:Run:|&&|sudo) |[$<]\()\.\/regent(?= [a-z-]|`)/gm, name);
+}
