@@ -30,7 +30,9 @@ export interface AttachOptions extends Pick<InspectorOptions, 'tls' | 'hostNames
   readonly onTrouble: (message: string, error: unknown) => void;
 }
 
-export interface Inspector {
+export interface Inspector extends Pick<InspectorServer, 'setTokens' | 'setCertificate'> {
+  /** Redacts these values too from now on. */
+  addSecrets(secrets: readonly string[]): void;
   readonly feed: Feed;
   /** For `createActor(…, { inspect })`. */
   readonly inspect: (event: InspectionEvent) => void;
@@ -63,6 +65,13 @@ export function attachInspector({
 }: AttachOptions): Inspector {
   const hidden = [token, ...(control === null ? [] : [control.token]), ...secrets];
   const redactor = createRedactor(hidden, rewrite);
+  const foreignRedactor = createRedactor(hidden);
+  const addSecrets = (added: readonly string[]): void => {
+    redactor.addSecrets(added);
+    foreignRedactor.addSecrets(added);
+  };
+  let tokens: [token: string, controlToken: string | null] = [token, control?.token ?? null];
+  let { tls } = reached;
   const feed = createFeed({ clock, run, title: redactor.text(title), source, pack: deflated, ...(routine !== undefined && { routine }) });
   const told = new Set<string>();
   const tell = (message: string, error: unknown): void => {
@@ -94,13 +103,16 @@ export function attachInspector({
       server = await startInspector({
         feed,
         clock,
-        redactor: createRedactor(hidden),
+        redactor: foreignRedactor,
         host,
         port,
         ...reached,
         token,
         ...(control !== null && { control: { token: control.token, controls: await controlsFor(control.schemas) } }),
       });
+      // Either may have changed before or while the server started. No request has been read yet.
+      server.setTokens(...tokens);
+      if (tls !== undefined) server.setCertificate(tls);
       if (isClosed) await server.close();
       return server;
     } catch (error) {
@@ -115,6 +127,16 @@ export function attachInspector({
     inspect: watched.inspect,
     factsChanged: () => teller?.heard(null),
     serve,
+    addSecrets,
+    setTokens: (...next) => {
+      tokens = next;
+      addSecrets(next.filter((one) => one !== null));
+      server?.setTokens(...next);
+    },
+    setCertificate: (pair) => {
+      tls = pair;
+      server?.setCertificate(pair);
+    },
     address: () => (server === null ? null : server.url.replace(/\?.*$/, '')),
     close: async () => {
       isClosed = true;

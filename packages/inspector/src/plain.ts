@@ -42,6 +42,8 @@ export interface Redactor extends Plainer {
   readonly names: Plainer;
   /** The same redactor for a program that knows better which of its keys hold secrets. */
   readonly knowing: (keys: SecretKeys) => Redactor;
+  /** Redacts these values too from now on, also in the redactors that `knowing` returned. */
+  readonly addSecrets: (secrets: readonly string[]) => void;
 }
 
 /** Keys as they are written, whatever they sound like. */
@@ -55,7 +57,12 @@ export interface SecretKeys {
  * @param rewrite applied before redaction to every text that is not a name
  */
 export function createRedactor(secrets: readonly string[] = [], rewrite: (text: string) => string = (text) => text): Redactor {
-  const known = knownPattern(secrets);
+  const all = new Set(secrets);
+  let known = knownPattern(secrets);
+  const addSecrets = (added: readonly string[]): void => {
+    for (const secret of added) all.add(secret);
+    known = knownPattern([...all]);
+  };
   const withoutKnown = (text: string): string => (known === null ? text : text.replaceAll(known, redacted));
   const withoutLooks = (text: string): string =>
     text.length > shortestSecret && mayHide.test(text)
@@ -72,6 +79,7 @@ export function createRedactor(secrets: readonly string[] = [], rewrite: (text: 
     ...plainerOf((text) => cut(withoutLooks(withoutKnown(rewrite(text)))), secretKeys(keys)),
     names,
     knowing,
+    addSecrets,
   });
   return knowing({ hide: [], show: [] });
 }

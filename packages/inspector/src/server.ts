@@ -1,6 +1,6 @@
 /** The inspector's server: the page, the feed at a WebSocket, recordings. Bound to loopback unless it is told otherwise. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { createServer as createSecureServer } from 'node:https';
+import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Readable } from 'node:stream';
@@ -66,12 +66,16 @@ export interface InspectorServer {
   /** Answers what came to another server, under a path that this one has taken off. */
   readonly request: (request: IncomingMessage, response: ServerResponse) => void;
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+  /** Revokes the current tokens and their cookies, and disconnects all clients. Does nothing if the tokens are unchanged. */
+  setTokens(token: string, controlToken: string | null): void;
+  /** New connections get this certificate; open ones are not affected. */
+  setCertificate(tls: NonNullable<InspectorOptions['tls']>): void;
   close(): Promise<void>;
 }
 
 /** @throws what `listen` says, such as EADDRINUSE */
 export async function startInspector(options: InspectorOptions): Promise<InspectorServer> {
-  const { feed, host, token, tls, hostNames = [], command = ownCommand, printer = command } = options;
+  const { feed, host, tls, hostNames = [], command = ownCommand, printer = command } = options;
   const sockets = new WebSocketServer({ noServer: true, maxPayload: longestMessage, perMessageDeflate: false });
   const others = new WebSocketServer({ noServer: true, maxPayload: longestForeign, perMessageDeflate: false });
   const programs = createPrograms(feed, options.redactor, options.clock);
@@ -84,7 +88,9 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     });
   else await takePath(server, options.path);
   const port = options.path === undefined ? (server.address() as AddressInfo).port : options.port;
-  const access = createAccess(token, options.control?.token ?? null, port, hostNames, tls !== undefined);
+  let { token } = options;
+  let controlToken = options.control?.token ?? null;
+  let access = createAccess(token, controlToken, port, hostNames, tls !== undefined);
 
   server.on('error', () => {});
   server.on('request', (request, response) => {
@@ -206,10 +212,26 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const s = tls === undefined ? '' : 's';
   const authority = `${shown.includes(':') ? `[${shown}]` : shown}:${port}`;
   return {
-    url: `http${s}://${authority}/?token=${token}`,
+    get url() {
+      return `http${s}://${authority}/?token=${token}`;
+    },
     port,
-    programUrl: `ws${s}://${authority}/inspect/${token}`,
-    statelyUrl: `ws${s}://${authority}/stately/${token}`,
+    get programUrl() {
+      return `ws${s}://${authority}/inspect/${token}`;
+    },
+    get statelyUrl() {
+      return `ws${s}://${authority}/stately/${token}`;
+    },
+    setTokens: (next, nextControl) => {
+      if (next === token && nextControl === controlToken) return;
+      [token, controlToken] = [next, nextControl];
+      access = createAccess(token, controlToken, port, hostNames, tls !== undefined);
+      server.closeAllConnections();
+      for (const socket of [...sockets.clients, ...others.clients]) socket.terminate();
+    },
+    setCertificate: (pair) => {
+      if (server instanceof SecureServer) server.setSecureContext({ ...pair });
+    },
     watch: (url) => void watched.push(programs.watch(url)),
     request: (request, response) => void server.emit('request', request, response),
     upgrade: (request, socket, head) => void server.emit('upgrade', request, socket, head),
