@@ -16,7 +16,8 @@ const mayImport: Record<string, readonly string[]> = {
   composition: ['machines', 'actors', 'ports'],
   sim: ['ports', 'domain', 'composition'],
   embedded: ['protocols', 'clients'],
-  gateway: ['domain', 'protocols', 'clients'],
+  serving: ['domain'],
+  gateway: ['serving', 'domain', 'protocols', 'clients'],
   inspector: ['domain', 'protocols'],
   api: ['domain'],
   provision: ['adapters', 'domain'],
@@ -24,7 +25,7 @@ const mayImport: Record<string, readonly string[]> = {
   // Only the entry points of earlier releases.
   rig: ['local', 'provision'],
   acceptance: ['api', 'ports', 'adapters', 'machines', 'local', 'domain'],
-  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'ports', 'domain'],
+  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'serving', 'ports', 'domain'],
 };
 /** Room → rooms of which it may know the types. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'] };

@@ -39,6 +39,10 @@ export class Connections {
     this.#limits = limits;
   }
 
+  get size(): number {
+    return this.#open.size;
+  }
+
   admit(socket: Socket): void {
     const { remoteAddress: address } = socket;
     // Gone before it was looked at.

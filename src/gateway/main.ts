@@ -1,10 +1,11 @@
 /** The outside address: a program of its own, so that it serves while no daemon lives. */
 import { randomUUID, type KeyObject } from 'node:crypto';
-import { readFileSync, watchFile } from 'node:fs';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
 import { parseListen, whyNotPlain } from '../domain/settings.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
+import { serveMetrics } from '../serving/metrics-server.ts';
+import { TlsFiles } from '../serving/tls-files.ts';
 import { ExposureFollower } from './exposure-follower.ts';
 import { findLocalCluster } from './local-cluster.ts';
 import { Proxy } from './proxy.ts';
@@ -16,12 +17,11 @@ const usage = `usage: gateway --name NAME --etcd URL[,URL] --listen ADDRESS:PORT
   [--signer KEY --pool CIDR] (required unless \`up\` started the cluster on this machine)
   [--etcd-ca FILE] [--etcd-cert FILE --etcd-key FILE] [--etcd-login FILE]
   [--tls-cert FILE --tls-key FILE | --insecure] [--allow-origin ORIGIN[,ORIGIN]] [--trusted-proxy ADDRESS[,ADDRESS]] [--wait-ms 15000]
-  [--relay ADDRESS:PORT=PATH] [--max-waiting 1000] [--idle-ms 60000] [--max-of-address 1024] [--max-connections 3072] [--id ID]`;
+  [--relay ADDRESS:PORT=PATH] [--max-waiting 1000] [--idle-ms 60000] [--max-of-address 1024] [--max-connections 3072] [--id ID]
+  [--metrics-listen ADDRESS:PORT]`;
 
 /** Connections that the kernel keeps until they are looked at: beyond that it lets clients try again after a second or more. */
 const backlog = 2_048;
-/** How often certificates are looked at, which others renew. */
-const lookAtCertificateMs = 60_000;
 
 function refuse(why: string): never {
   process.stderr.write(`${usage}\n${why}\n`);
@@ -46,6 +46,7 @@ function parse() {
         insecure: { type: 'boolean', default: false },
         'allow-origin': { type: 'string' },
         'trusted-proxy': { type: 'string' },
+        'metrics-listen': { type: 'string' },
         relay: { type: 'string' },
         'wait-ms': { type: 'string', default: '15000' },
         'max-waiting': { type: 'string', default: '1000' },
@@ -109,28 +110,32 @@ const log = (event: string, detail: Readonly<Record<string, unknown>> = {}): voi
 const [relayed = '', relayPath = ''] = values.relay?.split(/=(.*)/s) ?? [];
 const relay = values.relay === undefined ? null : (parseListen(relayed) ?? refuse(`--relay: "${relayed}" is not an IPv4 address and port`));
 
-const readTls = () =>
-  certFile === undefined || keyFile === undefined ? null : { cert: readFileSync(certFile), key: readFileSync(keyFile) };
-const trusted = new Set(values['trusted-proxy']?.split(','));
+const { 'metrics-listen': metricsListen } = values;
+const metrics =
+  metricsListen === undefined
+    ? null
+    : (parseListen(metricsListen) ?? refuse(`--metrics-listen: "${metricsListen}" is not an IPv4 address and port`));
 
-function makeProxy(): Proxy {
+function readTls(): TlsFiles | null {
   try {
-    return new Proxy({
-      waitMs: wholeNumber('wait-ms'),
-      maxWaiting: wholeNumber('max-waiting'),
-      idleMs: wholeNumber('idle-ms'),
-      connections: { ofOneAddress: wholeNumber('max-of-address'), inAll: wholeNumber('max-connections') },
-      tls: readTls(),
-      origins: values['allow-origin']?.split(',') ?? [],
-      isTrustedProxy: (client) => trusted.has(client),
-      exposure: () => follower.exposure,
-    });
+    return certFile === undefined || keyFile === undefined ? null : new TlsFiles(certFile, keyFile);
   } catch (error) {
     return refuse(`--tls-cert, --tls-key: ${wordsOf(error)}`);
   }
 }
 
-const proxy = makeProxy();
+const tls = readTls();
+const trusted = new Set(values['trusted-proxy']?.split(','));
+const proxy: Proxy = new Proxy({
+  waitMs: wholeNumber('wait-ms'),
+  maxWaiting: wholeNumber('max-waiting'),
+  idleMs: wholeNumber('idle-ms'),
+  connections: { ofOneAddress: wholeNumber('max-of-address'), inAll: wholeNumber('max-connections') },
+  tls,
+  origins: values['allow-origin']?.split(',') ?? [],
+  isTrustedProxy: (client) => trusted.has(client),
+  exposure: () => follower.exposure,
+});
 const follower = new ExposureFollower({
   endpoints: {
     endpoints: (local?.options.etcd ?? etcd).split(','),
@@ -152,17 +157,14 @@ const follower = new ExposureFollower({
   },
 });
 
-/** Key and certificate are written one after the other: a pair that does not fit is tried again with the next change. */
-function renew(): void {
-  try {
-    proxy.renew(readTls());
-    log('the certificate was read again');
-  } catch (error) {
-    log('the certificate stays as it was', { error: wordsOf(error) });
-  }
-}
-for (const file of [certFile, keyFile]) if (file !== undefined) watchFile(file, { interval: lookAtCertificateMs }, renew);
-process.on('SIGHUP', renew);
+const tlsWatch = tls?.watch({
+  onReload: (pair) => {
+    proxy.renew(pair);
+    log('certificate reloaded');
+  },
+  onReject: (error) => log('new certificate rejected; the previous one stays in use', { error }),
+});
+process.on('SIGHUP', () => tlsWatch?.check());
 
 proxy.server.on('error', (error) => {
   process.stderr.write(`the gateway cannot listen at ${listen}: ${error.message}\n`);
@@ -174,6 +176,13 @@ proxy.server.listen({ port, host: address, backlog }, () => {
   follower.start();
 });
 if (relay !== null) startRelay({ ...relay, path: relayPath, log });
+if (metrics !== null)
+  serveMetrics({
+    address: metrics.address,
+    ports: [metrics.port],
+    scrape: async () => (await import('./metrics.ts')).gatewayMetrics(name, proxy, follower.exposure, tls),
+    onListenError: (error) => log('cannot serve metrics; retrying', { error }),
+  });
 
 process.on('SIGTERM', () => {
   proxy.server.close();

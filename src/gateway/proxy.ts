@@ -15,6 +15,8 @@ import {
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { Transform, type Duplex } from 'node:stream';
 import type { Exposure } from '../domain/exposure.ts';
+import { readinessPath, type Readiness } from '../domain/readiness.ts';
+import type { TlsFiles, TlsPair } from '../serving/tls-files.ts';
 import { foreign, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
 import { Exchanges, type Exchange } from './exchanges.ts';
@@ -31,11 +33,7 @@ import {
   tooLarge,
   type Asked,
 } from './headers.ts';
-
-export interface Tls {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-}
+import { createReadinessProbe } from './readiness.ts';
 
 export interface ProxyOptions {
   readonly waitMs: number;
@@ -43,8 +41,8 @@ export interface ProxyOptions {
   /** So long a client may let the gateway wait for more of a request, or for a place to put more of an answer. */
   readonly idleMs: number;
   readonly connections: Omit<ConnectionLimits, 'isExempt'>;
-  /** PEM; `null` for HTTP without TLS. */
-  readonly tls: Tls | null;
+  /** `null` for HTTP without TLS. */
+  readonly tls: Pick<TlsFiles, 'pair' | 'expiresMs'> | null;
   /** Origins beside Jupyter's own whose pages may use it. */
   readonly origins: readonly string[];
   readonly isTrustedProxy: (address: string) => boolean;
@@ -56,12 +54,15 @@ type Target = Extract<Exposure, { container: string }>;
 const connectTimeoutMs = 1_000;
 /** From a connection to the end of TLS' handshake. */
 const handshakeTimeoutMs = 10_000;
-const notYet = 'No Jupyter is exposed yet: the cluster is choosing its leader. Try again in a moment.\n';
+const notYet = 'Jupyter is unavailable: the cluster has no serving leader. Try again in a moment.\n';
 /** Asked twice they do the same as asked once, and without a body they can be asked again (RFC 9110, 9.2.2). */
 const repeatable = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 export class Proxy {
   readonly server: Server | SecureServer;
+  readonly readiness: () => Promise<Readiness>;
+  /** Completed responses by status class. */
+  readonly responses: Record<string, number> = { '2xx': 0, '3xx': 0, '4xx': 0, '5xx': 0 };
   readonly #options: ProxyOptions;
   readonly #waiting = new Set<() => void>();
   readonly #open = new Exchanges();
@@ -71,6 +72,7 @@ export class Proxy {
 
   constructor(options: ProxyOptions) {
     this.#options = options;
+    this.readiness = createReadinessProbe(options.exposure, () => options.tls?.expiresMs);
     this.#connections = new Connections({ ...options.connections, isExempt: options.isTrustedProxy });
     const serverOptions: ServerOptions = {
       maxHeaderSize: longestHead,
@@ -88,7 +90,7 @@ export class Proxy {
     this.server =
       options.tls === null
         ? createServer(serverOptions, serve)
-        : createSecureServer({ ...serverOptions, ...options.tls, handshakeTimeout: handshakeTimeoutMs }, serve);
+        : createSecureServer({ ...serverOptions, ...options.tls.pair, handshakeTimeout: handshakeTimeoutMs }, serve);
     this.server.timeout = options.idleMs;
     this.server.on('connection', (socket) => this.#connections.admit(socket));
     this.server.on('timeout', (socket) => {
@@ -115,13 +117,13 @@ export class Proxy {
     });
   }
 
-  /**
-   * New connections see this certificate.
-   *
-   * @throws where key and certificate do not fit
-   */
-  renew(tls: Tls | null): void {
-    if (tls !== null && 'setSecureContext' in this.server) this.server.setSecureContext({ ...tls });
+  /** New connections get this certificate; open ones are not affected. */
+  renew(tls: TlsPair): void {
+    if ('setSecureContext' in this.server) this.server.setSecureContext({ ...tls });
+  }
+
+  get connections(): number {
+    return this.#connections.size;
   }
 
   get waiting(): number {
@@ -174,6 +176,16 @@ export class Proxy {
       outgoing.end(body);
       return;
     }
+    if (incoming.url?.split('?', 1)[0] === readinessPath) {
+      const readiness = await this.readiness();
+      outgoing.writeHead(readiness.ready ? 200 : 503, { 'content-type': 'application/json', 'cache-control': 'no-store' });
+      outgoing.end(JSON.stringify(readiness));
+      return;
+    }
+    outgoing.once('finish', () => {
+      const statusClass = `${Math.floor(outgoing.statusCode / 100)}xx`;
+      this.responses[statusClass] = (this.responses[statusClass] ?? 0) + 1;
+    });
     const asked = askedOf(incoming, this.#options.isTrustedProxy);
     const fault = faultOf(incoming, asked, this.#options.origins);
     if (fault !== null) return refuse(incoming, outgoing, ...fault);
@@ -192,7 +204,7 @@ export class Proxy {
       if (outcome === 'done') return;
       const isRepeatable = outcome === 'unsent' || canRepeat(incoming, hasBody);
       if (!isRepeatable || performance.now() >= endMs)
-        return refuse(incoming, outgoing, 502, 'The Jupyter that served this request went away before it answered.\n');
+        return refuse(incoming, outgoing, 502, 'Jupyter stopped before it answered this request.\n');
       // A connection that was refused may be a Jupyter that is about to be moved: the same epoch is asked again after a moment.
       if (this.#target()?.epoch === target.epoch && !this.#open.isDraining) await new Promise((resolve) => setTimeout(resolve, 25));
       else after = target.epoch;
@@ -267,7 +279,7 @@ export class Proxy {
         } catch {
           // A status or header that HTTP does not know.
           answer.destroy();
-          refuse(incoming, outgoing, 502, 'Jupyter answered with something that is no HTTP.\n');
+          refuse(incoming, outgoing, 502, 'Jupyter sent an invalid HTTP response.\n');
           settle('done');
           return;
         }

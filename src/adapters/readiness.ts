@@ -1,0 +1,46 @@
+/** Asks a gateway whether users can work. */
+import { get as getPlain, type IncomingMessage } from 'node:http';
+import { get as getSecure } from 'node:https';
+import { text } from 'node:stream/consumers';
+import {
+  readinessOfJupyter,
+  readinessPath,
+  readinessTimeoutMs,
+  ready,
+  unready,
+  unreadyReasons,
+  type Readiness,
+} from '../domain/readiness.ts';
+
+const timeoutMs = readinessTimeoutMs + 2_000;
+
+/** Never rejects. */
+export async function probeGateway({
+  listen,
+  tlsCert,
+}: {
+  readonly listen: string;
+  readonly tlsCert?: string | undefined;
+}): Promise<Readiness> {
+  // No secret is sent, and the certificate file may differ from the certificate in use. The gateway reports its expiry itself.
+  const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
+  const [get, scheme] = tlsCert === undefined ? [getPlain, 'http'] : [getSecure, 'https'];
+  const ask = async (path: string): Promise<{ readonly status: number | undefined; readonly body: string }> => {
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
+      get(`${scheme}://${listen}${path}`, options, resolve).on('error', reject),
+    );
+    return { status: response.statusCode, body: await text(response) };
+  };
+  try {
+    // A gateway of an earlier release has only this route. It forwards the readiness probe to Jupyter.
+    const { state } = JSON.parse((await ask('/.regent/health')).body) as { readonly state?: unknown };
+    if (state !== 'open') return unready(state === 'closed' ? 'no_route' : 'gateway_unreachable');
+    const { status, body } = await ask(readinessPath);
+    if (status === 200) return ready;
+    if (status !== 503) return readinessOfJupyter(status ?? null);
+    const { reason } = JSON.parse(body) as { readonly reason?: unknown };
+    return unready(unreadyReasons.find((known) => known === reason) ?? 'gateway_unreachable');
+  } catch {
+    return unready('gateway_unreachable');
+  }
+}

@@ -1,0 +1,35 @@
+/** Whether users can work: open Jupyter, run cells and save. A degraded or paused cluster can still be ready. */
+
+/** Served by the gateway, which probes the same path of the routed Jupyter. */
+export const readinessPath = '/.regent/ready';
+
+/** How long the gateway waits for Jupyter. */
+export const readinessTimeoutMs = 3_000;
+
+const messages = {
+  quorum_lost: 'etcd has lost its quorum',
+  gateway_unreachable: 'the gateway is not responding',
+  certificate_expired: "the gateway's TLS certificate has expired",
+  no_route: 'the gateway has no route to Jupyter',
+  jupyter_unresponsive: 'Jupyter is not responding',
+  storage_unwritable: 'the shared storage is not writable',
+} as const;
+
+export type UnreadyReason = keyof typeof messages;
+export const unreadyReasons = Object.keys(messages) as readonly UnreadyReason[];
+
+export interface Readiness {
+  readonly ready: boolean;
+  readonly reason: UnreadyReason | null;
+  readonly message: string;
+}
+
+export const ready: Readiness = { ready: true, reason: null, message: 'ready' };
+export const unready = (reason: UnreadyReason): Readiness => ({ ready: false, reason, message: messages[reason] });
+
+/** @param status the HTTP status of Jupyter's answer to the probe; `null` if there was none */
+export function readinessOfJupyter(status: number | null): Readiness {
+  if (status === 507) return unready('storage_unwritable');
+  // Node images of earlier releases lack the route. Their 404 still shows that Jupyter responds.
+  return status === 204 || status === 404 ? ready : unready('jupyter_unresponsive');
+}

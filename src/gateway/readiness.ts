@@ -1,0 +1,35 @@
+/**
+ * The gateway's readiness probe. It needs no daemon, so it also works while the cluster is paused. A lost quorum shows here because Jupyter
+ * stops when its serving lease expires.
+ */
+import { get } from 'node:http';
+import type { Exposure } from '../domain/exposure.ts';
+import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/readiness.ts';
+import { sharedResult } from '../serving/shared-result.ts';
+
+const maxAgeMs = 1_000;
+
+/** Jupyter gets at most one probe per second, and none while nobody asks. */
+export function createReadinessProbe(route: () => Exposure, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
+  let current: { readonly epoch: number; readonly probe: () => Promise<number | null> } | undefined;
+  return async () => {
+    if (Date.now() > (certificateExpiresMs?.() ?? Number.POSITIVE_INFINITY)) return unready('certificate_expired');
+    const target = route();
+    if (target.container === null) return unready('no_route');
+    if (current?.epoch !== target.epoch)
+      current = { epoch: target.epoch, probe: sharedResult(() => probeJupyter(target.address, target.port), maxAgeMs) };
+    return readinessOfJupyter(await current.probe());
+  };
+}
+
+/** Uses a new connection, as a new user would. */
+function probeJupyter(host: string, port: number): Promise<number | null> {
+  return new Promise((resolve) => {
+    get({ host, port, path: readinessPath, agent: false, signal: AbortSignal.timeout(readinessTimeoutMs) }, (response) => {
+      resolve(response.statusCode ?? null);
+      response.destroy();
+    })
+      .on('error', () => resolve(null))
+      .on('close', () => resolve(null));
+  });
+}

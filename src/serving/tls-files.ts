@@ -1,0 +1,109 @@
+/** A server's certificate and key, reloaded when their files change. An unusable replacement leaves the current pair in use. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync, watch } from 'node:fs';
+import { dirname } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { wordsOf } from '../domain/errors.ts';
+
+/** PEM. */
+export interface TlsPair {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
+export interface TlsListener {
+  readonly onReload: (pair: TlsPair) => void;
+  /** Not repeated while the reason stays the same. */
+  readonly onReject: (reason: string) => void;
+}
+
+/** Time for a renewal tool to write both files. */
+const settleMs = 500;
+/** Covers changes that inotify misses: symlink targets, replaced directories and network file systems. */
+const recheckMs = 60_000;
+
+export class TlsFiles {
+  readonly #paths: readonly [cert: string, key: string];
+  #current: LoadedPair;
+
+  /** @throws if the files are unreadable or do not belong together */
+  constructor(certFile: string, keyFile: string) {
+    this.#paths = [certFile, keyFile];
+    this.#current = load(this.#read());
+  }
+
+  get pair(): TlsPair {
+    return this.#current.pair;
+  }
+
+  /** Of the certificate in use. */
+  get expiresMs(): number {
+    return this.#current.expiresMs;
+  }
+
+  watch({ onReload, onReject }: TlsListener): { readonly check: () => void; readonly stop: () => void } {
+    let rejection: string | null = null;
+    const check = (): void => {
+      try {
+        if (this.#reload()) onReload(this.pair);
+        rejection = null;
+      } catch (error) {
+        if (rejection !== wordsOf(error)) onReject(wordsOf(error));
+        rejection = wordsOf(error);
+      }
+    };
+    let pending: NodeJS.Timeout | undefined;
+    const schedule = (): void => {
+      pending ??= setTimeout(() => {
+        pending = undefined;
+        check();
+      }, settleMs);
+    };
+    const watchers = [...new Set(this.#paths.map((path) => dirname(path)))].flatMap((folder) => {
+      try {
+        return watch(folder, schedule).on('error', schedule);
+      } catch {
+        // The inotify limit is reached; the periodic check remains.
+        return [];
+      }
+    });
+    const timer = setInterval(check, recheckMs);
+    schedule();
+    return {
+      check,
+      stop: () => {
+        clearInterval(timer);
+        clearTimeout(pending);
+        for (const watcher of watchers) watcher.close();
+      },
+    };
+  }
+
+  #read(): TlsPair {
+    return { cert: readFileSync(this.#paths[0]), key: readFileSync(this.#paths[1]) };
+  }
+
+  #reload(): boolean {
+    const pair = this.#read();
+    if (pair.cert.equals(this.pair.cert) && pair.key.equals(this.pair.key)) return false;
+    const next = load(pair);
+    if (next.expiresMs <= Date.now()) throw new Error('the certificate has expired');
+    if (next.startsMs > Date.now()) throw new Error('the certificate is not valid yet');
+    this.#current = next;
+    return true;
+  }
+}
+
+interface LoadedPair {
+  readonly pair: TlsPair;
+  readonly startsMs: number;
+  readonly expiresMs: number;
+}
+
+function load(pair: TlsPair): LoadedPair {
+  createSecureContext({ ...pair });
+  // A secure context accepts a key of another algorithm than the certificate's, and then fails every handshake.
+  const certificate = new X509Certificate(pair.cert);
+  if (!certificate.checkPrivateKey(createPrivateKey(pair.key))) throw new Error('the key does not match the certificate');
+  return { pair, startsMs: certificate.validFromDate.getTime(), expiresMs: certificate.validToDate.getTime() };
+}
