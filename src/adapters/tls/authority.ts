@@ -18,6 +18,8 @@ export interface CertificateRequest extends Pick<CertificateContent, 'subject' |
   readonly uses: readonly ('server' | 'client')[];
   /** Milliseconds; as long as the authority's own where absent. */
   readonly livesMs?: number;
+  /** Postpones the whole validity period. Default: 0. */
+  readonly startsInMs?: number;
 }
 
 /** Clocks of several machines differ. */
@@ -37,7 +39,10 @@ export function makeTlsAuthority(subject: string, livesMs?: number): KeyedCertif
 }
 
 /** A certificate with a private key of its own. */
-export function issueCertificate(authority: KeyedCertificate, { subject, names, uses, livesMs }: CertificateRequest): KeyedCertificate {
+export function issueCertificate(
+  authority: KeyedCertificate,
+  { subject, names, uses, livesMs, startsInMs = 0 }: CertificateRequest,
+): KeyedCertificate {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = new X509Certificate(authority.certificate);
   const certificate = makeCertificate(
@@ -45,8 +50,8 @@ export function issueCertificate(authority: KeyedCertificate, { subject, names, 
       subject,
       publicKey,
       serial: randomBytes(16),
-      validAfter: fromNow(-skewMs),
-      validBefore: livesMs === undefined ? issuer.validToDate.toISOString() : fromNow(livesMs),
+      validAfter: fromNow(startsInMs - skewMs),
+      validBefore: livesMs === undefined ? issuer.validToDate.toISOString() : fromNow(startsInMs + livesMs),
       uses,
       ...(names !== undefined && { names }),
     },
