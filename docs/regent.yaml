@@ -133,6 +133,10 @@ masters: 1
 # (fatal, error, warn, info, debug or trace)
 log-level: info
 
+# address of the daemon's Prometheus metrics; the gateway uses the next port, and standby daemons those after it
+# (off, or an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
+#metrics: ADDRESS:PORT
+
 # address of the inspector
 # (off, or an IPv4 address or localhost, and a port (0 picks a free one), such as 127.0.0.1:7000)
 inspect: 127.0.0.1:0

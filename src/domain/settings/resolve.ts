@@ -1,5 +1,6 @@
 /** Combines sources into validated settings. */
 import { UsageError } from '../errors.ts';
+import { requireMetricsPorts } from '../metrics-ports.ts';
 import { whyNotPlain } from './addresses.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
 
@@ -54,7 +55,9 @@ export function readSettings(sources: readonly SettingSource[]): Settings {
  *
  * @throws {UsageError} if Jupyter or the inspector would be served to them without TLS, or half of a certificate is given
  */
-export function requireSafeAddresses({ listen, inspect, tls, tlsCert, tlsKey, insecure }: Settings): void {
+export function requireSafeAddresses(settings: Settings): void {
+  const { listen, inspect, tls, tlsCert, tlsKey, insecure } = settings;
+  requireMetricsPorts(settings);
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new UsageError('tls-cert and tls-key belong together, and one of them is missing', { next: 'Give both, or --tls alone.' });
   if (tls || tlsCert !== undefined || insecure) return;

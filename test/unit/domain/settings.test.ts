@@ -91,6 +91,7 @@ const good: Readonly<Record<string, readonly string[]>> = {
   mem: ['256', '257', '512', '1048576'],
   'heartbeat-ms': ['5', '6', 'auto', '100'],
   inspect: ['off', '127.0.0.1:0', '10.1.2.3:7000', '0.0.0.0:65535'],
+  metrics: ['off', '127.0.0.1:9750', '10.1.2.3:9100', '0.0.0.0:9200'],
   'allow-control': ['true', 'false', 'true', 'false'],
   tls: ['true', 'false', 'true', 'false'],
   insecure: ['true', 'false', 'true', 'false'],

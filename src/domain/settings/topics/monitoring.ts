@@ -1,6 +1,6 @@
-import { listenAddressOrFreePort } from '../network-values.ts';
+import { listenAddress, listenAddressOrFreePort } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
-import { onOff, oneOf, orWord, path, withAliases } from '../values.ts';
+import { listOf, onOff, oneOf, orWord, path, withAliases } from '../values.ts';
 
 export const monitoringSettings = topic('Monitoring:', [
   setting('socket', path('PATH'), { help: "the UNIX socket of the daemon's API", commands: ['run', 'gateway'] }),
@@ -10,6 +10,20 @@ export const monitoringSettings = topic('Monitoring:', [
     fallback: 'info',
     commands: ['up', 'run', 'gateway', 'apply'],
   }),
+  setting('metrics', orWord('off', listenAddress), {
+    help: "address of the daemon's Prometheus metrics; the gateway uses the next port, and standby daemons those after it",
+    commands: ['up', 'run', 'gateway'],
+  }),
+  setting(
+    'storageBricks',
+    listOf((folder) => folder.startsWith('/')),
+    {
+      placeholder: 'DIR[,DIR]',
+      allowed: 'absolute paths, separated by commas',
+      help: "the share's GlusterFS bricks on this host, for the heal metric",
+      commands: ['run'],
+    },
+  ),
   setting('inspect', orWord('off', listenAddressOrFreePort), {
     help: 'address of the inspector',
     fallback: '127.0.0.1:0',
