@@ -1310,17 +1310,17 @@ export const mutants: readonly Mutant[] = [
     'isRenamed: () => false,',
   ),
   outward(
-    'adapters/ssh/node-shell',
+    'adapters/ssh/jupyter',
     'jupyter-by-its-word',
     'a Jupyter counts as started that does not answer over HTTP',
     'if (status === 200) return;',
     'if (status !== undefined) return;',
   ),
   outward(
-    'adapters/ssh/node-shell',
+    'adapters/ssh/health',
     'stray-jupyter-serves',
     'a Jupyter that serves where it may not is left alone',
-    "if (!mayServe && standby === 'warm' && (await lookAtStandby(node, signal)) === 'serving') await endJupyter(node, signal);",
+    "if (jupyter === 'up' && (await jupyterMode(pool, node, signal)) === 'serving') await stopJupyter(pool, node, signal);",
     '',
   ),
 ];

@@ -37,7 +37,7 @@ export interface SshConnection {
   close(): void;
 }
 
-const next = 'Look whether the container runs: `./regent status`.';
+const next = 'Check that the container is running: `./regent status`.';
 
 /** What a container says is its user's to choose. An answer longer than this many characters is none, and a longer line is left out. */
 const longestAnswer = 1024 * 1024;
@@ -87,7 +87,7 @@ export function connect(options: SshOptions): Promise<SshConnection> {
       const changed = seen !== '' && options.fingerprint !== null && seen !== options.fingerprint;
       fail(
         changed
-          ? new RegentError('REGENT_HOST_KEY_CHANGED', `another host than the pinned one answers at ${options.host}`, { next })
+          ? new RegentError('REGENT_HOST_KEY_CHANGED', `the host key of ${options.host} differs from the pinned one`, { next })
           : new RegentError('REGENT_NODE_UNREACHABLE', `no SSH connection with ${options.host}: ${error.message}`, { cause: error, next }),
       );
     });

@@ -3,9 +3,8 @@ import { RegentError } from '../../domain/errors.ts';
 import { clientUrlOf, peerUrlOf } from '../../domain/membership.ts';
 import type { EtcdSeed, Snapshot } from '../../domain/snapshots.ts';
 import type { EtcdStart, Node, NodeShell } from '../../ports/node-shell.ts';
-
-/** Runs a script as root and returns its output; rejects if it fails. */
-type Run = (node: Node, what: string, script: string, signal: AbortSignal, stdin?: string) => Promise<string>;
+import type { ConnectionPool } from './pool.ts';
+import { script } from './scripts.ts';
 
 type EtcdCommands = Pick<NodeShell, 'startEtcd' | 'rebuildEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'>;
 
@@ -23,27 +22,29 @@ const mib = 1024 ** 2;
 /** Between Regent's quota and etcd's own: more than clients can write between two checks. */
 const quotaHeadroomMib = 2048;
 
-export function etcdMemberCommands(run: Run, snapshotKey: string): EtcdCommands {
+export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): EtcdCommands {
   /** All initial members of a cluster derive their first revision from the same time. */
   let formation = { token: '', atMs: 0 };
   const snapshots = (node: Node, what: string, command: string, signal: AbortSignal): Promise<string> =>
-    run(node, what, `${python}/regent_snapshot.py ${command}`, signal, `${snapshotKey}\n`);
+    pool.run(node, what, `${python}/regent_snapshot.py ${command}`, signal, `${snapshotKey}\n`);
 
   return {
     async startEtcd(node, start, signal) {
       const isInitial = start.initialClusterState === 'new';
       if (isInitial && formation.token !== start.clusterToken) formation = { token: start.clusterToken, atMs: Date.now() };
-      const script = startScript(isInitial ? seedScript(formation.atMs) : '');
-      const report = await run(node, 'starting etcd', script, signal, `${snapshotKey}\n${etcdEnvironment(node, start)}`);
+      const command = isInitial ? script('start-etcd', String(formation.atMs)) : script('start-etcd');
+      const report = await pool.run(node, 'starting etcd', command, signal, `${snapshotKey}\n${etcdEnvironment(node, start)}`);
       return report.trim() === '' ? null : (JSON.parse(report) as EtcdSeed);
     },
 
     async rebuildEtcd(node, signal) {
-      return (await run(node, 'making etcd the only member', rebuildEtcd, signal)).trim();
+      return (await pool.run(node, 'making etcd the only member', script('force-new-cluster'), signal)).trim();
     },
 
     async readEtcdUsage(node, signal) {
-      const usage = (await run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, signal)).trim();
+      const usage = (
+        await pool.run(node, 'reading the usage record of etcd', `timeout 8 ${python}/regent_etcd_usage.py; true`, signal)
+      ).trim();
       return usage === 'used' || usage === 'unused' ? usage : 'unknown';
     },
 
@@ -53,7 +54,7 @@ export function etcdMemberCommands(run: Run, snapshotKey: string): EtcdCommands 
 
     async saveSnapshot(node, { isUndo }, signal) {
       // A linearizable read makes the member catch up. Without a quorum, what it has is still worth saving.
-      await run(node, 'reading from etcd', 'etcdctl --command-timeout=2s get /regent/serves >/dev/null 2>&1; true', signal);
+      await pool.run(node, 'reading from etcd', 'etcdctl --command-timeout=2s get /regent/serves >/dev/null 2>&1; true', signal);
       const command = `save ${snapshotsKept}${isUndo ? ' undo' : ''}`;
       return JSON.parse(await snapshots(node, 'taking a snapshot of etcd', command, signal)) as readonly Snapshot[];
     },
@@ -64,43 +65,6 @@ export function etcdMemberCommands(run: Run, snapshotKey: string): EtcdCommands 
     },
   };
 }
-
-/**
- * Held while a member of etcd becomes the only one: whatever starts etcd meanwhile would end its container, or start it as it was. All
- * others share it, so that none of them is taken for such an order.
- */
-export const rebuildingLock = '/run/regent/rebuilding';
-
-/** etcd.env appears only after the data is in place, because a health check starts any etcd that has one. */
-const startScript = (seed: string): string => `set -e; exec 8> /run/regent/starting-etcd; flock 8; cd /etc/regent
-read -r key; cat > etcd.env.new
-${seed}
-if cmp -s etcd.env.new etcd.env && sv status etcd | grep -q ^run:; then exit; fi
-mv etcd.env.new etcd.env; flock -s ${rebuildingLock} sv up etcd >&2`;
-
-/** Images of earlier releases lack the program and start empty. */
-const seedScript = (atMs: number): string => `seed=/usr/lib/regent/seed-etcd; [ ! -x $seed ] || echo "$key" | $seed ${atMs}`;
-
-/**
- * Restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script does the work when it
- * finds the order file. Until etcd leads, runit runs it `once`: a failed start must not stop the container, which holds the only copy.
- * A concurrent call waits for this one, and changes nothing if etcd leads by then.
- *
- * etcd gets SIGTERM before SIGKILL: its latest commit index is in memory, and `--force-new-cluster` discards entries that are not known to
- * be committed (etcd pull request 20055).
- */
-const rebuildEtcd = `leads() { now=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null |
-  sed -n 's/^"Revision" : //p' | grep .) && { cat /run/regent/survivor-revision 2>/dev/null || echo $now; }; }
-runs() { sv status etcd | grep -q ^run:; }
-exec 9> ${rebuildingLock}; flock -n 9 || { flock 9; leads && exit; }
-order=/run/regent/force-new-cluster; touch $order; trap 'rm -f $order' EXIT
-ends() { for k in $(seq 200); do [ -e $order ] || return 0; sv status etcd | grep -q ^down: && return; sleep 0.02; done; false; }
-sv down etcd; ends || { sv kill etcd; ends; }; sv once etcd
-for k in $(seq 15); do
-  sleep 0.1; while ! ss -Hltn 'sport = 2379' | grep -q . && runs; do sleep 0.05; done
-  revision=$(leads) && sv up etcd && echo $revision && exit; runs || break
-done
-echo 'it does not lead' >&2; exit 1`;
 
 function etcdEnvironment(node: Node, start: EtcdStart): string {
   const variables: Readonly<Record<string, string | number>> = {

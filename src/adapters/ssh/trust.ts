@@ -20,14 +20,14 @@ export interface Given {
   readonly atMs: number;
 }
 
-export interface TrustFile {
+interface TrustFile {
   readonly path: (typeof trustFiles)[number];
   readonly text: string;
   readonly mode: string;
 }
 
 export interface Trust {
-  /** @param keys what `readKeys` wrote */
+  /** @param keys the output of read-keys.sh */
   filesFor(node: Node, keys: string): readonly TrustFile[];
   /** The one file of them that says how the container is called now. */
   hostCertificate(node: Node, keys: string): TrustFile;
@@ -51,11 +51,6 @@ export const trustFiles = [
 
 /** Both sshd and ssh read it at each login; the image has an empty one. */
 export const revocationFile = '/etc/ssh/regent_revoked_keys';
-
-/** Three lines. The last is from the user's own folder: it may hold anything. */
-export const readKeys =
-  'head -qn 1 /etc/ssh/ssh_host_ed25519_key.pub /root/.ssh/id_ed25519.pub && { chpst -u regent:regent timeout 2 head -n 1 ' +
-  '/home/regent/.ssh/id_ed25519.pub || true; }';
 
 /** Long before the certificates end: a daemon that is away for less than the rest is not missed. */
 const renewedAfterMs = certificateLivesMs / 2;

@@ -1,0 +1,55 @@
+#!/bin/bash
+# check-services keep|up|down FILE…: checks and repairs sshd and etcd, sets Jupyter's state, and requires each FILE to have content.
+# Prints etcd's CPU wait, if the image can measure it.
+fail() {
+  echo "$1" >&2
+  exit 1
+}
+
+# Needs no quorum. A stopped etcd is started, and must pass a later check.
+check_etcd() {
+  [ -e /etc/regent/etcd.env ] || return 0
+  if [[ $(sv status etcd) != run:* ]]; then
+    flock -sn /run/regent/rebuilding sv up etcd
+    fail 'etcd did not run'
+  fi
+  status=$(timeout 4 etcdctl --command-timeout=3s --write-out=json endpoint status 2>/dev/null) || fail 'etcd does not answer'
+  [[ $status == *'"leader":'[1-9]* ]] || has_leader=no
+}
+
+set_jupyter() {
+  case $1 in
+    up)
+      . ./jupyter-service.sh
+      ;;
+    down) sv down jupyter ;;
+  esac
+}
+
+# shellcheck disable=SC2016 # The inner shell expands it.
+sshd_greets() { timeout 3 bash --norc -c 'read -r banner </dev/tcp/127.0.0.1/22 && [[ $banner == SSH-* ]]' 2>/dev/null; }
+
+# sshd can serve open connections while it accepts no new ones. It also stops listening briefly when it reloads.
+check_sshd() {
+  sshd_greets && return
+  sleep 0.3
+  sshd_greets && return
+  sv -w 2 force-restart sshd
+  for _ in {1..8}; do
+    sshd_greets && return
+    sleep 0.25
+  done
+  fail 'sshd does not answer'
+}
+
+has_leader=yes
+{
+  sv up sshd
+  for file in "${@:2}"; do [ -s "$file" ] || fail "$file is gone"; done
+  check_etcd
+  set_jupyter "$1"
+  check_sshd
+} >/dev/null
+# Checked last: all members may have lost their leader, and the repairs above must still happen.
+[ $has_leader = yes ] || fail 'its etcd follows no leader'
+/usr/lib/regent/etcd-waits 2>/dev/null || true

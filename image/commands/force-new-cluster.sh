@@ -1,0 +1,44 @@
+#!/bin/bash
+# Restarts etcd as the only member of a new cluster, and prints the last revision that it held. etcd's `run` script does the work when it
+# finds the request file.
+request=/run/regent/force-new-cluster
+
+# Prints the revision if the member answers a linearizable read.
+leads() {
+  current=$(etcdctl --command-timeout=1s get /regent/serves -w fields 2>/dev/null | sed -n 's/^"Revision" : //p' | grep .) || return
+  cat /run/regent/survivor-revision 2>/dev/null || echo "$current"
+}
+
+runs() { [[ $(sv status etcd) == run:* ]]; }
+
+await_exit() {
+  for _ in {1..200}; do
+    if [ ! -e $request ] || [[ $(sv status etcd) == down:* ]]; then return 0; fi
+    sleep 0.02
+  done
+  false
+}
+
+# Everything else that starts etcd takes this lock shared. A concurrent call waits, and changes nothing if etcd leads by then.
+exec 9> /run/regent/rebuilding
+if ! flock -n 9; then
+  flock 9
+  leads && exit
+fi
+touch $request
+trap 'rm -f $request' EXIT
+
+# SIGTERM first: the latest commit index is in memory, and --force-new-cluster discards entries that are not known to be committed
+# (etcd pull request 20055).
+sv down etcd
+await_exit || { sv kill etcd; await_exit; }
+# `once` until it leads: a failed start must not stop the container, which holds the only copy.
+sv once etcd
+for _ in {1..15}; do
+  sleep 0.1
+  while ! ss -Hltn 'sport = 2379' | grep -q . && runs; do sleep 0.05; done
+  revision=$(leads) && sv up etcd && echo "$revision" && exit
+  runs || break
+done
+echo 'it does not lead' >&2
+exit 1

@@ -1,0 +1,15 @@
+#!/bin/bash
+# start-etcd [FORMED_AT_MS]: reads the snapshot key (one line), then etcd's environment. With an argument, seeds an initial member.
+set -e
+exec 8> /run/regent/starting-etcd
+flock 8
+cd /etc/regent
+read -r key
+# etcd.env appears only after the data is in place, because a health check starts any etcd that has one.
+cat > etcd.env.new
+# Images of earlier releases lack this program and start empty.
+seed=/usr/lib/regent/seed-etcd
+if [ $# -gt 0 ] && [ -x $seed ]; then echo "$key" | $seed "$1"; fi
+if cmp -s etcd.env.new etcd.env && [[ $(sv status etcd) == run:* ]]; then exit 0; fi
+mv etcd.env.new etcd.env
+flock -s /run/regent/rebuilding sv up etcd >&2

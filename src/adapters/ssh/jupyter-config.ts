@@ -1,0 +1,46 @@
+/** The files that configure Jupyter in a container. */
+import { jupyterPort } from '../../domain/exposure.ts';
+import type { Node } from '../../ports/node-shell.ts';
+import type { NodeFile } from './credentials.ts';
+
+export interface JupyterOptions {
+  /** Token of Jupyter's REST API and pages. */
+  readonly jupyterToken: string;
+  /** The same in all containers, so that a browser's session survives a failover. */
+  readonly cookieSecret: string;
+  /** Other origins whose pages may use Jupyter. Default: none. */
+  readonly allowedOrigins?: readonly string[];
+}
+
+export const jupyterFiles = {
+  cookieSecret: '/etc/regent/jupyter_cookie_secret',
+  config: '/etc/regent/jupyter_server_config.json',
+} as const;
+
+export function jupyterConfigFiles(node: Node, { jupyterToken, cookieSecret, allowedOrigins = [] }: JupyterOptions): readonly NodeFile[] {
+  return [
+    { path: jupyterFiles.cookieSecret, text: cookieSecret, mode: '600', owner: 'regent' },
+    { path: jupyterFiles.config, text: jupyterConfig(node.address, jupyterToken, allowedOrigins), mode: '600', owner: 'regent' },
+  ];
+}
+
+function jupyterConfig(address: string, token: string, allowedOrigins: readonly string[]): string {
+  return JSON.stringify({
+    ServerApp: {
+      ip: address,
+      port: jupyterPort,
+      port_retries: 0,
+      // Its real path, not /shared: Jupyter refuses to serve a file whose path resolves to outside of its root.
+      root_dir: '/mnt/regent/share/notebooks',
+      allow_remote_access: true,
+      cookie_secret_file: jupyterFiles.cookieSecret,
+      // The origin of the gateway's address is always allowed.
+      ...(allowedOrigins.length > 0 && {
+        allow_origin_pat: allowedOrigins.map((origin) => origin.replaceAll('.', '\\.')).join('|'),
+        allow_credentials: true,
+      }),
+    },
+    IdentityProvider: { token },
+    LabApp: { workspaces_dir: '/shared/.jupyter/workspaces', user_settings_dir: '/shared/.jupyter/user-settings' },
+  });
+}

@@ -1,0 +1,109 @@
+/** Starts, stops and probes a container's Jupyter. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { request } from 'undici';
+import { jupyterPort } from '../../domain/exposure.ts';
+import { lastWords, type Death } from '../../domain/last-words.ts';
+import type { Node, NodeShell } from '../../ports/node-shell.ts';
+import type { Credentials } from './credentials.ts';
+import type { JupyterOptions } from './jupyter-config.ts';
+import { lastLine, printable } from './output.ts';
+import type { ConnectionPool } from './pool.ts';
+import { script } from './scripts.ts';
+
+type JupyterCommands = Pick<NodeShell, 'startJupyter' | 'stopJupyter' | 'lookAtJupyter' | 'explainJupyter'>;
+
+/** Served by regent_standby.py. */
+const controlSocket = '/run/regent/jupyter/control';
+/** A loaded Jupyter replies within milliseconds; one that is still loading does not. */
+const controlTimeoutMs = 500;
+const pollEveryMs = 25;
+const restartEveryMs = 1_000;
+const storageTimeoutS = 4;
+
+/** Resolves once Jupyter has loaded and replied, or to `null` if nothing listens. */
+async function control(pool: ConnectionPool, node: Node, command: 'look' | 'serve' | 'end', signal: AbortSignal): Promise<string | null> {
+  const connection = await pool.connection(node, signal);
+  return connection.ask(controlSocket, command, signal);
+}
+
+/** `warm` or `serving`; `null` if Jupyter is down or still loading. */
+export function jupyterMode(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<string | null> {
+  const timeout = AbortSignal.timeout(controlTimeoutMs);
+  return control(pool, node, 'look', AbortSignal.any([signal, timeout])).catch((error: unknown) => {
+    if (timeout.aborted && !signal.aborted) return null;
+    throw error;
+  });
+}
+
+/** Asks Jupyter to exit, and falls back to its supervisor. */
+export async function stopJupyter(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<void> {
+  const reply = await control(pool, node, 'end', AbortSignal.any([signal, AbortSignal.timeout(controlTimeoutMs)])).catch(() => null);
+  if (reply !== 'ended') await pool.run(node, 'stopping Jupyter', script('stop-jupyter'), signal);
+}
+
+export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, options: JupyterOptions): JupyterCommands {
+  return {
+    async startJupyter(node, signal) {
+      let startedMs = Number.NEGATIVE_INFINITY;
+      for (;;) {
+        const reply = await control(pool, node, 'serve', signal);
+        if (reply !== null && reply !== '') {
+          const status = await httpStatus(node.address, options.jupyterToken);
+          if (status === 200) return;
+          // A Jupyter that loaded a corrupt configuration never recovers.
+          if ((await credentials.repair(node, signal)) || status !== null || reply !== 'serving') await stopJupyter(pool, node, signal);
+        }
+        signal.throwIfAborted();
+        if (performance.now() - startedMs >= restartEveryMs) {
+          await pool.run(node, 'starting Jupyter', script('jupyter-service', 'up'), signal);
+          startedMs = performance.now();
+        }
+        // The next attempt reports a cancellation.
+        await delay(pollEveryMs, undefined, { signal }).catch(() => undefined);
+      }
+    },
+
+    stopJupyter: (node, signal) => stopJupyter(pool, node, signal),
+
+    async lookAtJupyter(node, signal) {
+      if ((await httpStatus(node.address, options.jupyterToken)) === 200) return 'answers';
+      if ((await jupyterMode(pool, node, signal)) === 'warm') return 'down';
+      const status = await pool.run(node, 'checking Jupyter', script('jupyter-service', 'status'), signal);
+      return status.startsWith('down:') ? 'down' : 'silent';
+    },
+
+    async explainJupyter(node, signal) {
+      const connection = await pool.connection(node, signal);
+      const storage = await connection.run(script('probe-storage', 'timeout', String(storageTimeoutS)), { signal });
+      if (storage.exitCode !== 0) return { isStorage: true, words: lastLine(storage.stderr) || 'it does not answer in time' };
+      const { stdout } = await connection.run(script('jupyter-log'), { signal });
+      const [exit = '', ...log] = stdout.split('\n');
+      return { isStorage: false, words: printable(lastWords(log.join('\n'), parseDeath(exit)), 400) };
+    },
+  };
+}
+
+/** `null` if there is no response. Avoids /api/status, which queries the kernels and fails while one starts or exits. */
+async function httpStatus(address: string, token: string): Promise<number | null> {
+  try {
+    const { statusCode, body } = await request(`http://${address}:${jupyterPort}/api/me`, {
+      headers: { authorization: `token ${token}` },
+      headersTimeout: 2_000,
+      bodyTimeout: 2_000,
+      signal: AbortSignal.timeout(2_500),
+    });
+    await body.dump();
+    return statusCode;
+  } catch {
+    return null;
+  }
+}
+
+function parseDeath(line: string): Death | null {
+  try {
+    const { exitCode, signal } = JSON.parse(line) as Partial<Death>;
+    return { exitCode: exitCode ?? null, signal: signal ?? null };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,58 @@
+/** Follows the reports of a container's supervisor. */
+import { wordsOf } from '../../domain/errors.ts';
+import { clientUrlOf } from '../../domain/membership.ts';
+import type { Node, NodeEvent } from '../../ports/node-shell.ts';
+import { hasEnded } from '../listener.ts';
+import { printable } from './output.ts';
+import type { ConnectionPool } from './pool.ts';
+import { script } from './scripts.ts';
+
+/** A killed process keeps its port open for some tens of milliseconds. */
+const etcdExitTimeoutMs = 400;
+const kernelMark = 'kernel ';
+
+export function watchReports(pool: ConnectionPool, node: Node, onEvent: (event: NodeEvent) => void): { stop(): void } {
+  const controller = new AbortController();
+  let following: { stop(): void } | undefined;
+  /** A container that is killed breaks its connections at once, long before Mesos reports it. */
+  const reportDisconnect = async (why: string): Promise<void> => {
+    const hasDied = await hasEnded(node.address, Number(new URL(clientUrlOf(node.address)).port), etcdExitTimeoutMs);
+    if (controller.signal.aborted) return;
+    if (hasDied) onEvent({ kind: 'died', service: 'etcd', wanted: false });
+    onEvent({ kind: 'disconnected', why });
+  };
+  pool.connection(node, controller.signal).then(
+    (connection) => {
+      if (controller.signal.aborted) return;
+      following = connection.follow(
+        script('follow-reports', kernelMark),
+        (line) => {
+          const event = parseEvent(line);
+          if (event !== null) onEvent(event);
+        },
+        (why) => void reportDisconnect(why),
+      );
+    },
+    (error: unknown) => onEvent({ kind: 'disconnected', why: wordsOf(error) }),
+  );
+  return {
+    stop() {
+      controller.abort();
+      following?.stop();
+    },
+  };
+}
+
+function parseEvent(line: string): NodeEvent | null {
+  try {
+    if (line.startsWith(kernelMark)) {
+      const { kernelOf, outOfMemory } = JSON.parse(line.slice(kernelMark.length)) as { kernelOf?: unknown; outOfMemory?: unknown };
+      if (typeof kernelOf !== 'string') return null;
+      return { kind: 'kernelEnded', notebook: printable(kernelOf), outOfMemory: typeof outOfMemory === 'boolean' ? outOfMemory : null };
+    }
+    const { service, wanted } = JSON.parse(line) as { service: string; wanted: boolean };
+    return { kind: 'died', service, wanted: !wanted };
+  } catch {
+    return null;
+  }
+}
