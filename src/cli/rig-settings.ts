@@ -1,21 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { memoryByDefault, type Settings } from '../domain/settings.ts';
+import { embeddedCalico, isEmbeddedCalico } from '../provision/calico.ts';
 import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from '../provision/image/image.ts';
+import { keptArchive } from '../local/image-archives.ts';
 import { withLock } from '../local/lock.ts';
 import type { Phase } from '../local/phase.ts';
 import type { SavedSettings } from '../local/saved-settings.ts';
 import type { RigSettings } from '../local/settings.ts';
-
-/** Root of the checkout. */
-export const sourceDir = resolve(import.meta.dirname, '../..');
+import { etcdOf, nodeOf } from '../local/versions/contents.ts';
+import { commandVersion, isCommandInCopy } from '../local/versions/running.ts';
+import { versions } from '../local/versions/store.ts';
 
 interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
   readonly settings: Settings;
   readonly runningImage: string | null;
+  readonly lastImage?: string;
 }
 
 /**
@@ -26,24 +29,21 @@ interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
  * @throws {MachineError} where a source of packages does not answer
  */
 export async function rigSettings(plan: ImagePlan, phase: Phase, warn: (message: string) => void): Promise<RigSettings> {
-  const etcdProgram = join(cacheDirectory(), 'bin/etcd');
   const { settings } = plan;
   const image = await chooseImage(plan, phase, warn);
-  const calicoBinDir = settings.calicoBinDir ?? join(sourceDir, 'src/embedded/calico/bin');
-  for (const program of ['calico', 'calico-ipam', 'calico-felix']) {
-    if (!existsSync(join(calicoBinDir, program))) throw new UsageError(`--calico-bin: ${calicoBinDir} has no program ${program}`);
-  }
+  const sourceDir = versions.path(commandVersion());
   const machineMib = totalmem() / 1024 ** 2;
   return {
     name: settings.name,
     agents: settings.agents,
     pool: settings.pool,
-    calicoBinDir,
+    calicoBinDir: calicoFolder(settings, sourceDir),
     imagePath: image.path,
     imageTag: image.tag,
-    etcdProgram,
-    nodeProgram: process.execPath,
+    etcdProgram: etcdOf(sourceDir),
+    nodeProgram: nodeOf(sourceDir),
     sourceDir,
+    isVersioned: true,
     mesos: settings.mesos === undefined ? 'embedded' : 'external',
     masters: settings.masters,
     standbys: settings.standbys,
@@ -53,29 +53,42 @@ export async function rigSettings(plan: ImagePlan, phase: Phase, warn: (message:
   };
 }
 
+function calicoFolder({ calicoBinDir }: Settings, sourceDir: string): string {
+  if (calicoBinDir === undefined || isEmbeddedCalico(calicoBinDir)) return embeddedCalico(sourceDir);
+  for (const program of ['calico', 'calico-ipam', 'calico-felix']) {
+    if (!existsSync(join(calicoBinDir, program))) throw new UsageError(`--calico-bin: ${calicoBinDir} has no program ${program}`);
+  }
+  return calicoBinDir;
+}
+
 /** One build at a time; another one that waits finds it done. */
 const buildsWithinMs = 15 * 60_000;
 
-/** A running cluster keeps its image, also after an upgrade or `image --renew`, so that its containers never differ. */
+/** A running cluster keeps its image, also after `image --renew`, so that its containers never differ. */
 async function chooseImage(
-  { settings, imageInputs, runningImage }: ImagePlan,
+  { settings, imageInputs, runningImage, lastImage }: ImagePlan,
   phase: Phase,
   warn: (message: string) => void,
 ): Promise<Pick<NodeImage, 'path' | 'tag'>> {
   const { image, notebook } = settings;
   const packages: NotebookPackages = { kind: notebook, requirements: imageInputs['requirements'] ?? '' };
+  if (lastImage !== undefined) return { tag: lastImage, path: keptArchive(settings.name, lastImage) };
   if (runningImage === null) {
     const built = await bringImage(image, packages, phase);
     return image === undefined ? built : imageArchive(image);
   }
-  if (image === undefined && nodeImage(cacheDirectory(), packages).tag !== runningImage)
-    warn('the running cluster keeps its node image; to switch to the current one, run `./regent down` and `./regent up`');
+  if (image === undefined && !isCommandInCopy() && nodeImage(cacheDirectory(), packages).tag !== runningImage)
+    warn('the running cluster keeps its node image; to switch to the current one, run `./regent upgrade`');
+  const kept = keptArchive(settings.name, runningImage);
+  if (existsSync(kept)) return { tag: runningImage, path: kept };
   return { tag: runningImage, path: image ?? join(cacheDirectory(), 'image', `${runningImage.split(':').at(-1)}.tar`) };
 }
 
 async function bringImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
   const built = nodeImage(cacheDirectory(), packages);
   if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
+  if (isCommandInCopy())
+    throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
   return phase('node image', () =>
     withLock('the node image', buildsWithinMs, async () => {
       const { buildImage } = await import('../provision/image/build.ts');

@@ -13,7 +13,7 @@ import { Canary, controlListeners } from '../local/listeners.ts';
 import { partStates } from '../local/part-states.ts';
 import { serviceNames, servicePid } from '../local/services.ts';
 import { keyPath, readCluster, socketPath } from './cluster-files.ts';
-import { readToken } from './commands/up.ts';
+import { readToken } from './start-cluster.ts';
 import { giveOrder, readStatus } from './daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../adapters/outside.ts';

@@ -15,6 +15,7 @@ import {
   type SettingValues,
 } from '../local/saved-settings.ts';
 import { quote } from '../local/services.ts';
+import { isCommandInCopy } from '../local/versions/running.ts';
 import { readConfig } from './cluster-files.ts';
 import { mergeSettings, restartToApply, type MergedSettings } from './merge-settings.ts';
 import type { Output } from './output.ts';
@@ -24,19 +25,22 @@ import { sourcesOf } from './settings-sources.ts';
 export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresses' | 'imageInputs'> {
   /** The image of the running cluster, which stays until `down`; `null` if no cluster runs. */
   readonly runningImage: string | null;
+  /** Set if a stopped cluster starts with the image that it last ran, whatever has happened to the image's inputs. */
+  readonly lastImage?: string;
 }
 
 /**
  * Reports which saved settings apply, and changes nothing.
  *
+ * @param afterStop plans as if the cluster had been stopped
  * @throws {UsageError} if a setting is invalid, or would change a running cluster
  */
-export function planStart(options: Readonly<Record<string, unknown>>, output: Output): StartPlan {
+export function planStart(options: Readonly<Record<string, unknown>>, output: Output, { afterStop = false } = {}): StartPlan {
   const sources = sourcesOf(options, process.env).map(withImagePath);
   const { name } = readSettings(sources);
   requireKnownState(name);
   const rig = readRig(name) ?? readFormerRig(name);
-  const running = membersOf(name).length === 0 ? null : readRig(name);
+  const running = afterStop || membersOf(name).length === 0 ? null : readRig(name);
   const config = running === null ? null : readConfig(name);
   const saved = readSaved(name, rig, options['reset'] === true);
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
@@ -56,7 +60,11 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const addresses = Object.entries(saved.addresses).filter(
     ([flag]) => options['reset'] !== true && saved.settings[flag] === merged.explicit[flag],
   );
-  return { ...merged, runningImage, addresses: Object.fromEntries(addresses), imageInputs: readImageInputs(merged, saved, warn) };
+  const plan = { ...merged, runningImage, addresses: Object.fromEntries(addresses) };
+  const isSameImage = ['image', 'notebook', 'requirements'].every((flag) => saved.settings[flag] === merged.explicit[flag]);
+  if (rig?.isVersioned === true && isSameImage && isCommandInCopy())
+    return { ...plan, imageInputs: saved.imageInputs, lastImage: rig.image };
+  return { ...plan, imageInputs: readImageInputs(merged, saved, warn) };
 }
 
 /** Called once the settings have proved usable, so that a refused `up` leaves the saved ones unchanged. */

@@ -46,7 +46,8 @@ export function makeServicesCgroup(name: string, mounted = hierarchies()): reado
   let reason: unknown = new Error('no cgroup file system is mounted');
   const joined: string[] = [];
   for (const { path: root, hasCpu } of mounted) {
-    if (joined.length > 0 && !hasCpu) continue;
+    // The services must also leave the caller's group in systemd's own hierarchy, or they would be killed with its session or unit.
+    if (joined.length > 0 && !hasCpu && !root.endsWith('/systemd')) continue;
     const path = join(root, rigCgroup(name), 'services');
     try {
       mkdirSync(path, { recursive: true });

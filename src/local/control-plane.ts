@@ -2,19 +2,20 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createCalicoDatastore, type CalicoService } from '../adapters/calico/datastore.ts';
+import { cniConfig, felixHealthPort, felixProgram, isEmbeddedCalico, type CalicoNode } from '../provision/calico.ts';
+import { infraEtcdProgram, infraPeerUrl } from '../provision/infra-etcd.ts';
+import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../provision/mesos.ts';
+import { regentProgram, type Program } from '../provision/program.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 import { writeIfDifferent } from './files.ts';
 import { mendInfraEtcd } from './infra-etcd-copy.ts';
 import { guardInfraEtcd, makeLogins } from './infra-etcd-users.ts';
-import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsOptions, makeInfraCertificates } from './infra-etcd.ts';
+import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, makeInfraCertificates } from './infra-etcd.ts';
 import { makeMesosCredentials } from './mesos-credentials.ts';
 import { addService, awaitReady, startService } from './services.ts';
 import type { RigSettings } from './settings.ts';
 import { masterSessionMs, zooKeeperServices } from './zookeeper.ts';
-
-const felixHealthPort = 9099;
-const mesosAgentPort = 5051;
 
 /** The embedded agent's executors are its own processes; Apache Mesos has some in the containers' network. */
 const isMesosOurs = ({ mesos }: RigDescription): boolean => mesos === 'embedded';
@@ -23,86 +24,81 @@ const isMesosOurs = ({ mesos }: RigDescription): boolean => mesos === 'embedded'
 export const openToContainers = (rig: RigDescription): readonly CalicoService[] =>
   isMesosOurs(rig) ? [] : rig.agents.map(({ address }) => ({ address, port: mesosAgentPort }));
 
-export function addControlPlaneServices(rig: RigDescription, services: string, settings: RigSettings): void {
-  const { nodeProgram, sourceDir } = settings;
-  const compileCache = process.env['NODE_COMPILE_CACHE'];
-  const env: Readonly<Record<string, string>> = {
-    REGENT_NODE: nodeProgram,
-    ...(compileCache === undefined ? {} : { NODE_COMPILE_CACHE: compileCache }),
-  };
-  const program = (path: string): readonly string[] => [nodeProgram, join(sourceDir, path)];
+const endpointToHost = (rig: RigDescription): CalicoNode['endpointToHost'] => (isMesosOurs(rig) ? 'Drop' : 'Accept');
 
+/** Writes the services and their configuration. Running services are not restarted. */
+export function addControlPlaneServices(rig: RigDescription, services: string, settings: RigSettings): void {
+  const add = (name: string, program: Program): void => addService(services, rig.logDir, { name, ...program });
   makeInfraCertificates(rig);
   makeLogins(rig.stateDir);
-  addService(services, rig.logDir, { name: 'infra-etcd', command: etcdCommand(rig, settings.etcdProgram) });
-  addService(services, rig.logDir, { name: 'upkeep', env, command: [...program('src/local/upkeep.ts'), rig.name, etcdctlOf(settings)] });
+  add('infra-etcd', localInfraEtcd(rig, settings));
+  add('upkeep', regentProgram(settings, 'src/local/upkeep.ts', [rig.name, etcdctlOf(settings)]));
   for (const service of zooKeeperServices(rig)) addService(services, rig.logDir, service);
-  const credentials = rig.mesos === 'embedded' ? makeMesosCredentials(rig.runDir) : null;
-  for (const [k, master] of rig.masters.entries()) {
-    if (credentials === null) break;
-    addService(services, rig.logDir, {
-      name: masterName(k),
-      env,
-      command: [
-        ...program('src/embedded/mesos/master.ts'),
-        '--ip',
-        rig.hostAddress,
-        '--port',
-        new URL(master).port,
-        '--work-dir',
-        join(rig.stateDir, 'mesos-master', ...(k === 0 ? [] : [String(k + 1)])),
-        '--allocation-interval',
-        '250',
-        '--credentials',
-        credentials.all,
-        ...(rig.zookeeper.length === 0 ? [] : ['--zk', rig.mesosMaster, '--zk-session-timeout', String(masterSessionMs)]),
-      ],
+  for (const agent of rig.agents) {
+    const node = calicoNode(rig, agent);
+    writeIfDifferent(join(agent.cniConfigDir, `${rig.network}.conf`), cniConfig(node, '0.3.1'));
+    writeIfDifferent(join(agentFolders(rig, agent).mesosCniConfigDir, `${rig.network}.conf`), cniConfig(node, '0.2.0'));
+    add(`felix-${agent.name}`, onAgent(rig, agent, felixProgram(settings, node)));
+  }
+  if (isMesosOurs(rig)) addMesos(rig, settings, add);
+}
+
+export function localInfraEtcd(rig: RigDescription, { etcdProgram }: RigSettings): Program {
+  return infraEtcdProgram({
+    executable: etcdProgram,
+    address: rig.hostAddress,
+    dataDir: join(rig.stateDir, 'infra-etcd'),
+    tls: infraTlsFiles(rig.runDir),
+    // See infra-etcd-copy.ts.
+    fsync: false,
+  });
+}
+
+function calicoNode(rig: RigDescription, agent: RigAgent): CalicoNode {
+  return {
+    name: agent.name,
+    address: agent.address,
+    binDir: rig.calicoBinDir,
+    runDir: agentFolders(rig, agent).calicoRun,
+    network: rig.network,
+    pool: rig.pool,
+    // Calico uses gRPC, and the embedded stand-in uses etcd's JSON gateway.
+    etcd: isEmbeddedCalico(rig.calicoBinDir) ? infraEtcdOf(rig, 'calico') : certifiedInfraEtcdOf(rig, 'calico'),
+    endpointToHost: endpointToHost(rig),
+  };
+}
+
+function addMesos(rig: RigDescription, settings: RigSettings, add: (name: string, program: Program) => void): void {
+  const credentials = makeMesosCredentials(rig.runDir);
+  for (const [k, url] of rig.masters.entries()) {
+    const master = mesosMasterProgram(settings, {
+      address: rig.hostAddress,
+      port: Number(new URL(url).port),
+      workDir: join(rig.stateDir, 'mesos-master', ...(k === 0 ? [] : [String(k + 1)])),
+      credentialsFile: credentials.all,
+      ...(rig.zookeeper.length > 0 && { zookeeper: { url: rig.mesosMaster, sessionMs: masterSessionMs } }),
     });
+    add(masterName(k), master);
   }
   for (const agent of rig.agents) {
-    const { enterCalico, endpointStatus } = agentFolders(rig, agent);
-    writeCniConfigs(rig, agent, settings);
-    addService(services, rig.logDir, {
-      name: `felix-${agent.name}`,
-      env: { ...env, ...felixEnvironment(rig, agent, settings) },
-      command: [enterCalico, join(rig.calicoBinDir, 'calico-felix')],
+    const program = mesosAgentProgram(settings, {
+      ...agent,
+      master: rig.mesosMaster,
+      zookeeperSessionMs: masterSessionMs,
+      credentialFile: credentials.agent,
+      dockerHost: rig.dockerHost,
+      cniPluginsDir: rig.calicoBinDir,
+      endpointStatusDir: agentFolders(rig, agent).endpointStatus,
+      cpus: settings.agentCpus,
+      memMib: settings.agentMemMib,
     });
-    if (credentials !== null)
-      addService(services, rig.logDir, {
-        name: `mesos-agent-${agent.name}`,
-        env,
-        command: [
-          enterCalico,
-          ...program('src/embedded/mesos/agent.ts'),
-          '--master',
-          rig.mesosMaster,
-          '--credential',
-          credentials.agent,
-          '--zk-session-timeout',
-          String(masterSessionMs),
-          '--ip',
-          agent.address,
-          '--port',
-          String(mesosAgentPort),
-          '--hostname',
-          agent.name,
-          '--work-dir',
-          agent.workDir,
-          '--docker-host',
-          rig.dockerHost,
-          '--cni-config-dir',
-          agent.cniConfigDir,
-          '--cni-plugins-dir',
-          rig.calicoBinDir,
-          '--endpoint-status-dir',
-          endpointStatus,
-          '--attributes',
-          `storage:${agent.storageDir}`,
-          '--resources',
-          `cpus:${settings.agentCpus};mem:${settings.agentMemMib};disk:10000`,
-        ],
-      });
+    add(`mesos-agent-${agent.name}`, onAgent(rig, agent, program));
   }
+}
+
+/** Runs a program in the agent's network and mount namespaces. */
+function onAgent(rig: RigDescription, agent: RigAgent, program: Program): Program {
+  return { ...program, command: [agentFolders(rig, agent).enterCalico, ...program.command] };
 }
 
 export const masterName = (k: number): string => (k === 0 ? 'mesos-master' : `mesos-master-${k + 1}`);
@@ -156,7 +152,7 @@ export async function completeCalico(rig: RigDescription): Promise<void> {
   await calico.initialize({
     // Otherwise a container would show its agent's address outside of the pool, and GlusterFS' `auth.allow` would let it in.
     natOutgoing: false,
-    endpointToHost: isMesosOurs(rig) ? 'Drop' : 'Accept',
+    endpointToHost: endpointToHost(rig),
     poolName: rig.network,
     pool: rig.pool,
     nodes: rig.agents.map(({ name, address }) => ({ name, address, bits })),
@@ -179,118 +175,6 @@ async function answers(url: string): Promise<boolean> {
 /** Is beside `etcd`. */
 const etcdctlOf = ({ etcdProgram }: RigSettings): string => join(dirname(etcdProgram), 'etcdctl');
 
-const infraPeerOf = ({ hostAddress }: RigDescription): string => `https://${hostAddress}:2380`;
-
 /** @returns what a power loss took of the infra etcd, and how it goes on; `null` where nothing is lost */
 export const mendStore = (rig: RigDescription, settings: RigSettings): Promise<string | null> =>
-  mendInfraEtcd(rig.stateDir, infraPeerOf(rig), etcdctlOf(settings));
-
-function etcdCommand(rig: RigDescription, program: string): readonly string[] {
-  const client = `https://${rig.hostAddress}:2379`;
-  const peer = infraPeerOf(rig);
-  return [
-    program,
-    '--name',
-    'infra',
-    '--data-dir',
-    join(rig.stateDir, 'infra-etcd'),
-    '--listen-client-urls',
-    client,
-    '--advertise-client-urls',
-    client,
-    '--listen-peer-urls',
-    peer,
-    '--initial-advertise-peer-urls',
-    peer,
-    '--initial-cluster',
-    `infra=${peer}`,
-    // A web page that a browser of root's shows must not write here.
-    '--host-whitelist',
-    rig.hostAddress,
-    '--cors',
-    client,
-    // See infra-etcd-copy.ts.
-    '--unsafe-no-fsync',
-    '--auto-compaction-retention',
-    '1h',
-    // Its passwords are random, and long enough to need no slow hash.
-    '--bcrypt-cost',
-    '4',
-    '--log-level',
-    'warn',
-    ...infraTlsOptions(rig.runDir),
-  ];
-}
-
-/** Apache Calico speaks gRPC, the embedded one uses etcd's JSON gateway. */
-const etcdOfCalico = (rig: RigDescription, { sourceDir }: RigSettings) =>
-  rig.calicoBinDir === join(sourceDir, 'src/embedded/calico/bin') ? infraEtcdOf(rig, 'calico') : certifiedInfraEtcdOf(rig, 'calico');
-
-/** What Felix needs where no Kubernetes is, as tried with the real one (Calico, "Configuring Felix"). */
-function felixEnvironment(rig: RigDescription, agent: RigAgent, settings: RigSettings): Readonly<Record<string, string>> {
-  const { endpoints: urls, ca, cert, key, login } = etcdOfCalico(rig, settings);
-  const endpoints = urls.join(',');
-  return {
-    // Both pairs: without this one it looks for Kubernetes.
-    DATASTORE_TYPE: 'etcdv3',
-    ETCD_ENDPOINTS: endpoints,
-    FELIX_DATASTORETYPE: 'etcdv3',
-    FELIX_ETCDENDPOINTS: endpoints,
-    ...(ca !== undefined && { ETCD_CA_CERT_FILE: ca, FELIX_ETCDCAFILE: ca }),
-    ...(cert !== undefined && { ETCD_CERT_FILE: cert, FELIX_ETCDCERTFILE: cert }),
-    ...(key !== undefined && { ETCD_KEY_FILE: key, FELIX_ETCDKEYFILE: key }),
-    ...(login !== undefined && { ETCD_LOGIN_FILE: login }),
-    FELIX_FELIXHOSTNAME: agent.name,
-    FELIX_INTERFACEPREFIX: 'cali',
-    FELIX_IPV6SUPPORT: 'false',
-    FELIX_IPTABLESBACKEND: 'nft',
-    FELIX_PROGRAMCLUSTERROUTES: 'Enabled',
-    FELIX_BPFENABLED: 'false',
-    FELIX_XDPENABLED: 'false',
-    FELIX_DebugSkipCTLBCleanup: 'true',
-    FELIX_IPINIPENABLED: 'false',
-    FELIX_USAGEREPORTINGENABLED: 'false',
-    FELIX_HEALTHENABLED: 'true',
-    // The agent's address, so that the machine can ask without entering the namespace.
-    FELIX_HEALTHHOST: agent.address,
-    FELIX_HEALTHPORT: String(felixHealthPort),
-    FELIX_LOGFILEPATH: 'none',
-    FELIX_LOGSEVERITYFILE: 'none',
-    FELIX_LOGSEVERITYSYS: 'none',
-    FELIX_LOGSEVERITYSCREEN: 'Warning',
-    FELIX_REPORTINGINTERVALSECS: '0',
-    // What other hands change in the kernel is put right within this time; of themselves it is a minute and a half.
-    FELIX_ROUTEREFRESHINTERVAL: '10',
-    FELIX_IPTABLESREFRESHINTERVAL: '10',
-    FELIX_NFTABLESREFRESHINTERVAL: '10',
-    FELIX_DEFAULTENDPOINTTOHOSTACTION: isMesosOurs(rig) ? 'DROP' : 'ACCEPT',
-    FELIX_ENDPOINTSTATUSPATHPREFIX: agentFolders(rig, agent).calicoRun,
-  };
-}
-
-/** One CNI config an agent, twice: Mesos reads the result shape of CNI 0.2.0 only. */
-function writeCniConfigs(rig: RigDescription, agent: RigAgent, settings: RigSettings): void {
-  const { endpoints, ca, cert, key, login } = etcdOfCalico(rig, settings);
-  for (const [folder, cniVersion] of [
-    [agent.cniConfigDir, '0.3.1'],
-    [agentFolders(rig, agent).mesosCniConfigDir, '0.2.0'],
-  ] as const) {
-    const config = {
-      cniVersion,
-      name: rig.network,
-      type: 'calico',
-      datastore_type: 'etcdv3',
-      etcd_endpoints: endpoints.join(','),
-      etcd_ca_cert_file: ca,
-      etcd_cert_file: cert,
-      etcd_key_file: key,
-      etcd_login_file: login,
-      nodename: agent.name,
-      nodename_file_optional: true,
-      mtu: 1500,
-      log_level: 'warning',
-      ipam: { type: 'calico-ipam', ipv4_pools: [rig.pool] },
-    };
-    writeIfDifferent(join(folder, `${rig.network}.conf`), `${JSON.stringify(config, null, 1)}\n`);
-  }
-}
+  mendInfraEtcd(rig.stateDir, infraPeerUrl(rig.hostAddress), etcdctlOf(settings));

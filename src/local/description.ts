@@ -6,7 +6,7 @@ import { RegentError } from '../domain/errors.ts';
 import { formats, requireKnownFormat } from '../domain/formats.ts';
 import { isClusterName } from '../domain/settings.ts';
 
-const stateRoot = '/var/lib/regent';
+export const stateRoot = '/var/lib/regent';
 
 export interface RigAgent {
   /** `agent1`, `agent2`, … */
@@ -23,6 +23,8 @@ export interface RigAgent {
 export interface RigDescription {
   /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
   readonly format?: number;
+  /** Whether the cluster was started from a versioned copy. Absent in earlier releases. */
+  readonly isVersioned?: boolean;
   readonly name: string;
   readonly runDir: string;
   readonly stateDir: string;
@@ -58,7 +60,7 @@ export interface RigPaths {
 
 /** @throws {RegentError} `REGENT_NAME` for what is no name: `''` and `..` would be the folders of all rigs, which `down` empties */
 export function rigPaths(name: string): RigPaths {
-  if (!isClusterName(name)) throw new RegentError('REGENT_NAME', `"${name}" is no name of a rig`);
+  if (!isClusterName(name)) throw new RegentError('REGENT_NAME', `"${name}" is not a valid cluster name`);
   return { run: `/run/regent/${name}`, state: join(stateRoot, name), log: `/var/log/regent/${name}` };
 }
 

@@ -17,6 +17,7 @@ import { runQuietly, type Phase } from './phase.ts';
 import { endAll, processesIn } from './processes.ts';
 import { preserveSettings, savedSettingsFile } from './saved-settings.ts';
 import { endServices, serviceNames, stopService, waitUntil } from './services.ts';
+import { versions } from './versions/store.ts';
 
 export { leftovers } from './leftovers.ts';
 
@@ -55,7 +56,9 @@ export async function takeAway(
 
   await phase('containers', async () => {
     // First those who would start containers again, or mend what is taken away.
-    const masters = serviceNames(services).filter((service) => /^(daemon.*|gateway|upkeep|mesos-.*|zookeeper-.*|felix-.*)$/.test(service));
+    const masters = serviceNames(services).filter((service) =>
+      /^(daemon.*|gateway.*|upkeep|mesos-.*|zookeeper-.*|felix-.*)$/.test(service),
+    );
     await Promise.all(masters.map((service) => stopService(services, service, 2_000)));
     if (rig !== null) await removeContainers(rig);
   });
@@ -67,7 +70,11 @@ export async function takeAway(
     // Journals of earlier releases list the log folder as temporary.
     await journal.undo(purge, paths.log);
     await sweep(name);
-    if (purge) await removeImages(paths.state);
+    if (purge) {
+      await removeImages(paths.state);
+      rmSync(versions.link(name), { force: true });
+      await versions.collect(name);
+    }
     await withLock(machineLock, 20_000, async () => {
       if (purge) await Promise.all([paths.state, paths.log].map(removeFolder));
       else forgetWhatEnded(paths.state, rig?.mesos ?? 'embedded');

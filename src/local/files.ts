@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 
 /**
  * Writes in place, and only what is not there yet: running programs read these files, and some are mounted over others, so they may
@@ -6,6 +6,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
  */
 export function writeIfDifferent(path: string, text: string): void {
   if (read(path) !== text) writeFileSync(path, text);
+}
+
+/** Replaces a file atomically. */
+export function replaceFile(path: string, text: string, mode: number): void {
+  writeFileSync(`${path}.new`, text, { mode, flush: true });
+  renameSync(`${path}.new`, path);
 }
 
 function read(path: string): string | null {

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { issueCertificate, makeTlsAuthority } from '../adapters/tls/authority.ts';
 import type { EtcdAccess } from '../adapters/calico/datastore.ts';
+import { infraClientUrl, type InfraEtcd } from '../provision/infra-etcd.ts';
 import type { RigDescription } from './description.ts';
 import { loginFile, type InfraUser } from './infra-etcd-users.ts';
 
@@ -20,7 +21,7 @@ type CertifiedUser = (typeof certifiedUsers)[number];
 
 type Place = Pick<RigDescription, 'runDir' | 'stateDir' | 'hostAddress'>;
 type Access = EtcdAccess & { readonly endpoints: readonly string[] };
-const endpointsAt = ({ hostAddress }: Pick<Place, 'hostAddress'>): readonly string[] => [`https://${hostAddress}:2379`];
+const endpointsAt = ({ hostAddress }: Pick<Place, 'hostAddress'>): readonly string[] => [infraClientUrl(hostAddress)];
 
 /** Where it will be, and how a program asks it that uses etcd's JSON gateway: a certificate that names a user is refused there. */
 export function infraEtcdOf(place: Place, user: InfraUser): Access {
@@ -56,13 +57,4 @@ export function makeInfraCertificates({ name, runDir, hostAddress }: RigDescript
   renameSync(made, folder);
 }
 
-/** Options of `etcd`. */
-export function infraTlsOptions(runDir: string): readonly string[] {
-  const { ca, server } = filesIn(folderOf(runDir));
-  return ['', 'peer-'].flatMap((side) => [
-    `--${side}client-cert-auth`,
-    `--${side}trusted-ca-file=${ca}`,
-    `--${side}cert-file=${server}`,
-    `--${side}key-file=${server}`,
-  ]);
-}
+export const infraTlsFiles = (runDir: string): InfraEtcd['tls'] => filesIn(folderOf(runDir));

@@ -21,7 +21,8 @@ import {
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError } from '../domain/errors.ts';
-import { writeIfDifferent } from './files.ts';
+import type { Program } from '../provision/program.ts';
+import { replaceFile } from './files.ts';
 import { endAll, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
 
 export type Service = { readonly name: string } & (
@@ -29,15 +30,12 @@ export type Service = { readonly name: string } & (
       /** Lines of a shell script; the last one replaces the shell by `exec`. */
       readonly run: readonly string[];
     }
-  | {
-      /** An absolute path and its arguments, as they are. */
-      readonly command: readonly string[];
-      readonly env?: Readonly<Record<string, string>>;
+  | (Program & {
       /** The account that runs it; root where absent. */
       readonly user?: string;
       /** Lines of a shell script before it. */
       readonly before?: readonly string[];
-    }
+    })
 );
 
 /** The same whichever account called `up`: no proxy, no `DOCKER_HOST`, no `ETCD_…` of the caller's. */
@@ -95,7 +93,7 @@ export function addService(folder: string, logDir: string, service: Service): vo
   const target = join(folder, service.name);
   const text = scriptOf(service);
   if (existsSync(join(target, 'run'))) {
-    writeIfDifferent(join(target, 'run'), text);
+    if (readFileSync(join(target, 'run'), 'utf8') !== text) replaceFile(join(target, 'run'), text, 0o755);
     return;
   }
   // Made beside and moved in, so that the supervisor never sees half a service.

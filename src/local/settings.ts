@@ -5,6 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { MachineError, RegentError, UsageError } from '../domain/errors.ts';
 import { isClusterName } from '../domain/settings.ts';
+import { isEmbeddedCalico } from '../provision/calico.ts';
 import { chooseNet, formatAddress, formatNet, overlaps, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
 import { readFormerRig, readRig, rigPaths, type RigDescription } from './description.ts';
 import { accessOf } from '../adapters/calico/datastore.ts';
@@ -24,8 +25,10 @@ export interface RigSettings {
   readonly imageTag: string;
   readonly etcdProgram: string;
   readonly nodeProgram: string;
-  /** Root of the checkout, where the embedded programs are. */
+  /** The folder that contains `src`. */
   readonly sourceDir: string;
+  /** Whether the programs above are in this command's versioned copy, which `upRig` then creates. */
+  readonly isVersioned?: boolean;
   /** Whether the rig brings its own master and agents, or those of a Mesos of its user's join it. */
   readonly mesos: 'embedded' | 'external';
   /** How many the embedded Mesos has; one where absent. */
@@ -81,6 +84,7 @@ export function planRig(settings: RigSettings, { standing, former, taken }: Surr
   const masters = masterPorts(settings).map((port) => `http://${hostAddress}:${port}`);
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
   return {
+    ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
     name: settings.name,
     runDir: run,
     stateDir: state,
@@ -119,15 +123,17 @@ function refuseOtherSettings(settings: RigSettings, standing: RigDescription): v
       'REGENT_OLDER_CONTAINERS',
       `the cluster ${settings.name} was started by an older release, whose infra etcd has no authentication`,
       {
-        next: 'Run `./regent down`, then repeat this command. Data and settings are kept.',
+        next: 'Run `./regent upgrade`, then repeat this command. Data and settings are kept.',
       },
     );
   const asked: (readonly [string, string | undefined, string])[] = [
     ['--agents', String(settings.agents), String(standing.agents.length)],
     ['--pool', settings.pool === undefined ? undefined : formatNet(parseNet(settings.pool)), standing.pool],
     ['--subnet', settings.subnet === undefined ? undefined : formatNet(parseNet(settings.subnet)), standing.subnet],
-    ['--calico-bin', settings.calicoBinDir, standing.calicoBinDir],
   ];
+  const calico = [settings.calicoBinDir, standing.calicoBinDir] as const;
+  // Each version has its own path to the embedded Calico.
+  if (!calico.every(isEmbeddedCalico)) asked.push(['--calico-bin', ...calico]);
   if (settings.mesos === 'embedded') asked.push(['--masters', String(settings.masters ?? 1), String(standing.masters.length)]);
   if (settings.mesos !== standing.mesos) {
     throw new UsageError(

@@ -5,7 +5,7 @@ import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import type { PartState } from './part-states.ts';
 import { servicePid } from './services.ts';
-import { mountOptions } from './storage-options.ts';
+import { mountOptions } from '../provision/storage.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
 export async function storageProblems(rig: RigDescription): Promise<readonly string[]> {

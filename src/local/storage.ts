@@ -1,8 +1,9 @@
 /** GlusterFS over the agents: one brick each, one volume, mounted on each agent for its containers. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError, UsageError } from '../domain/errors.ts';
 import { hint } from '../domain/hint.ts';
+import { mountOptions, volumeOptions } from '../provision/storage.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { accepts, brickOf, bricksOf, countOnlineBricks, maxReplica, volume } from './bricks.ts';
 import { tryCommand, type CommandResult } from './command.ts';
@@ -11,7 +12,6 @@ import { giveFolder } from './give-folder.ts';
 import { isMountPoint } from './mounts.ts';
 import { endAll, processesIn, programOf } from './processes.ts';
 import { addService, awaitReady, isRunning, servicePid, startService, stopService, waitUntil } from './services.ts';
-import { mountOptions, volumeOptions } from './storage-options.ts';
 
 const glusterdPort = 24007;
 /** uid of `regent` in the node image. */
@@ -29,8 +29,16 @@ function wanted(rig: RigDescription): Made {
   const bricks = bricksOf(rig);
   return {
     bricks: bricks.map((agent) => `${agent.address}:${brickOf(rig, agent)}`),
-    options: volumeOptions(rig),
+    options: volumeOptions({
+      brickDisksMib: bricksOf(rig).map((agent) => diskMib(agentFolders(rig, agent).brick)),
+      clients: rig.agents.map(({ address }) => address),
+    }),
   };
+}
+
+function diskMib(folder: string): number {
+  const { blocks, bsize } = statfsSync(folder);
+  return (blocks * bsize) / 1024 ** 2;
 }
 
 export function addStorageServices(rig: RigDescription, services: string): void {

@@ -9,6 +9,7 @@ import { readRig, requireKnownState, rigPaths, servicesFolder, writeRig, type Ri
 import { addDockerServices, awaitDocker, loadImage } from './docker.ts';
 import { takeAway } from './down.ts';
 import { forgetTheDead, noteAllDead } from './forget.ts';
+import { keepImageArchive, keptArchive, removeOtherArchives } from './image-archives.ts';
 import { journalOf, type Journal } from './journal.ts';
 import { machineLock, upkeepMs, withLock } from './lock.ts';
 import { prepareMachine } from './machine.ts';
@@ -21,6 +22,8 @@ import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, startService, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planRig, type RigSettings } from './settings.ts';
 import { addStorageServices, makeStorage, refuseOtherBricks } from './storage.ts';
+import { addCommandVersion, commandVersion, requireSameVersion } from './versions/running.ts';
+import { versions } from './versions/store.ts';
 import { checkZooKeeper, zooKeeperPorts } from './zookeeper.ts';
 
 export { servicesFolder } from './description.ts';
@@ -45,15 +48,17 @@ export function upRig(
 
 async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: string) => void): Promise<RigDescription> {
   const nothingRan = membersOf(settings.name).length === 0;
+  const imagePath = settings.isVersioned === true ? keptArchive(settings.name, settings.imageTag) : settings.imagePath;
   const rig = await phase('agents', async () => {
     await prepare(settings);
     await unblockReplication(settings.name);
     const { rig: claimed, journal } = await withLock(machineLock, 20_000, () => claim(settings));
+    if (settings.isVersioned === true) await installVersion(settings, nothingRan);
     await makeNetwork(claimed, journal);
     await makeAgentFolders(claimed, journal);
     if (claimed.mesos === 'external') {
       for (const agent of claimed.agents) makeLimitableCgroup(mesosCgroup(claimed, agent));
-      prepareForMesos(claimed, settings);
+      prepareForMesos(claimed, { ...settings, imagePath });
     }
     await supervise(claimed, settings);
     return claimed;
@@ -78,10 +83,22 @@ async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: str
   return rig;
 }
 
+/** Runs before any service starts, so that a running cluster always has its copy. */
+async function installVersion({ name, imageTag, imagePath }: RigSettings, isColdStart: boolean): Promise<void> {
+  await addCommandVersion(name);
+  await keepImageArchive(name, { tag: imageTag, path: imagePath });
+  versions.select(name, commandVersion());
+  // In a running cluster, a rollout may need a second version or image.
+  if (!isColdStart) return;
+  await versions.collect(name);
+  removeOtherArchives(name, imageTag);
+}
+
 /** Everything that may be refused, before anything is made. */
 async function prepare(settings: RigSettings): Promise<void> {
   const { name } = settings;
   requireKnownState(name);
+  if (settings.isVersioned === true) requireSameVersion(name);
   const keyFile = join(rigPaths(name).state, 'key');
   if (existsSync(keyFile)) readKeyFile(keyFile);
   await checkMachine(`/var/lib/regent/${name}`);

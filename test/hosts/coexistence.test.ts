@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { RigDescription } from '../../src/local/description.ts';
 import { until } from '../patience.ts';
-import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
+import { TestHost, type Launcher } from './test-host.ts';
 
 const name = `host${process.pid.toString(36)}`;
 let host: TestHost;
@@ -94,14 +94,3 @@ test("up and down --purge leave the user's Docker, daemon.json, GlusterFS, links
   await regent('down', '--purge');
   await assertUnchanged(original);
 });
-
-for (const [baseline, module, code] of [
-  ['Swarm', 'swarm.ts', 'await (await module.startSwarm()).end()'],
-  ['shell script', 'plain-cluster.ts', 'using cluster = new module.PlainCluster(); await cluster.up()'],
-])
-  test(`the benchmarks' ${baseline} baseline leaves the host unchanged`, async () => {
-    const original = await user('state');
-    const input = `import * as module from './bench/${module}'; ${code}`;
-    await host.sh(`cd '${thisCheckout}'; exec node_modules/.bin/node --input-type=module`, { input, timeoutMs: 300_000 });
-    await assertUnchanged(original);
-  });

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
 import { common, withName, withSettings } from './options.ts';
+import { addServiceCommand } from './service.ts';
 
 export function addLifecycleCommands(program: Command, act: Act): void {
   program.commandsGroup('Start, use and stop:');
@@ -32,4 +33,6 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
     .action(act(async (_, options, output) => (await import('../commands/down.ts')).down(options, output)));
+
+  addServiceCommand(program, act);
 }

@@ -33,7 +33,7 @@ describe('the name of a cluster', () => {
     });
 
     test(`"${name}" has no folders, so that nothing can be taken away there`, () => {
-      assert.throws(() => rigPaths(name), /REGENT_NAME|is no name of a rig/);
+      assert.throws(() => rigPaths(name), /REGENT_NAME|is not a valid cluster name/);
     });
   }
 

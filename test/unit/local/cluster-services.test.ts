@@ -4,11 +4,13 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { clusterServices } from '../../../src/cli/commands/up.ts';
+import { clusterServices } from '../../../src/local/cluster-services.ts';
 import { addService } from '../../../src/local/services.ts';
 
+const runtime = { nodeProgram: 'node', sourceDir: '/source' };
+
 test('the gateway is told how it is reached, and by which pages', () => {
-  const [gateway] = clusterServices({
+  const [gateway] = clusterServices(runtime, {
     name: 'regent',
     infraEtcd: ['http://a:1'],
     pool: '10.60.0.0/16',
@@ -19,16 +21,13 @@ test('the gateway is told how it is reached, and by which pages', () => {
     insecure: true,
     allowOrigin: ['https://a', 'https://b'],
     trustedProxy: ['10.0.0.1'],
-    node: 'node',
-    sourceDir: '/source',
-    compileCache: undefined,
   });
   const told = '--listen=0.0.0.0:443 --tls-cert /c --tls-key /k --insecure --allow-origin https://a,https://b --trusted-proxy 10.0.0.1';
   assert.ok(gateway !== undefined && 'command' in gateway && gateway.command.join(' ').endsWith(told));
 });
 
 test('daemons that stand by run the same program, and the gateway leads to the inspector of whichever is in charge', () => {
-  const [gateway, ...daemons] = clusterServices({
+  const [gateway, ...daemons] = clusterServices(runtime, {
     name: 'regent',
     infraEtcd: ['http://a:1'],
     pool: '10.60.0.0/16',
@@ -36,9 +35,6 @@ test('daemons that stand by run the same program, and the gateway leads to the i
     listen: '127.0.0.1:8888',
     standbys: 2,
     inspect: '127.0.0.1:4711',
-    node: 'node',
-    sourceDir: '/source',
-    compileCache: undefined,
   });
   assert.ok(gateway !== undefined && 'command' in gateway);
   assert.ok(gateway.command.includes('--relay=127.0.0.1:4711=/run/regent/regent/inspector.sock'));
@@ -56,16 +52,16 @@ test('a checkout and a cache whose paths hold blanks, quotes and commands are ha
     mkdirSync(home);
     const node = join(home, 'node');
     writeFileSync(node, '#!/bin/sh\necho "$NODE_COMPILE_CACHE"\nfor word; do echo "$word"; done\n', { mode: 0o755 });
-    const services = clusterServices({
-      name: 'regent',
-      infraEtcd: ['http://a:1', 'http://b:1'],
-      pool: '10.60.0.0/16',
-      signer: 'KEY',
-      listen: '127.0.0.1:8888',
-      node,
-      sourceDir: home,
-      compileCache: join(home, 'cache'),
-    });
+    const services = clusterServices(
+      { nodeProgram: node, sourceDir: home },
+      {
+        name: 'regent',
+        infraEtcd: ['http://a:1', 'http://b:1'],
+        pool: '10.60.0.0/16',
+        signer: 'KEY',
+        listen: '127.0.0.1:8888',
+      },
+    );
     assert.deepEqual(
       services.map(({ name }) => name),
       ['gateway', 'daemon'],
@@ -79,7 +75,7 @@ test('a checkout and a cache whose paths hold blanks, quotes and commands are ha
     });
     assert.deepEqual(said, [
       [
-        join(home, 'cache'),
+        join(home, '.cache/compile'),
         join(home, 'src/gateway/main.ts'),
         '--name=regent',
         '--etcd=http://a:1,http://b:1',
@@ -88,7 +84,7 @@ test('a checkout and a cache whose paths hold blanks, quotes and commands are ha
         '--listen=127.0.0.1:8888',
       ],
       [
-        join(home, 'cache'),
+        join(home, '.cache/compile'),
         '--max-semi-space-size=1',
         '--max-old-space-size=256',
         '--v8-pool-size=1',

@@ -1,8 +1,4 @@
 /** The GlusterFS volume and mount options that the share's consistency guarantee rests on. */
-import { statfsSync } from 'node:fs';
-import { agentFolders } from './agent-mounts.ts';
-import { bricksOf } from './bricks.ts';
-import type { RigDescription } from './description.ts';
 
 /**
  * The kernel revalidates names and attributes on every access, and drops a file's cached pages if its size or mtime changed. Direct I/O
@@ -35,9 +31,16 @@ const replicationOptions = (replicas: number): Readonly<Record<string, string>> 
   'cluster.heal-timeout': '30',
 });
 
+export interface Volume {
+  /** The size of each brick's disk. */
+  readonly brickDisksMib: readonly number[];
+  /** The addresses that may mount it. */
+  readonly clients: readonly string[];
+}
+
 /** `up` also applies these to an existing volume. */
-export function volumeOptions(rig: RigDescription): Readonly<Record<string, string>> {
-  const bricks = bricksOf(rig);
+export function volumeOptions({ brickDisksMib, clients }: Volume): Readonly<Record<string, string>> {
+  const replicas = brickDisksMib.length;
   return {
     // A lost brick blocks clients for so many seconds; the default is 42.
     'network.ping-timeout': '4',
@@ -47,7 +50,7 @@ export function volumeOptions(rig: RigDescription): Readonly<Record<string, stri
     // A process that lost its lock in this way gets an error on that file descriptor instead of writing without the lock.
     'client.strict-locks': 'on',
     // GlusterFS refuses these for a volume with one brick.
-    ...(bricks.length > 1 && replicationOptions(bricks.length)),
+    ...(replicas > 1 && replicationOptions(replicas)),
     // What one agent wrote is read on another at once: nothing is answered or kept back from memory.
     'performance.quick-read': 'off',
     'performance.io-cache': 'off',
@@ -62,19 +65,10 @@ export function volumeOptions(rig: RigDescription): Readonly<Record<string, stri
     'performance.md-cache-timeout': '0',
     'performance.global-cache-invalidation': 'on',
     // Containers share the agents' networks: only agents may mount.
-    'auth.allow': rig.agents.map(({ address }) => address).join(','),
-    // Nothing more is written when so much of the disk is left: it is the machine's, too.
-    'storage.reserve': `${reserveMib(bricks.map((agent) => agentFolders(rig, agent).brick))}MB`,
+    'auth.allow': clients.join(','),
+    // Leaves the host 2 GiB, or a tenth of the smallest disk if that is less.
+    'storage.reserve': `${Math.floor(Math.min(2_048, ...brickDisksMib.map((size) => size / 10)))}MB`,
     'diagnostics.brick-log-level': 'WARNING',
     'diagnostics.client-log-level': 'WARNING',
   };
-}
-
-/** 2 GiB, and a tenth of a disk that has less than ten times that; of several disks the smallest. */
-function reserveMib(folders: readonly string[]): number {
-  const sizes = folders.map((folder) => {
-    const { blocks, bsize } = statfsSync(folder);
-    return (blocks * bsize) / 1024 ** 2;
-  });
-  return Math.floor(Math.min(2_048, ...sizes.map((size) => size / 10)));
 }

@@ -1,0 +1,207 @@
+/** Starts a local cluster, or completes one that is partly running, and waits until it is healthy. */
+import { totalmem } from 'node:os';
+import { join } from 'node:path';
+import { readMesosAccess } from '../adapters/mesos/access.ts';
+import { createClusterStore } from '../adapters/store/cluster-store.ts';
+import { exposureSigner } from '../adapters/store/exposure-key.ts';
+import { MachineError, RegentError, UsageError } from '../domain/errors.ts';
+import { metricsPorts } from '../domain/metrics-ports.ts';
+import { memoryByDefault, parseInspect, parseListen, type Settings } from '../domain/settings.ts';
+import { isOperational, type ClusterStatus } from '../domain/status.ts';
+import { alignBootService } from '../local/boot-service.ts';
+import { brickOf, bricksOf } from '../local/bricks.ts';
+import { clusterServices } from '../local/cluster-services.ts';
+import { readRig, rigPaths, type RigDescription } from '../local/description.ts';
+import { checkMachine, isPortFree } from '../local/preconditions.ts';
+import { addService, isRunning, lastWords, startService, waitUntil } from '../local/services.ts';
+import { infraEtcdOf } from '../local/infra-etcd.ts';
+import { mesosCredentials } from '../local/mesos-credentials.ts';
+import { measureStalls } from '../local/stalls.ts';
+import { storageProblems } from '../local/storage-health.ts';
+import { servicesFolder, upRig } from '../local/up.ts';
+import type { Runtime } from '../provision/program.ts';
+import { checkCertificate, makeCertificate, ownCertificate } from './certificate.ts';
+import { keyPath, noteSize, socketPath, writeConfig } from './cluster-files.ts';
+import { readStatus } from './daemon-client.ts';
+import { phasesOf, Progress, type Output } from './output.ts';
+import { findMaster, joinMesos } from './join-mesos.ts';
+import { rigSettings } from './rig-settings.ts';
+import { inspectAddress, listenAddress } from './addresses.ts';
+import { planStart, savePlan } from './start-plan.ts';
+import { hint } from '../domain/hint.ts';
+
+/** From a rig that is ready to a cluster that is whole. */
+const wholeWithinMs = 120_000;
+
+export interface StartedCluster {
+  readonly rig: RigDescription;
+  /** The daemon's effective settings. */
+  readonly settings: Settings;
+  readonly status: ClusterStatus;
+  readonly token: string;
+}
+
+export interface StartOptions {
+  /** Runs when the share and the infra etcd are available, before a daemon starts. */
+  readonly beforeDaemon?: (rig: RigDescription) => Promise<void>;
+  /** Whether the caller is the cluster's systemd unit. */
+  readonly isInitSystem?: boolean;
+}
+
+/**
+ * @param options the parsed options of `up`
+ * @throws {RegentError} `REGENT_NOT_WHOLE` if the cluster runs, but does not become healthy in time
+ */
+export async function startCluster(
+  options: Readonly<Record<string, unknown>>,
+  output: Output,
+  { beforeDaemon, isInitSystem = false }: StartOptions = {},
+): Promise<StartedCluster> {
+  const plan = planStart(options, output);
+  const settings = { ...plan.settings };
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
+  const { name } = settings;
+  await checkStart(settings);
+  const standing = readRig(name);
+  const gatewayRuns = standing !== null && (await isRunning(servicesFolder(standing), 'gateway'));
+  const isListenFixed = 'listen' in plan.explicit || plan.runningImage !== null;
+  if (!gatewayRuns) settings.listen = await listenAddress(settings.listen, isListenFixed, plan.addresses['listen']);
+  if (plan.runningImage === null) await checkMetricsPorts(settings);
+
+  const progress = new Progress(output);
+  const phases = phasesOf(output);
+  if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
+  const stalls =
+    settings.electionMs === 'auto' && settings.stallMs === undefined
+      ? measureStalls(rigPaths(name).state, settings.etcdFsync === 'always')
+      : null;
+  const wanted = await rigSettings(plan, phases, warn);
+  const rig = await upRig(wanted, phases, warn);
+  await beforeDaemon?.(rig);
+  const { mesos } = settings;
+  const containerizer =
+    mesos === undefined
+      ? (settings.containerizer ?? 'docker')
+      : await phases('Mesos agents', () => joinMesos(rig, readMesosAccess({ ...settings, mesos }), settings.containerizer));
+  const infra = infraEtcdOf(rig, 'daemon');
+  const own = mesosCredentials(rig.runDir);
+  const daemonSettings: Settings = {
+    ...settings,
+    ...(hasOwnCertificate(settings) && certificateFor(settings)),
+    pool: rig.pool,
+    mesos: mesos ?? rig.mesosMaster,
+    ...(mesos === undefined && { mesosPrincipal: own.principal, mesosSecretFile: own.secretFile }),
+    containerizer,
+    mem: settings.mem ?? (mesos === undefined ? memoryByDefault(totalmem() / 1024 ** 2, settings.nodes) : undefined),
+    image: rig.image,
+    network: rig.network,
+    networkPolicy: 'off',
+    infraEtcd: infra.endpoints,
+    infraEtcdCa: infra.ca,
+    infraEtcdCert: infra.cert,
+    infraEtcdKey: infra.key,
+    infraEtcdLogin: infra.login,
+    keyFile: keyPath(name),
+    socket: socketPath(name),
+    inspect: await inspectAddress(settings.inspect, plan.addresses['inspect']),
+    calicoBinDir: rig.calicoBinDir,
+    storageBricks: bricksOf(rig).map((agent) => brickOf(rig, agent)),
+    stallMs: stalls === null ? settings.stallMs : stalls(),
+  };
+  savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
+  writeConfig(name, daemonSettings);
+  await Promise.all(addClusterServices(rig, wanted, daemonSettings).map((service) => startService(servicesFolder(rig), service)));
+  if (!isInitSystem) await alignBootService(name, 'start');
+
+  progress.begin('cluster');
+  const status = await awaitWhole(rig, progress);
+  // The size can also be changed through the daemon's socket or the inspector.
+  if (status.size !== settings.nodes) noteSize(name, status.size);
+  progress.end();
+  const token = await readToken(rig, keyPath(name));
+  for (const problem of [...(await storageProblems(rig)), ...status.waitingFor]) warn(`warning: ${problem}`);
+  return { rig, settings: daemonSettings, status, token };
+}
+
+/** Checks the settings' files and the machine, and changes nothing. */
+export async function checkStart(settings: Settings): Promise<void> {
+  const access = readMesosAccess({ ...settings, mesos: settings.mesos ?? '' });
+  const { tlsCert, tlsKey } = settings;
+  if (!hasOwnCertificate(settings) && tlsCert !== undefined && tlsKey !== undefined) checkCertificate(tlsCert, tlsKey);
+  if (settings.mesos !== undefined && settings.masters > 1) {
+    throw new UsageError('--masters cannot be combined with --mesos', { next: 'Omit one of them, or drop a saved one with --unset.' });
+  }
+  if (settings.mesos === undefined && settings.containerizer === 'mesos') {
+    throw new UsageError('--containerizer: the embedded Mesos supports only docker', {
+      next: 'Use --containerizer docker, or your own Mesos with --mesos URL.',
+    });
+  }
+  if (settings.mesos !== undefined) await findMaster(access);
+  await checkMachine(rigPaths(settings.name).state);
+}
+
+async function checkMetricsPorts({ metrics, standbys }: Settings): Promise<void> {
+  const ports = metricsPorts(metrics, standbys);
+  if (ports === null) return;
+  for (const port of [...ports.daemons, ports.gateway])
+    if (!(await isPortFree(ports.address, port)))
+      throw new MachineError(`--metrics: cannot listen on ${ports.address}:${port}`, { next: 'Choose another address or port.' });
+}
+
+/** The certificate of the CA that `up` created; `null` without TLS, or with the user's own certificate. */
+export function authorityFileOf(settings: Settings): string | null {
+  return hasOwnCertificate(settings) ? ownCertificate(certificateFolder(settings.name)).authority : null;
+}
+
+const certificateFolder = (name: string): string => join(rigPaths(name).state, 'tls');
+
+/** Whether the certificate is one that `up` makes. */
+function hasOwnCertificate({ name, tls, tlsCert }: Settings): boolean {
+  return tls && (tlsCert === undefined || tlsCert === ownCertificate(certificateFolder(name)).cert);
+}
+
+function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pick<Settings, 'tlsCert' | 'tlsKey'> {
+  // All addresses of a machine are none to go to.
+  const addresses = [parseListen(listen), parseInspect(inspect)].flatMap((to) =>
+    to === null || to.address === '0.0.0.0' ? [] : [to.address],
+  );
+  const { cert, key } = makeCertificate(certificateFolder(name), name, [...hostNames, ...addresses]);
+  return { tlsCert: cert, tlsKey: key };
+}
+
+/** Writes the services of the gateway and the daemons, and returns their names. Running services are not restarted. */
+export function addClusterServices(rig: RigDescription, runtime: Runtime, settings: Settings): readonly string[] {
+  const access = { infraEtcd: infraEtcdOf(rig, 'gateway'), pool: rig.pool, signer: exposureSigner(keyPath(rig.name)) };
+  const services = clusterServices(runtime, { ...settings, ...access });
+  for (const service of services) addService(servicesFolder(rig), rig.logDir, service);
+  return services.map(({ name }) => name);
+}
+
+async function awaitWhole(rig: RigDescription, progress: Progress): Promise<ClusterStatus> {
+  let status: ClusterStatus | null = null;
+  const isWhole = await waitUntil(async () => {
+    status = await readStatus(socketPath(rig.name));
+    const sentence = status?.waitingFor.at(0);
+    // What an operator does about it is for a wait that lasts.
+    if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
+    return status !== null && isOperational(status);
+  }, wholeWithinMs);
+  const last = status as ClusterStatus | null;
+  if (isWhole && last !== null) return last;
+  throw new RegentError(
+    'REGENT_NOT_WHOLE',
+    `the cluster is not healthy after ${wholeWithinMs / 1000} s: ` +
+      `${last?.waitingFor.at(0) ?? `the daemon is not responding${lastWords(rig.logDir, 'daemon')}`}`,
+    {
+      next: `Regent keeps trying. Check ${hint('status', rig.name)} and ${hint('logs daemon', rig.name)}.`,
+    },
+  );
+}
+
+/** The token is a secret of the store; an account that may read the key file may have it. */
+export async function readToken(rig: RigDescription, keyFile: string): Promise<string> {
+  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile, readOnly: true });
+  return store.secret('jupyter-token', () =>
+    Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
+  );
+}

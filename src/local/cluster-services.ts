@@ -1,0 +1,22 @@
+/** The gateway and the daemons of a local cluster. */
+import { join } from 'node:path';
+import { inspectorPath, parseInspect, type Settings } from '../domain/settings.ts';
+import { daemonProgram } from '../provision/daemon.ts';
+import { gatewayProgram, type Gateway } from '../provision/gateway.ts';
+import type { Runtime } from '../provision/program.ts';
+import { rigPaths } from './description.ts';
+import type { Service } from './services.ts';
+import { daemonNames } from './settings.ts';
+import { upgradeRecordFile } from './upgrade/record.ts';
+
+export function clusterServices(runtime: Runtime, cluster: Gateway & Partial<Pick<Settings, 'inspect' | 'standbys'>>): readonly Service[] {
+  const { name, standbys = 0, inspect = 'off' } = cluster;
+  const { run } = rigPaths(name);
+  // The relay gives the inspector one address, whichever daemon is active.
+  const relay = { listen: inspect, socket: inspectorPath(join(run, 'daemon.sock')) };
+  const { command, env } = gatewayProgram(runtime, { ...cluster, ...(standbys > 0 && parseInspect(inspect) !== null && { relay }) });
+  return [
+    { name: 'gateway', command, env: { ...env, GATEWAY_HANDOVER_FILE: upgradeRecordFile(name) } },
+    ...daemonNames(standbys).map((daemon) => ({ name: daemon, ...daemonProgram(runtime, join(run, 'regent.yaml')) })),
+  ];
+}

@@ -1,0 +1,33 @@
+/**
+ * The record of an unfinished rolling upgrade. It is in the run folder, so `down` or a reboot discards it: the cluster then starts from
+ * a single version.
+ */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { rigPaths } from '../description.ts';
+import { replaceFile } from '../files.ts';
+
+export interface UpgradeRecord {
+  /** Ids of the versioned copies. */
+  readonly from: string;
+  readonly to: string;
+  /** The step in progress. It is recorded before it starts, and may run again. */
+  readonly step: 'services' | 'containers' | 'commit' | 'rollback';
+  /** The service scripts and CNI files of the old version, by path. */
+  readonly previousFiles: Readonly<Record<string, string>>;
+  /** The reason for the rollback. */
+  readonly failure?: string;
+}
+
+export const upgradeRecordFile = (name: string): string => join(rigPaths(name).run, 'upgrade.json');
+
+export function readUpgradeRecord(name: string): UpgradeRecord | null {
+  const file = upgradeRecordFile(name);
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as UpgradeRecord) : null;
+}
+
+/** `null` deletes the record. */
+export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): void {
+  if (record === null) rmSync(upgradeRecordFile(name), { force: true });
+  else replaceFile(upgradeRecordFile(name), JSON.stringify(record), 0o600);
+}

@@ -1,0 +1,76 @@
+/** What a versioned copy contains. It has the layout of a checkout, without tests and development dependencies. */
+import { createHash } from 'node:crypto';
+import { chmodSync, constants, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** A checkout or an installed package, with the programs that its launcher provided. */
+export interface Installation {
+  readonly root: string;
+  readonly node: string;
+  readonly etcdFolder: string;
+}
+
+/** These determine everything else: the lock file pins Node and the modules, and `image` pins etcd. */
+const sources = ['package.json', 'package-lock.json', 'src', 'image', 'packages/inspector/package.json', 'packages/inspector/src'];
+const notSource = /^\.|^__pycache__$|~$/;
+/** Nested modules have their own entries in the lock file. */
+const notLoaded = /^node_modules$|\.(map|[cm]?ts)$/;
+const page = 'node_modules/.regent-page';
+
+export const nodeOf = (copy: string): string => join(copy, 'node_modules/.bin/node');
+export const etcdOf = (copy: string): string => join(copy, '.cache/bin/etcd');
+export const launcherOf = (copy: string): string => join(copy, 'regent');
+
+/** `VERSION-HASH`. It is the same for an installation and its copy. */
+export function idOf(root: string): string {
+  const hash = createHash('sha256');
+  for (const file of sourceFiles(root)) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
+  return `${version}-${hash.digest('hex').slice(0, 12)}`;
+}
+
+/** Uses no hard links, because they would share later edits with the installation. */
+export function copyInstallation({ root, node, etcdFolder }: Installation, target: string): void {
+  const modules = productionModules(root).flatMap((folder) => filesUnder(root, folder, notLoaded));
+  const marker = filesUnder(root, 'src/.installed', notSource);
+  for (const file of [...sourceFiles(root), ...marker, ...modules]) copyFile(join(root, file), join(target, file));
+  copyFile(node, nodeOf(target));
+  for (const program of ['etcd', 'etcdctl', 'etcdutl']) copyFile(join(etcdFolder, program), join(dirname(etcdOf(target)), program));
+  copyFile(join(import.meta.dirname, 'launcher.sh'), launcherOf(target));
+  chmodSync(launcherOf(target), 0o755);
+}
+
+/** The inspector's page is built on demand, so it may appear after the copy was created. */
+export function addPage({ root }: Installation, copy: string): void {
+  const [source, target] = [join(root, page), join(copy, page)];
+  if (existsSync(target) || !existsSync(source)) return;
+  for (const file of filesUnder(source, '.', notSource)) copyFile(join(source, file), join(`${target}.partial`, file));
+  renameSync(`${target}.partial`, target);
+}
+
+const sourceFiles = (root: string): readonly string[] => sources.flatMap((path) => filesUnder(root, path, notSource));
+
+function productionModules(root: string): readonly string[] {
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
+    readonly packages: Readonly<Record<string, { readonly dev?: boolean; readonly link?: boolean }>>;
+  };
+  // Of Node's package only the executable is needed.
+  return Object.entries(packages).flatMap(([path, { dev, link }]) =>
+    /^node_modules\/(?!node(-arm64)?$)/.test(path) && dev !== true && link !== true ? [path] : [],
+  );
+}
+
+/** Sorted paths relative to `root`. Symbolic links are followed. */
+function filesUnder(root: string, path: string, excluded: RegExp): readonly string[] {
+  const stats = statSync(join(root, path), { throwIfNoEntry: false });
+  if (stats?.isDirectory() !== true) return stats?.isFile() === true ? [path] : [];
+  return readdirSync(join(root, path))
+    .filter((entry) => !excluded.test(entry))
+    .sort()
+    .flatMap((entry) => filesUnder(root, join(path, entry), excluded));
+}
+
+function copyFile(source: string, target: string): void {
+  mkdirSync(dirname(target), { recursive: true });
+  copyFileSync(source, target, constants.COPYFILE_FICLONE);
+}

@@ -1,0 +1,39 @@
+/** The version of this command, and the version that a cluster runs. */
+import { join } from 'node:path';
+import { RegentError } from '../../domain/errors.ts';
+import { hint } from '../../domain/hint.ts';
+import { installationRoot } from '../../installation.ts';
+import { cacheDirectory } from '../../provision/image/image.ts';
+import { isBootServiceInstalled } from '../boot-service.ts';
+import { membersOf } from '../cgroups.ts';
+import { readRig } from '../description.ts';
+import { idOf, launcherOf } from './contents.ts';
+import { readManifest, versions } from './store.ts';
+
+let ownId: string | undefined;
+
+export const commandVersion = (): string => (ownId ??= readManifest(installationRoot)?.id ?? idOf(installationRoot));
+
+/** A versioned copy has no build cache, so it cannot build images. */
+export const isCommandInCopy = (): boolean => readManifest(installationRoot) !== null;
+
+/** `null` if the cluster is stopped, or was started by a release without versioned copies. */
+export function runningVersion(name: string): string | null {
+  return readRig(name)?.isVersioned === true && membersOf(name).length > 0 ? (versions.current(name)?.id ?? null) : null;
+}
+
+/** @throws {RegentError} `REGENT_OTHER_VERSION` if the cluster runs another version than this command */
+export function requireSameVersion(name: string): void {
+  const running = runningVersion(name);
+  if (running === null || running === commandVersion()) return;
+  throw new RegentError('REGENT_OTHER_VERSION', `the cluster ${name} runs Regent ${running}, but this command is ${commandVersion()}`, {
+    next: `Run ${hint('upgrade', name)} first, or use the cluster's own command, ${launcherOf(versions.link(name))}.`,
+  });
+}
+
+/** Copies this command's installation for the cluster, without selecting it. */
+export async function addCommandVersion(name: string): Promise<void> {
+  const id = commandVersion();
+  await versions.add(name, id, { root: installationRoot, node: process.execPath, etcdFolder: join(cacheDirectory(), 'bin') });
+  if (isBootServiceInstalled(name) && !isCommandInCopy()) await versions.sync(id);
+}
