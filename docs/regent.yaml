@@ -144,3 +144,7 @@ inspect: 127.0.0.1:0
 # allow sending events to the statecharts from the URL of `regent inspect --control`
 # (true or false)
 allow-control: false
+
+# also serve the API on TLS, to clients with a certificate
+# (an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
+#api-listen: ADDRESS:PORT

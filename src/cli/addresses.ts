@@ -1,7 +1,6 @@
 /** Where a local cluster serves Jupyter and the inspector. */
-import { shownHost } from '#inspector/shown-host.ts';
 import { UsageError } from '../domain/errors.ts';
-import { parseInspect, parseListen, type Settings } from '../domain/settings.ts';
+import { parseInspect, parseListen } from '../domain/settings.ts';
 import { checkPortFree, freePort, isPortFree } from '../local/preconditions.ts';
 
 /**
@@ -29,8 +28,4 @@ async function firstFree(address: string, candidates: readonly (string | undefin
   return `${address}:${await freePort(address)}`;
 }
 
-/** JupyterLab's URL, without the token. */
-export function labUrl({ listen, tlsCert, hostNames }: Pick<Settings, 'listen' | 'tlsCert' | 'hostNames'>): string {
-  const { address = '', port } = parseListen(listen) ?? {};
-  return `${tlsCert === undefined ? 'http' : 'https'}://${shownHost(address, hostNames)}:${port}/lab`;
-}
+export { labUrl } from '../daemon/lab-url.ts';

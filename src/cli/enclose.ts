@@ -1,30 +1,28 @@
-/** What `run` hands to the daemon on hosts that are not a rig's: what keeps containers from the control plane there, and looks whether it does. */
+/** The daemon feature of `run` that isolates the containers from the control plane with a Calico policy, and checks the result. */
 import { lookup } from 'node:dns/promises';
 import { keepEnclosed, type ControlPlane } from '../adapters/calico/enclosure.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { Guard } from '../daemon/daemon.ts';
+import type { Feature } from '../daemon/context.ts';
+import type { DaemonSettings } from '../daemon/settings.ts';
+import { createEvent } from '../domain/events/catalog.ts';
 import { parseMasters } from '../domain/masters.ts';
-import type { Settings } from '../domain/settings.ts';
 import { agentsOf } from './join-mesos.ts';
 
-/** `undefined` where the settings want none, or lack what it needs, which the daemon will say. */
-export function guardOf(settings: Settings): Guard | undefined {
-  const { name, networkPolicy, infraEtcd, network, mesos } = settings;
-  if (networkPolicy === 'off' || infraEtcd === undefined || network === undefined || mesos === undefined) return undefined;
-  return (told) =>
-    keepEnclosed(infraEtcdFrom(infraEtcd, settings), {
-      cluster: name,
-      network,
-      writes: networkPolicy === 'write',
-      controlPlane: () => controlPlaneOf({ ...settings, infraEtcd, mesos }),
-      told,
-    });
-}
+export const networkPolicy: Feature = ({ settings, emit, onStop }) => {
+  if (settings.networkPolicy === 'off') return;
+  onStop(
+    keepEnclosed(infraEtcdFrom(settings.infraEtcd, settings), {
+      cluster: settings.name,
+      network: settings.network,
+      writes: settings.networkPolicy === 'write',
+      controlPlane: () => controlPlaneOf(settings),
+      told: (text) => emit(createEvent('daemon.note', { text })),
+    }),
+  );
+};
 
-type Needed = Settings & { readonly infraEtcd: readonly string[]; readonly mesos: string };
-
-async function controlPlaneOf(settings: Needed): Promise<ControlPlane> {
+async function controlPlaneOf(settings: DaemonSettings): Promise<ControlPlane> {
   const masters = parseMasters(settings.mesos);
   const agents = await agentsOf(readMesosAccess(settings));
   const services = [

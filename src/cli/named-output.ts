@@ -1,7 +1,9 @@
 /** Makes every hint that a command prints name the cluster that the command acts on. */
-import { nameHints, nameHintsInJson } from '../domain/hint.ts';
+import { nameHints, nameHintsInJson, rewriteHintsInJson, selectInHints } from '../domain/hint.ts';
 import { isClusterName } from '../domain/settings.ts';
+import type { Environment, Options } from './cluster-selection.ts';
 import type { Output } from './output.ts';
+import { shellWord } from './shell-word.ts';
 
 /** Wraps an output. An invalid name or configuration file is left for the command to report. */
 export async function namedOutput(
@@ -19,6 +21,24 @@ export async function namedOutput(
     out: (text) => output.out((output.json ? nameHintsInJson : nameHints)(text, name, defaultName)),
     err: (text) => output.err(nameHints(text, name, defaultName)),
   };
+}
+
+/** For an operator command: hints repeat the options with which the user selected the cluster. */
+export async function selectedOutput(output: Output, options: Options, environment: Environment): Promise<Output> {
+  const flags = ['name', 'config', 'socket', 'endpoint', 'credentials'].filter((flag) => options[flag] !== undefined);
+  if (flags.every((flag) => flag === 'name')) return namedOutput(output, options, environment);
+  const selector = flags.map((flag) => `--${flag} ${shellWord(String(options[flag]))}`).join(' ');
+  const select = (text: string): string => selectInHints(text, selector);
+  const selected: Output = {
+    ...output,
+    out: (text) => output.out(output.json ? rewriteHintsInJson(text, select) : select(text)),
+    err: (text) => output.err(select(text)),
+  };
+  // Commands such as `up` take only a name.
+  const name = await import('./cluster-selection.ts')
+    .then(({ selectCluster }) => selectCluster(options, environment).name)
+    .catch(() => undefined);
+  return namedOutput(selected, { name }, environment);
 }
 
 async function nameInFile(file: unknown): Promise<string | undefined> {

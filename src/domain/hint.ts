@@ -3,9 +3,11 @@
  * the command line and the daemon add it to everything that they output.
  */
 
-/** The commands that take `--name`, except `lab` and `run`, whose hints are not about a local cluster. */
-const clusterCommand =
-  /^(?:(?:rig )?(?:up|down)|status|verify|chaos|ssh|docker|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover)(?= |$)/;
+/** The commands that take `--name`, `--config`, `--socket` or `--endpoint`. */
+const operatorCommand =
+  /^(?:down|status|verify|chaos|ssh|docker|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover|token|credentials|backup)(?= |$)/;
+/** The other commands that take `--name`, except `lab` and `run`, whose hints are not about a running cluster. */
+const namedCommand = /^(?:up|rig (?:up|down)|gateway|apply|upgrade|restore|service [a-z]+)(?= |$)/;
 const hintStart = '`./regent ';
 /** Messages put user input in double quotes, so a quoted span is matched first and left unchanged. */
 const quotationOrHint = /"[^"\n]*"|`\.\/regent ([^`\n]+)`/g;
@@ -27,18 +29,39 @@ export function nameHints(message: string, name: string, defaultName = 'regent')
   );
 }
 
+/**
+ * Makes each hint of an operator command select its cluster with the given options instead of `--name`.
+ *
+ * @param selector such as `--socket /run/a.sock`, quoted for a shell
+ */
+export function selectInHints(message: string, selector: string): string {
+  return message.replace(quotationOrHint, (match, command: string | undefined) => {
+    const verb = operatorCommand.exec(command ?? '')?.[0];
+    if (command === undefined || verb === undefined || / --(config|socket|endpoint)\b/.test(command)) return match;
+    return `${hintStart}${withSelector(verb, command.slice(verb.length).replace(/ --name \S+/, ''), selector)}\``;
+  });
+}
+
 /** Applies `nameHints` to each string in a JSON text. */
 export function nameHintsInJson(json: string, name: string, defaultName?: string): string {
+  return rewriteHintsInJson(json, (message) => nameHints(message, name, defaultName));
+}
+
+/** Applies `rewrite` to each string that contains a hint. */
+export function rewriteHintsInJson(json: string, rewrite: (message: string) => string): string {
   if (!json.includes(hintStart)) return json;
   return json.replace(/"(?:[^"\\]|\\.)*"/g, (literal) =>
-    literal.includes(hintStart) ? JSON.stringify(nameHints(JSON.parse(literal) as string, name, defaultName)) : literal,
+    literal.includes(hintStart) ? JSON.stringify(rewrite(JSON.parse(literal) as string)) : literal,
   );
 }
 
 function withName(command: string, name: string): string {
-  const verb = clusterCommand.exec(command)?.[0];
+  const verb = (operatorCommand.exec(command) ?? namedCommand.exec(command))?.[0];
   if (verb === undefined || / --name\b/.test(command)) return command;
-  const rest = command.slice(verb.length).replace(/ NAME(?=-\d)/, ` ${name}`);
+  return withSelector(verb, command.slice(verb.length).replace(/ NAME(?=-\d)/, ` ${name}`), `--name ${name}`);
+}
+
+function withSelector(verb: string, rest: string, selector: string): string {
   // These two pass everything after their first argument to another program.
-  return verb === 'ssh' || verb === 'docker' ? `${verb} --name ${name}${rest}` : `${verb}${rest} --name ${name}`;
+  return verb === 'ssh' || verb === 'docker' ? `${verb} ${selector}${rest}` : `${verb}${rest} ${selector}`;
 }

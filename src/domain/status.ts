@@ -10,6 +10,8 @@ export interface ClusterStatus {
   readonly state: string;
   /** True when Mesos is subscribed to, all containers are members, names are written and Jupyter is exposed. */
   readonly whole: boolean;
+  /** JupyterLab's URL, without the token. Absent in earlier releases. */
+  readonly url?: string;
   readonly frameworkId: string | null;
   readonly leader: string | null;
   readonly containers: readonly ContainerStatus[];
@@ -20,6 +22,8 @@ export interface ClusterStatus {
   readonly waitingFor: readonly string[];
   /** Agents that are passed over, one sentence each; empty where there is none. */
   readonly distrusted: readonly string[];
+  /** Hostnames of drained agents. Absent in earlier releases. */
+  readonly drained?: readonly string[];
   readonly electionTimes: ElectionTimes;
   /** Of the cluster's etcd, newest first; empty until they are known. */
   readonly snapshots: readonly Snapshot[];

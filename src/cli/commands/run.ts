@@ -1,5 +1,5 @@
 import { restartIfCompiled } from '../../compile-cache.ts';
-import { guardOf } from '../enclose.ts';
+import { networkPolicy } from '../enclose.ts';
 import { gatherSettings } from '../settings-sources.ts';
 
 export async function run(options: Readonly<Record<string, unknown>>): Promise<number> {
@@ -7,5 +7,5 @@ export async function run(options: Readonly<Record<string, unknown>>): Promise<n
   const { runDaemon } = await import('../../daemon/daemon.ts');
   restartIfCompiled();
   // Sockets of a cluster that is gone may linger; nothing is left to be done for them.
-  process.exit(await runDaemon(settings, guardOf(settings)));
+  process.exit(await runDaemon(settings, [networkPolicy]));
 }

@@ -1,7 +1,7 @@
 /** Runs a command: creates its output, and turns its result or error into an exit status. */
 import type { Command } from 'commander';
 import { environmentName, readSetting, settingSpecs } from '../../domain/settings.ts';
-import { namedOutput } from '../named-output.ts';
+import { namedOutput, selectedOutput } from '../named-output.ts';
 import { createOutput, describeError, errorDocument, exitStatusOf, type Output } from '../output.ts';
 
 type Options = Record<string, unknown>;
@@ -27,7 +27,8 @@ export function createAct(finish: (status: number) => void): Act {
     async (...given: unknown[]): Promise<void> => {
       const command = given.at(-1) as Command;
       const options = command.opts<Options>();
-      const output = await namedOutput(outputOf(options), options, process.env);
+      const selectsCluster = command.options.some(({ long }) => long === '--endpoint');
+      const output = await (selectsCluster ? selectedOutput : namedOutput)(outputOf(options), options, process.env);
       try {
         checkName(command, options);
         finish(await run(command.args, options, output));

@@ -26,6 +26,18 @@ export function withName(command: Command): Command {
   return command.addOption(new Option('--name <NAME>', 'cluster name').default('regent').env('REGENT_NAME'));
 }
 
+/** The options that `findCluster` reads. */
+export function withCluster(command: Command): Command {
+  return command
+    .optionsGroup('Select the cluster:')
+    .addOption(new Option('--name <NAME>', 'a cluster on this machine (default: regent)').env('REGENT_NAME'))
+    .option('--config <FILE>', 'the cluster that this configuration file describes')
+    .option('--socket <PATH>', "the daemon's UNIX socket")
+    .option('--endpoint <URL[,URL]>', "the daemon's TLS address; needs --credentials")
+    .option('--credentials <FILE>', 'client certificate file for --endpoint')
+    .optionsGroup('Options:');
+}
+
 export function common(command: Command): Command {
   return command.option('--json', 'print one JSON document on stdout').option('--quiet', 'do not print progress');
 }

@@ -1,12 +1,20 @@
 /** All settings, in the order of `--help` and the reference. */
 import type { Setting } from './spec.ts';
 import { accessSettings } from './topics/access.ts';
+import { apiSettings } from './topics/api.ts';
 import { availabilitySettings } from './topics/availability.ts';
 import { clusterSettings } from './topics/cluster.ts';
 import { infrastructureSettings } from './topics/infrastructure.ts';
 import { monitoringSettings } from './topics/monitoring.ts';
 
-const table = [...clusterSettings, ...accessSettings, ...infrastructureSettings, ...availabilitySettings, ...monitoringSettings] as const;
+const table = [
+  ...clusterSettings,
+  ...accessSettings,
+  ...infrastructureSettings,
+  ...availabilitySettings,
+  ...monitoringSettings,
+  ...apiSettings,
+] as const;
 
 export type Settings = { readonly [S in (typeof table)[number] as S['key']]: S['fallback'] };
 

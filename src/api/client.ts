@@ -1,0 +1,155 @@
+/** The client of the operator API. */
+import { request, type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MachineError, RegentError, wordsOf } from '../domain/errors.ts';
+import type { Order } from '../domain/orders.ts';
+import type { ClusterStatus } from '../domain/status.ts';
+import { decodeError, unsupportedByDaemon } from './errors.ts';
+import { tunnelProtocol, type AnyRoute, type Route, type StreamRoute, type TunnelRoute } from './route.ts';
+import { getStatus, sendOrder } from './routes/cluster.ts';
+import { describeAddress, openConnection, type ApiAddress } from './transport.ts';
+
+/** Long enough that a busy machine does not fail a command. */
+const defaultTimeoutMs = 15_000;
+const pollIntervalMs = 250;
+
+interface Deadline {
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Every method throws the daemon's own `RegentError`, `REGENT_NO_DAEMON` if no daemon responds, `REGENT_CREDENTIALS` if TLS
+ * authentication fails, and `REGENT_OLDER_CONTAINERS` if the daemon lacks the route.
+ */
+export class ApiClient {
+  readonly address: ApiAddress;
+  readonly #completeStatus: (status: ClusterStatus) => ClusterStatus;
+
+  /** @param completeStatus fills in what a daemon of an earlier release does not report */
+  constructor(address: ApiAddress, completeStatus = (status: ClusterStatus): ClusterStatus => status) {
+    this.address = address;
+    this.#completeStatus = completeStatus;
+  }
+
+  call<Input, Output>(
+    route: Route<Input, Output>,
+    input: NoInfer<Input>,
+    { timeoutMs = defaultTimeoutMs }: Deadline = {},
+  ): Promise<Output> {
+    return this.#exchange(route, input, AbortSignal.timeout(timeoutMs), async (response) => {
+      const body = await text(response);
+      return (route.contentType === undefined ? JSON.parse(body) : body) as Output;
+    });
+  }
+
+  /** Resolves when the daemon reports the end. By default there is no deadline. */
+  stream<Input, Line>(
+    route: StreamRoute<Input, Line>,
+    input: NoInfer<Input>,
+    onLine: (line: Line) => void,
+    { timeoutMs }: Deadline = {},
+  ): Promise<void> {
+    return this.#exchange(route, input, timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs), async (response) => {
+      let rest = '';
+      for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+        const lines = (rest + chunk).split('\n');
+        rest = lines.pop() ?? '';
+        for (const json of lines) {
+          const line = JSON.parse(json) as Line & { readonly done?: unknown };
+          const error = decodeError(line);
+          if (error !== null) throw error;
+          if (line.done === true) return;
+          onLine(line);
+        }
+      }
+      throw new Error('the response ended early');
+    });
+  }
+
+  tunnel<Input>(route: TunnelRoute<Input>, input: NoInfer<Input>): Promise<Socket> {
+    return this.#exchange(route, input, undefined, (response) => Promise.resolve(response.socket));
+  }
+
+  async status(deadline: Deadline = {}): Promise<ClusterStatus> {
+    const status = await this.call(getStatus, undefined, deadline);
+    if (!Array.isArray(status?.decisions)) throw this.#explain(new Error('the response is not the status of a cluster'));
+    return this.#completeStatus(status);
+  }
+
+  /** @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow it */
+  async order(order: Order): Promise<void> {
+    const { state, isTaken } = await this.call(sendOrder, order);
+    if (!isTaken)
+      throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next: 'Run `./regent status`.' });
+  }
+
+  /**
+   * Polls until `isDone` accepts a status, or throws. By default there is no deadline.
+   *
+   * @throws {RegentError} `REGENT_TIMEOUT`
+   */
+  async until(isDone: (status: ClusterStatus) => boolean, { timeoutMs = Infinity }: Deadline = {}): Promise<ClusterStatus> {
+    const deadlineMs = performance.now() + timeoutMs;
+    for (;;) {
+      const status = await this.status();
+      if (isDone(status)) return status;
+      if (performance.now() >= deadlineMs)
+        throw new RegentError('REGENT_TIMEOUT', `timed out: ${status.waitingFor[0] ?? `the daemon's state is ${status.state}`}`, {
+          next: 'The daemon continues any operation that it has started. Follow it with `./regent status --watch`.',
+        });
+      await delay(pollIntervalMs);
+    }
+  }
+
+  async #exchange<T>(
+    route: AnyRoute,
+    input: unknown,
+    signal: AbortSignal | undefined,
+    read: (response: IncomingMessage) => Promise<T>,
+  ): Promise<T> {
+    try {
+      const connecting = AbortSignal.any([AbortSignal.timeout(defaultTimeoutMs), ...(signal === undefined ? [] : [signal])]);
+      const response = await send(await openConnection(this.address, connecting), route, input, signal);
+      if (response.statusCode === (route.kind === 'tunnel' ? 101 : 200)) return await read(response);
+      const body = await text(response);
+      const error = body.startsWith('{') ? decodeError(JSON.parse(body)) : null;
+      if (response.statusCode === 404 && route !== getStatus) throw unsupportedByDaemon();
+      throw error ?? new Error(`HTTP status ${response.statusCode}`);
+    } catch (error) {
+      throw error instanceof RegentError ? error : this.#explain(error);
+    }
+  }
+
+  #explain(error: unknown): RegentError {
+    const at = describeAddress(this.address);
+    const code = String((error as NodeJS.ErrnoException).code);
+    if (code === 'EACCES')
+      return new MachineError(`permission denied: cannot open ${at}`, { next: "Run the command as root or as the daemon's user." });
+    if (/CERT|SIGNATURE|_ALERT_|PURPOSE/.test(code))
+      return new RegentError('REGENT_CREDENTIALS', `TLS authentication with ${at} failed (${code})`, {
+        next: "The credentials are revoked or belong to another cluster. Issue new ones with the credentials command on the daemon's host.",
+      });
+    return new RegentError('REGENT_NO_DAEMON', `the daemon at ${at} is not responding: ${wordsOf(error).trim() || code}`, {
+      next: 'Check that it is running, and read its log.',
+    });
+  }
+}
+
+function send(socket: Socket, route: AnyRoute, input: unknown, signal: AbortSignal | undefined): Promise<IncomingMessage> {
+  const { method, kind } = route;
+  const parameters = Object.entries(method === 'GET' ? (input ?? {}) : {}).filter(([, value]) => value !== undefined);
+  const query = new URLSearchParams(parameters.map(([key, value]): [string, string] => [key, String(value)])).toString();
+  const path = query === '' ? route.path : `${route.path}?${query}`;
+  const headers = kind === 'tunnel' ? { connection: 'upgrade', upgrade: tunnelProtocol } : { 'content-type': 'application/json' };
+  return new Promise((resolve, reject) => {
+    request({ createConnection: () => socket, method, path, headers, signal }, resolve)
+      .on('upgrade', (response, _, head) => {
+        socket.unshift(head);
+        resolve(response);
+      })
+      .on('error', reject)
+      .end(method === 'POST' ? JSON.stringify(input) : undefined);
+  });
+}

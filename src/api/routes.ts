@@ -1,0 +1,6 @@
+/** Every route of the API. Each module in routes/ is listed here. */
+import type { AnyRoute } from './route.ts';
+import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
+import { rotateKeys } from './routes/keys.ts';
+
+export const routes: readonly AnyRoute[] = [getDescription, getStatus, sendOrder, tearDown, rotateKeys];

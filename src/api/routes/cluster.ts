@@ -1,0 +1,55 @@
+import { sizes, type Order } from '../../domain/orders.ts';
+import { route } from '../route.ts';
+import * as s from '../schema.ts';
+import { statusSchema } from '../status-schema.ts';
+
+export const getDescription = route({
+  id: 'getDescription',
+  method: 'GET',
+  path: '/v1/openapi.json',
+  summary: 'Get this description',
+  response: s.record(s.raw({})),
+});
+
+export const getStatus = route({
+  id: 'getStatus',
+  method: 'GET',
+  path: '/v1/status',
+  summary: "Get the daemon's view of the cluster, with recent events",
+  response: statusSchema,
+});
+
+const hostname = s.raw<string>({ type: 'string', minLength: 1 });
+
+const orderFields: Readonly<Record<Order['type'], Readonly<Record<string, s.Schema<unknown>>>>> = {
+  'cluster.pause': {},
+  'cluster.resume': {},
+  'cluster.scale': { size: s.raw({ type: 'integer', minimum: sizes.least, maximum: sizes.most }) },
+  'agent.drain': { hostname },
+  'agent.undrain': { hostname },
+  'containers.spread': {},
+  'etcd.snapshot': {},
+  'etcd.restore': { file: s.string() },
+  'etcd.recover': { taskId: s.nullable(s.string('The member to force a new cluster from; null for the most up-to-date survivor')) },
+};
+
+export const sendOrder = route({
+  id: 'sendOrder',
+  method: 'POST',
+  path: '/v1/orders',
+  summary: 'Start an operation; the status shows its progress',
+  request: s.raw<Order>({
+    ...s.object({ type: s.oneOf(...Object.keys(orderFields)) }).json,
+    additionalProperties: true,
+    oneOf: Object.entries(orderFields).map(([type, fields]) => s.object({ type: s.oneOf(type), ...fields }).json),
+  }),
+  response: s.object({ state: s.string(), isTaken: s.boolean('False if the operation is not possible in this state') }),
+});
+
+export const tearDown = route({
+  id: 'tearDown',
+  method: 'POST',
+  path: '/v1/tear-down',
+  summary: 'Remove the framework and its containers without taking a snapshot; the daemon then exits',
+  response: s.object({}),
+});

@@ -1,0 +1,84 @@
+import type { Backup, BackupStatus } from '../domain/backups.ts';
+import type { ElectionTimes } from '../domain/election-times.ts';
+import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
+import type { ClusterStatus, ContainerStatus, Decision } from '../domain/status.ts';
+import * as s from './schema.ts';
+
+const timestamp = s.number('Milliseconds since the epoch');
+const messages = (description: string): s.Schema<readonly string[]> => s.described(s.array(s.string()), description);
+
+const snapshotSchema = s.object<Snapshot>({
+  file: s.string(),
+  revision: s.string(),
+  takenAt: s.string('ISO 8601'),
+  bytes: s.integer(),
+  isFormer: s.boolean('Taken from a previous etcd cluster'),
+  isUndo: s.optional(s.boolean('Taken just before a restore')),
+});
+
+const containerSchema = s.object<ContainerStatus>({
+  name: s.nullable(s.string('Hostname; NAME-0 is the leader')),
+  taskId: s.string(),
+  state: s.string(),
+  agent: s.nullable(s.string()),
+  address: s.nullable(s.string()),
+  containerId: s.nullable(s.string()),
+  etcdMember: s.oneOf('none', 'learner', 'follower', 'leader'),
+  sinceMs: timestamp,
+});
+
+const eventSchema = s.raw<Decision>(
+  s.object({
+    code: s.string('Stable event code'),
+    severity: s.oneOf('info', 'warning', 'error'),
+    fields: s.record(s.raw({})),
+    sentence: s.string('Text for people; may change between releases'),
+    atMs: timestamp,
+    times: s.integer('How often it occurred since firstMs'),
+    firstMs: timestamp,
+  }).json,
+);
+
+const backupStatusSchema = s.object<BackupStatus>({
+  repository: s.nullable(s.string()),
+  intervalMs: s.nullable(s.number()),
+  nextAtMs: s.nullable(timestamp),
+  isRunning: s.boolean(),
+  lastSuccess: s.nullable(
+    s.object<Backup>({ id: s.string(), cluster: s.string(), clusterId: s.string(), atMs: timestamp, bytes: s.integer() }),
+  ),
+  lastFailure: s.nullable(s.object({ atMs: timestamp, code: s.string(), message: s.string() })),
+});
+
+export const statusSchema = s.object<ClusterStatus>({
+  name: s.string(),
+  size: s.integer('Desired number of containers'),
+  state: s.string('State path of the cluster statechart'),
+  whole: s.boolean('Whether the cluster is healthy'),
+  url: s.optional(s.string("JupyterLab's URL, without the token")),
+  frameworkId: s.nullable(s.string()),
+  leader: s.nullable(s.string('Task id of the etcd leader')),
+  containers: s.array(containerSchema),
+  exposure: s.described(s.object({ epoch: s.integer(), container: s.nullable(s.string()) }), "The gateway's route"),
+  decisions: s.described(s.array(eventSchema), 'Recent events, oldest first'),
+  waitingFor: messages('Why the cluster is not healthy'),
+  distrusted: messages('Agents that are avoided, and why'),
+  drained: s.optional(messages('Hostnames of drained agents')),
+  electionTimes: s.object<ElectionTimes>({ heartbeatMs: s.number(), electionMs: s.number(), because: s.string() }),
+  snapshots: s.described(s.array(snapshotSchema), 'etcd snapshots, newest first'),
+  isSnapshotting: s.optional(s.boolean('Whether the list of snapshots may be outdated')),
+  etcdRestore: s.optional(
+    s.object<EtcdRestore>({
+      snapshot: s.nullable(snapshotSchema),
+      skipped: messages('Why newer snapshots were not used'),
+      atMs: timestamp,
+      ageMs: s.number(),
+    }),
+  ),
+  isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
+  backup: s.optional(backupStatusSchema),
+  starved: messages('Containers whose etcd waits for CPU'),
+  inspector: s.nullable(s.string("The inspector's URL, without the token")),
+  memoryBytes: s.integer("The daemon's resident memory"),
+  pid: s.integer(),
+});

@@ -1,0 +1,43 @@
+/** Connects to a daemon, on its UNIX socket or on TLS. */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+
+export type ApiAddress =
+  | { readonly socket: string }
+  /** `endpoints` are https URLs. `credentials` is PEM: the client certificate, its key, and the cluster's API CA. */
+  | { readonly endpoints: readonly string[]; readonly credentials: string };
+
+/** Every daemon's certificate has this name. The CA belongs to one cluster, so any address or tunnel that leads to the daemon will do. */
+export const serverName = 'regent-api';
+
+export const describeAddress = (address: ApiAddress): string => ('socket' in address ? address.socket : address.endpoints.join(', '));
+
+/** Only the active daemon listens on TLS, so the first endpoint that completes a handshake is used. */
+export async function openConnection(address: ApiAddress, signal: AbortSignal): Promise<Socket> {
+  if ('socket' in address) return firstReady([connect({ path: address.socket })], 'connect', signal);
+  const tls = await import('node:tls');
+  const secureContext = tls.createSecureContext({ ca: address.credentials, cert: address.credentials, key: address.credentials });
+  const sockets = address.endpoints.map((endpoint) => {
+    const { hostname, port } = new URL(endpoint);
+    const host = hostname.replace(/^\[|\]$/g, '');
+    return tls
+      .connect({ host, port: Number(port || 443), servername: serverName, secureContext })
+      .setNoDelay()
+      .setKeepAlive(true, 10_000);
+  });
+  return firstReady(sockets, 'secureConnect', signal);
+}
+
+async function firstReady(sockets: readonly Socket[], event: string, signal: AbortSignal): Promise<Socket> {
+  let ready: Socket | undefined;
+  try {
+    ready = await Promise.any(sockets.map((socket) => once(socket, event, { signal }).then(() => socket)));
+    return ready;
+  } catch (error) {
+    const errors = (error as AggregateError).errors as readonly NodeJS.ErrnoException[];
+    // A standby refuses connections, so any other error says more.
+    throw errors.find(({ code }) => code !== 'ECONNREFUSED') ?? errors[0];
+  } finally {
+    for (const socket of sockets) if (socket !== ready) socket.destroy();
+  }
+}

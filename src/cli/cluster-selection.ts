@@ -1,0 +1,58 @@
+/** Decides which cluster a command line means, without contacting it. */
+import { existsSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { defaultSocketPath } from '../api/socket-path.ts';
+import { UsageError } from '../domain/errors.ts';
+import { isClusterName, readSettings } from '../domain/settings.ts';
+import { configPath, socketPath } from './cluster-files.ts';
+import { sourcesOf } from './settings-sources.ts';
+
+export type Options = Readonly<Record<string, unknown>>;
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** `name` is `undefined` if only the daemon knows it. */
+export type Selection =
+  | { readonly kind: 'local'; readonly name: string }
+  | { readonly kind: 'socket'; readonly name: string | undefined; readonly socket: string }
+  | { readonly kind: 'tls'; readonly name: string | undefined; readonly endpoints: readonly string[]; readonly credentials: string };
+
+const selectingFlags = ['name', 'socket', 'endpoint', 'credentials'];
+
+/** @throws {UsageError} */
+export function selectCluster(options: Options, environment: Environment): Selection {
+  if (options['socket'] !== undefined && options['endpoint'] !== undefined)
+    throw new UsageError('--socket and --endpoint cannot be used together');
+  const all = sourcesOf(pick(options, ['config', ...selectingFlags]), environment);
+  const sources = all.map((source) => ({ ...source, values: pick(source.values, selectingFlags) }));
+  const { name, socket, endpoint, credentials } = readSettings(sources);
+  const givenName = sources.some(({ values }) => values['name'] !== undefined) ? name : undefined;
+  const isLocalUp = existsSync(configPath(name));
+  const hasOnlyName = givenName !== undefined && ['config', 'socket', 'endpoint'].every((flag) => options[flag] === undefined);
+  if (hasOnlyName && isLocalUp) return { kind: 'local', name };
+
+  // The file of `run` never means a local cluster that happens to have the same name.
+  const isRunConfig = options['config'] !== undefined && all[0]?.values['infra-etcd'] !== undefined;
+  const decisive = sources.findLast(({ values }) => values['socket'] !== undefined || values['endpoint'] !== undefined);
+  if (endpoint !== undefined && decisive?.values['endpoint'] !== undefined) {
+    // One file can serve both a workstation and the daemon's host, which has a socket and needs no credentials.
+    const hasSocket =
+      options['config'] !== undefined && decisive === sources[0] && (isLocalUp || existsSync(socket ?? defaultSocketPath(name)));
+    if (credentials !== undefined && (!hasSocket || existsSync(credentials)))
+      return { kind: 'tls', name: givenName, endpoints: endpoint, credentials };
+    if (!hasSocket)
+      throw new UsageError('an endpoint needs --credentials FILE', {
+        next: "Create the file on the daemon's host with the credentials command.",
+      });
+  }
+  if (socket !== undefined) {
+    const owner = basename(dirname(socket));
+    const isLocal = isClusterName(owner) && socket === socketPath(owner) && existsSync(configPath(owner));
+    return isLocal && (givenName ?? owner) === owner ? { kind: 'local', name: owner } : { kind: 'socket', name: givenName, socket };
+  }
+  if (isRunConfig || (!isLocalUp && existsSync(defaultSocketPath(name)))) return { kind: 'socket', name, socket: defaultSocketPath(name) };
+  return { kind: 'local', name };
+}
+
+function pick<T>(record: Readonly<Record<string, T>>, keys: readonly string[]): Record<string, T> {
+  return Object.fromEntries(Object.entries(record).filter(([key]) => keys.includes(key)));
+}

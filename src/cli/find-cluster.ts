@@ -1,0 +1,50 @@
+/** How every operator command finds its cluster: by `--name`, `--config`, `--socket` or `--endpoint`. */
+import { ApiClient } from '../api/client.ts';
+import { describeAddress } from '../api/transport.ts';
+import { UsageError } from '../domain/errors.ts';
+import { readCluster, socketPath } from './cluster-files.ts';
+import { selectCluster, type Options } from './cluster-selection.ts';
+import { readCredentials } from './credentials-file.ts';
+import { completeStatus } from './earlier-release.ts';
+
+export interface Cluster {
+  readonly name: string;
+  /** Whether `up` started it on this machine. */
+  readonly isLocal: boolean;
+  readonly api: ApiClient;
+}
+
+/**
+ * A local cluster is found even if its daemon is down. Any other daemon must respond, and confirm the name if one was given.
+ *
+ * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
+ */
+export async function findCluster(options: Options): Promise<Cluster> {
+  const selection = selectCluster(options, process.env);
+  if (selection.kind === 'local') return localCluster(selection.name);
+  const address =
+    selection.kind === 'socket'
+      ? { socket: selection.socket }
+      : { endpoints: selection.endpoints, credentials: readCredentials(selection.credentials) };
+  const api = new ApiClient(address, completeStatus);
+  const { name } = await api.status();
+  if (selection.name !== undefined && selection.name !== name)
+    throw new UsageError(`the daemon at ${describeAddress(address)} manages the cluster ${name}, not ${selection.name}`, {
+      next: 'Correct the name or the address.',
+    });
+  return { name, isLocal: false, api };
+}
+
+export function localCluster(name: string): Cluster {
+  readCluster(name);
+  return { name, isLocal: true, api: new ApiClient({ socket: socketPath(name) }, completeStatus) };
+}
+
+/** Resolves to the name of a local cluster, which need not be running. Rejects with a `UsageError` for any other cluster. */
+export async function findLocalCluster(options: Options, command: string): Promise<string> {
+  const selection = selectCluster(options, process.env);
+  if (selection.kind === 'local') return selection.name;
+  throw new UsageError(`${command} needs a local cluster, because it works directly on the processes and files of this machine`, {
+    next: 'Run it with --name on the machine where `up` started the cluster.',
+  });
+}

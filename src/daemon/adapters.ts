@@ -1,0 +1,81 @@
+/** Opens the daemon's connections to the infra etcd, Mesos and the containers, and loads its secrets. */
+import { randomBytes } from 'node:crypto';
+import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
+import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
+import { readMesosAccess } from '../adapters/mesos/access.ts';
+import { createMesosScheduler } from '../adapters/mesos/scheduler.ts';
+import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
+import { createNodeShell } from '../adapters/ssh/node-shell.ts';
+import { createClusterStore } from '../adapters/store/cluster-store.ts';
+import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
+import { snapshotKey } from '../adapters/store/key-file.ts';
+import type { NameTable } from '../domain/naming.ts';
+import type { DaemonSettings } from './settings.ts';
+
+/** Mesos removes a framework, and its containers, that stays disconnected for longer. */
+const failoverTimeoutSeconds = 7 * 24 * 3600;
+
+/** With a standby, an early expiry costs little and a frozen daemon should be replaced soon. etcd grants no shorter lease. */
+const shortLeaseSeconds = 2;
+
+export interface Secrets {
+  jupyterToken: string;
+  cookieSecret: string;
+  inspectorToken: string;
+  /** `null` without `allow-control`. */
+  controlToken: string | null;
+}
+
+export interface Adapters {
+  readonly store: ReturnType<typeof createClusterStore>;
+  readonly shell: ReturnType<typeof createNodeShell>;
+  readonly etcd: ReturnType<typeof createEtcdCluster>;
+  readonly scheduler: ReturnType<typeof createMesosScheduler>;
+  /** The SSH certificate authorities. */
+  readonly authority: Authority;
+  readonly etcdAuthority: EtcdAuthority;
+  readonly secrets: Secrets;
+}
+
+export async function openAdapters(settings: DaemonSettings, names: () => NameTable): Promise<Adapters> {
+  const { name: clusterName, keyFile } = settings;
+  const store = createClusterStore({
+    endpoints: infraEtcdFrom(settings.infraEtcd, settings),
+    clusterName,
+    keyFile,
+    ...(settings.standbys > 0 && { leaseTtlSeconds: shortLeaseSeconds }),
+  });
+  const random = (): Promise<string> => Promise.resolve(randomBytes(32).toString('hex'));
+  const [authority, etcdAuthority, jupyterToken, cookieSecret, inspectorToken, controlToken] = await Promise.all([
+    openAuthority(clusterName, store),
+    openEtcdAuthority(clusterName, store),
+    store.secret('jupyter-token', random),
+    store.secret('jupyter-cookie', random),
+    store.secret('inspector-token', random),
+    settings.allowControl ? store.secret('control-token', random) : null,
+  ]);
+  const secrets = { jupyterToken, cookieSecret, inspectorToken, controlToken };
+  const shell = createNodeShell({
+    clusterName,
+    names,
+    authority,
+    etcdAuthority,
+    jupyterToken,
+    cookieSecret,
+    snapshotKey: snapshotKey(keyFile),
+    allowedOrigins: settings.allowOrigin ?? [],
+    standby: settings.standby,
+  });
+  const scheduler = createMesosScheduler({
+    ...readMesosAccess(settings),
+    framework: {
+      user: 'root',
+      name: clusterName,
+      failover_timeout: failoverTimeoutSeconds,
+      checkpoint: true,
+      roles: settings.mesosRoles,
+      capabilities: [{ type: 'MULTI_ROLE' }, { type: 'PARTITION_AWARE' }, { type: 'RESERVATION_REFINEMENT' }],
+    },
+  });
+  return { store, shell, etcd: createEtcdCluster(etcdAuthority), scheduler, authority, etcdAuthority, secrets };
+}

@@ -1,0 +1,68 @@
+/** Provides the cluster statechart with the real adapters and the settings. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { createActor, type Actor, type ActorOptions } from 'xstate';
+import { composeCluster } from '../composition.ts';
+import { electionTimes } from '../domain/election-times.ts';
+import { etcdLimits } from '../domain/etcd-limits.ts';
+import { memoryOnForeignMesosMib } from '../domain/settings.ts';
+import type { EtcdRestore } from '../domain/snapshots.ts';
+import type { clusterMachine } from '../machines/cluster.machine.ts';
+import type { Adapters } from './adapters.ts';
+import type { DaemonSettings } from './settings.ts';
+
+export type ClusterActor = Actor<typeof clusterMachine>;
+
+interface Hooks {
+  readonly inspect: NonNullable<ActorOptions<typeof clusterMachine>['inspect']>;
+  readonly onActive: () => void;
+  readonly onEtcdRestored: (restore: EtcdRestore) => void;
+}
+
+export function createClusterActor(settings: DaemonSettings, adapters: Adapters, hooks: Hooks): ClusterActor {
+  const { store, scheduler, etcd, shell, authority } = adapters;
+  const need = { cpusMillis: Math.round(settings.cpus * 1000), memMillis: (settings.mem ?? memoryOnForeignMesosMib) * 1000 };
+  const machine = composeCluster(
+    {
+      store: {
+        ...store,
+        takeCharge: async (options) => {
+          await store.takeCharge(options);
+          hooks.onActive();
+        },
+        load: async () => {
+          // The previous active daemon may have rotated the keys.
+          await authority.reload();
+          return store.load();
+        },
+      },
+      scheduler,
+      etcd,
+      shell,
+    },
+    {
+      task: {
+        ...need,
+        clusterName: settings.name,
+        image: settings.image,
+        containerizer: settings.containerizer ?? 'docker',
+        network: settings.network,
+        get authorizedKey() {
+          return authority.daemonKeys[0]?.publicKey ?? '';
+        },
+        storagePath: settings.storage,
+      },
+      tuning: { ...electionTimes(settings), etcdFsync: settings.etcdFsync, limits: etcdLimits(need.memMillis / 1000, settings.etcdQuota) },
+      onEtcdSeeded: (seed) => {
+        const atMs = Date.now();
+        hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
+      },
+      random: Math.random,
+      pause: (ms, signal) => delay(ms, undefined, { signal }),
+    },
+  );
+  return createActor(machine, {
+    id: 'cluster',
+    input: { name: settings.name, size: settings.nodes, need, onQuorumLoss: settings.onQuorumLoss },
+    inspect: hooks.inspect,
+  });
+}

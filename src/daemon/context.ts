@@ -1,0 +1,28 @@
+import type { ClusterStatus } from '../domain/status.ts';
+import type { Node } from '../ports/node-shell.ts';
+import type { Adapters } from './adapters.ts';
+import type { ApiServer } from './api-server.ts';
+import type { ClusterActor } from './cluster-logic.ts';
+import type { EventLog } from './event-log.ts';
+import type { Inspection } from './inspector.ts';
+import type { DaemonLog } from './log.ts';
+import type { DaemonSettings } from './settings.ts';
+
+/** What a feature can use of the daemon. */
+export interface DaemonContext extends Adapters, DaemonLog, EventLog, Inspection {
+  readonly settings: DaemonSettings;
+  readonly actor: ClusterActor;
+  readonly api: ApiServer;
+  /** The containers that have an address. */
+  readonly nodes: () => readonly Node[];
+  readonly status: () => ClusterStatus;
+  /** Adds fields to every status. */
+  readonly extendStatus: (fields: () => Partial<ClusterStatus>) => void;
+  /** Runs once, when this daemon has acquired the lease. A daemon that loses it exits. Errors are logged. */
+  readonly onActive: (hook: () => unknown) => void;
+  /** Awaited before the adapters close. Errors are logged. */
+  readonly onStop: (hook: () => unknown) => void;
+}
+
+/** Runs before the statechart starts, on standby daemons too. An error stops the daemon from starting. */
+export type Feature = (daemon: DaemonContext) => void | Promise<void>;

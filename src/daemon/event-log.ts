@@ -1,0 +1,29 @@
+/** Logs each event, keeps the recent ones for the status, and notifies subscribers. */
+import type { Logger } from 'pino';
+import { withDecision } from '../domain/decisions.ts';
+import { logEvent, type ReportEvent } from '../domain/events/catalog.ts';
+import type { Decision } from '../domain/status.ts';
+
+export interface EventLog {
+  readonly emit: ReportEvent;
+  /** Returns the function that unsubscribes. */
+  readonly onEvent: (listener: ReportEvent) => () => void;
+  readonly recentEvents: () => readonly Decision[];
+}
+
+export function createEventLog(log: Logger): EventLog {
+  let recent: readonly Decision[] = [];
+  const listeners = new Set<ReportEvent>();
+  return {
+    emit: (event) => {
+      recent = withDecision(recent, event.sentence, Date.now());
+      logEvent(log, event);
+      for (const listener of listeners) listener(event);
+    },
+    onEvent: (listener) => {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+    recentEvents: () => recent,
+  };
+}

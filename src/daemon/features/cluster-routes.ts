@@ -1,0 +1,35 @@
+import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes/cluster.ts';
+import { describeApi } from '../../api/openapi.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { parseOrder } from '../../domain/orders.ts';
+import type { Feature } from '../context.ts';
+
+export const clusterRoutes: Feature = ({ api, actor, status }) => {
+  api.handle(getDescription, describeApi);
+  api.handle(getStatus, status);
+
+  api.handle(
+    sendOrder,
+    (input) => {
+      // Parsing drops unknown fields, which this route tolerates.
+      const order = parseOrder(JSON.stringify(input));
+      if (order === null) throw new UsageError('invalid request: not an order');
+      const result = { state: status().state, isTaken: actor.getSnapshot().can(order) };
+      if (result.isTaken) actor.send(order);
+      return result;
+    },
+    () => ({ state: status().state, isTaken: false }),
+  );
+
+  api.handle(tearDown, async () => {
+    const event = { type: 'cluster.tearDown' } as const;
+    if (!actor.getSnapshot().can(event) && !actor.getSnapshot().matches('tearingDown'))
+      throw new RegentError('REGENT_NOT_NOW', `the daemon cannot tear down the cluster while its state is ${status().state}`);
+    await new Promise<void>((complete) => {
+      actor.subscribe({ complete, error: () => complete() });
+      actor.send(event);
+    });
+    if (actor.getSnapshot().value === 'tornDown') return {};
+    throw new RegentError('REGENT_FRAMEWORK_LEFT', 'the daemon could not tear down the framework', { next: "Read the daemon's log." });
+  });
+};

@@ -1,0 +1,7 @@
+import { lookOutside, Outside } from '../../adapters/outside.ts';
+import type { Feature } from '../context.ts';
+
+/** Probes the gateway as a client would, for the inspector. */
+export const gatewayProbe: Feature = ({ settings, gateways, onStop }) => {
+  onStop(lookOutside(new Outside(settings.listen, settings.tlsCert), (why) => gateways.seen(settings.listen, why)));
+};

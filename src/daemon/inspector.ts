@@ -1,0 +1,57 @@
+/** Attaches the inspector to the daemon, and derives the facts that it and the status show. */
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import type { Logger } from 'pino';
+import { attachInspector } from '#inspector/attach.ts';
+import { realClock as clock } from '#inspector/real-clock.ts';
+import { defaultSocketPath } from '../api/socket-path.ts';
+import { nameHints } from '../domain/hint.ts';
+import { sayMasters } from '../domain/masters.ts';
+import { inspectorPath } from '../domain/settings.ts';
+import { builtPage } from '../inspector/built-page.ts';
+import { createClusterFacts } from '../inspector/cluster-facts.ts';
+import type { ClusterFacts } from '../inspector/facts.ts';
+import { createGateways } from '../inspector/gateways.ts';
+import { eventSchemas } from '../machines/event-schemas.ts';
+import type { Adapters } from './adapters.ts';
+import type { ClusterActor } from './cluster-logic.ts';
+import type { DaemonSettings } from './settings.ts';
+
+export interface Inspection {
+  readonly inspector: ReturnType<typeof attachInspector>;
+  readonly gateways: ReturnType<typeof createGateways>;
+  readonly facts: () => ClusterFacts;
+}
+
+export function createInspection(settings: DaemonSettings, adapters: Adapters, log: Logger, actor: () => ClusterActor): Inspection {
+  const { authority, etcdAuthority } = adapters;
+  const { jupyterToken, cookieSecret, inspectorToken, controlToken } = adapters.secrets;
+  const run = randomUUID();
+  const gateways = createGateways(clock, () => inspector.factsChanged());
+  const factsOf = createClusterFacts({
+    clock,
+    masters: sayMasters(settings.mesos),
+    daemon: { id: run, pid: process.pid },
+    gateways: gateways.now,
+  });
+  const facts = (events?: readonly unknown[]): ClusterFacts => factsOf(actor().getSnapshot(), events);
+  const inspector = attachInspector({
+    clock,
+    run,
+    title: settings.name,
+    source: 'daemon',
+    token: inspectorToken,
+    secrets: [jupyterToken, cookieSecret, ...authority.secrets, etcdAuthority.privateKey, readFileSync(settings.keyFile, 'utf8')],
+    control: controlToken === null ? null : { token: controlToken, schemas: eventSchemas },
+    ...builtPage(settings.name),
+    rewrite: (text) => nameHints(text, settings.name),
+    hostNames: settings.hostNames ?? [],
+    ...(settings.standbys > 0 && settings.socket !== defaultSocketPath(settings.name) && { path: inspectorPath(settings.socket) }),
+    ...(settings.tlsCert !== undefined &&
+      settings.tlsKey !== undefined && { tls: { cert: readFileSync(settings.tlsCert), key: readFileSync(settings.tlsKey) } }),
+    routine: ['leaderWatch'],
+    facts,
+    onTrouble: (message, error) => log.warn({ err: error }, message),
+  });
+  return { inspector, gateways, facts };
+}

@@ -1,0 +1,20 @@
+import { defaultSocketPath } from '../api/socket-path.ts';
+import { UsageError } from '../domain/errors.ts';
+import type { Settings } from '../domain/settings.ts';
+
+type RequiredKey = 'infraEtcd' | 'keyFile' | 'mesos' | 'network' | 'image' | 'socket';
+
+export type DaemonSettings = Omit<Settings, RequiredKey> & { readonly [K in RequiredKey]: NonNullable<Settings[K]> };
+
+/** @throws {UsageError} if a setting that the daemon needs is missing */
+export function daemonSettings(settings: Settings): DaemonSettings {
+  const { infraEtcd, keyFile, mesos, network, image, socket = defaultSocketPath(settings.name) } = settings;
+  if (infraEtcd !== undefined && keyFile !== undefined && mesos !== undefined && network !== undefined && image !== undefined)
+    return { ...settings, infraEtcd, keyFile, mesos, network, image, socket };
+  const missing = Object.entries({ 'infra-etcd': infraEtcd, 'key-file': keyFile, mesos, network, image })
+    .filter(([, value]) => value === undefined)
+    .map(([flag]) => flag);
+  throw new UsageError(`settings are missing: ${missing.join(', ')}`, {
+    next: 'Give them in the file, as options, or as REGENT_… variables.',
+  });
+}

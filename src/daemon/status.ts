@@ -1,0 +1,49 @@
+/** Derives the status that the API reports from the statechart. */
+import type { AnyMachineSnapshot } from 'xstate';
+import { electionTimes } from '../domain/election-times.ts';
+import { starvedSentence } from '../domain/starvation.ts';
+import type { ClusterStatus } from '../domain/status.ts';
+import { waitsOf } from '../inspector/waits.ts';
+import type { DaemonContext } from './context.ts';
+import { labUrl } from './lab-url.ts';
+
+export function statusOf(daemon: DaemonContext): ClusterStatus {
+  const facts = daemon.facts();
+  const snapshot = daemon.actor.getSnapshot();
+  const containers = Object.values(facts.containers);
+  const nameOf = (slot: number | string): string => facts.containers[slot]?.name ?? facts.containers[slot]?.taskId ?? `slot ${slot}`;
+  return {
+    name: facts.name,
+    size: facts.size,
+    state: facts.state,
+    whole: facts.whole,
+    url: labUrl(daemon.settings),
+    frameworkId: facts.frameworkId,
+    leader: facts.leader?.taskId ?? null,
+    containers: containers.map(({ name, taskId, state, agentId, address, containerId, etcd, sinceMs }) => ({
+      name,
+      taskId,
+      state,
+      agent: agentId === null ? null : (facts.agents[agentId]?.hostname ?? agentId),
+      address,
+      containerId,
+      etcdMember: etcd.role,
+      sinceMs,
+    })),
+    exposure: facts.exposure,
+    decisions: daemon.recentEvents(),
+    waitingFor: facts.whole ? [] : [...facts.waitingFor, ...waitsOf(snapshot, nameOf)],
+    distrusted: Object.values(facts.agents).flatMap(({ distrusted }) => distrusted ?? []),
+    drained: snapshot.context.orders.drained,
+    electionTimes: electionTimes(daemon.settings),
+    starved: containers.flatMap(({ name, taskId, cpuWaitMsPerS }) =>
+      cpuWaitMsPerS === undefined ? [] : starvedSentence(name ?? taskId, cpuWaitMsPerS),
+    ),
+    inspector: daemon.inspector.address(),
+    memoryBytes: process.memoryUsage.rss(),
+    pid: process.pid,
+    snapshots: snapshot.context.snapshots,
+    isSnapshotting: (snapshot.children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
+    isOnlyEtcdFull: facts.isOnlyEtcdFull ?? false,
+  };
+}
