@@ -146,7 +146,7 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
         () => true,
         () => false,
       );
-      if (hasMajority) return { kind: 'unchanged', why: 'a majority of its members answers after all' };
+      if (hasMajority) return { kind: 'unchanged', why: 'a majority of the members responds' };
       const statuses = await statusesOfAll(etcd, endpoints);
       const survivor = choice.choose(endpoints, statuses);
       const voteless = votelessOf(statuses);
@@ -156,10 +156,10 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
       if (node === undefined)
         throw new RegentError(
           'REGENT_ETCD_UNREACHABLE',
-          `no member that has a vote answers; these may still live: ${mayLive.join(', ') || 'none that is known'}`,
+          `no voting member responds; these may still live: ${mayLive.join(', ') || 'none that is known'}`,
         );
       if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
-        return { kind: 'unchanged', why: 'a majority of its members may still live' };
+        return { kind: 'unchanged', why: 'a majority of the members may still be running' };
       const refusal = await unconfirmed(node);
       if (refusal !== null) return refusal;
       signal.throwIfAborted();
@@ -179,13 +179,13 @@ export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice =
     const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
     const voteless = votelessOf(statuses);
     if (taskId !== null && voteless.includes(taskId))
-      throw new RegentError('REGENT_NO_VOTE', `${taskId} has no vote in etcd yet, and cannot go on alone`, {
+      throw new RegentError('REGENT_NO_VOTE', `${taskId} is a learner, so etcd cannot be recovered from it`, {
         next: 'Choose another member, or let Regent choose: `./regent recover --yes`.',
       });
     if (taskId === null && chosen === undefined && voteless.length > 0) return { kind: 'voteless', taskIds: voteless };
     const node = endpoints.find((endpoint) => endpoint.taskId === chosen?.taskId);
     if (node === undefined)
-      throw new RegentError('REGENT_ETCD_UNREACHABLE', taskId === null ? 'no member that has a vote answers' : `${taskId} does not answer`);
+      throw new RegentError('REGENT_ETCD_UNREACHABLE', taskId === null ? 'no voting member responds' : `${taskId} does not answer`);
     signal.throwIfAborted();
     return { kind: 'alone', taskId: node.taskId, revision: await choice.recover(node.taskId, shell.rebuildEtcd(node, signal)) };
   });

@@ -1,5 +1,6 @@
 /** Slots made from the daemon's own store in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
+import { createEvent } from '../domain/events/catalog.ts';
 import { closing, jupyterPort, opening, type Exposure } from '../domain/exposure.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { Orders } from '../domain/orders.ts';
@@ -26,13 +27,7 @@ export function defineChargeActors(store: ClusterStore) {
     watchCharge: fromCallback<AnyEventObject, Record<string, never>, AnyEventObject>(({ sendBack }) => {
       onDeposed = (why) => sendBack({ type: 'daemon.deposed', why });
       if (deposedBecause !== null) onDeposed(deposedBecause);
-      onRestored = (keys) =>
-        sendBack({
-          type: 'decision',
-          sentence:
-            `another program deleted or changed ${keys.join(', ')} in the infra etcd, ` +
-            'so this daemon has written the former values again',
-        });
+      onRestored = (keys) => sendBack({ type: 'decision', ...createEvent('store.keys_restored', { paths: keys }) });
       return () => {
         onRestored = () => undefined;
         onDeposed = () => undefined;

@@ -1,5 +1,6 @@
 /** Support for a running cluster that release 8e28db5 started. */
 import { RegentError } from '../domain/errors.ts';
+import { fromLegacySentence } from '../domain/events/legacy.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus, Decision } from '../domain/status.ts';
 import { readConfig } from './cluster-files.ts';
@@ -17,7 +18,15 @@ export function completeStatus(reported: ReportedStatus): ClusterStatus {
     snapshots: reported.snapshots ?? [],
     starved: reported.starved ?? [],
     electionTimes: reported.electionTimes ?? configuredTimes(reported.name),
-    decisions: reported.decisions.map((decision) => ({ times: 1, firstMs: decision.atMs, ...decision })),
+    decisions: reported.decisions.map(
+      (decision) =>
+        ({
+          times: 1,
+          firstMs: decision.atMs,
+          ...(decision.code === undefined && fromLegacySentence(decision.sentence)),
+          ...decision,
+        }) as Decision,
+    ),
   };
 }
 

@@ -1,3 +1,4 @@
+import { eventKey, type RegentEvent } from './events/catalog.ts';
 import type { Decision } from './status.ts';
 
 /** Decisions kept for `status`. */
@@ -9,15 +10,23 @@ export const keptDecisions = 50;
  *
  * @param atMs milliseconds since the epoch
  */
-export function withDecision(decisions: readonly Decision[], sentence: string, atMs: number): readonly Decision[] {
-  const before = decisions.find((decision) => decision.sentence === sentence);
-  const now: Decision = { atMs, sentence, times: (before?.times ?? 0) + 1, firstMs: before?.firstMs ?? atMs };
+export function recordEvent(decisions: readonly Decision[], event: RegentEvent, atMs: number): readonly Decision[] {
+  const key = eventKey(event);
+  const before = decisions.find((decision) => eventKey(decision) === key);
+  // An event that a statechart emitted also has a `type`, which is not part of the log.
+  const { code, severity, fields, sentence } = event;
+  const now = { atMs, code, severity, fields, sentence, times: (before?.times ?? 0) + 1, firstMs: before?.firstMs ?? atMs } as Decision;
   return [...decisions.filter((decision) => decision !== before), now].slice(-keptDecisions);
 }
 
+/** The events that last occurred at or after a time, in milliseconds since the epoch. */
+export function eventsSince(decisions: readonly Decision[], sinceMs: number): readonly Decision[] {
+  return decisions.filter(({ atMs }) => atMs >= sinceMs);
+}
+
 /** One line: when in UTC, what, and how often since when. */
-export function sayDecision({ atMs, sentence, times, firstMs }: Decision): string {
-  return `${clock(atMs)}  ${sentence}${times === 1 ? '' : ` (${times} times since ${clock(firstMs)})`}`;
+export function sayDecision({ atMs, code, sentence, times, firstMs }: Decision): string {
+  return `${clock(atMs)}  ${code}: ${sentence}${times === 1 ? '' : ` (${times} times since ${clock(firstMs)})`}`;
 }
 
 /** The time of day in UTC, to the millisecond. */

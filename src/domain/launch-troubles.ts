@@ -3,6 +3,7 @@
  * whatever is broken there: its network, its runtime, its disk.
  */
 import type { ContainerReport } from './container-reports.ts';
+import { createEvent, type RegentEvent } from './events/catalog.ts';
 
 export interface LaunchTrouble {
   readonly hostname: string;
@@ -45,10 +46,9 @@ export function distrustedAgents(troubles: LaunchTroubles): readonly string[] {
   return Object.keys(troubles).filter((agentId) => distrustOf(troubles, agentId) > 0);
 }
 
-/** One sentence for operators: which agent is passed over, and why. */
-export function sayTrouble({ hostname, failures, why }: LaunchTrouble): string {
-  const what = failures === 1 ? 'a container that was launched there had to be replaced' : `${failures} launches in a row failed there`;
-  return `no container is launched on ${hostname} while other agents have room: ${what}${why === '' ? '' : ` (${why})`}`;
+/** Reports which agent is avoided, and why. */
+export function troubleEvent({ hostname, failures, why }: LaunchTrouble): RegentEvent {
+  return createEvent('agent.avoided', { agent: hostname, failures, reason: why });
 }
 
 /** Whether the container was never a member of etcd. */

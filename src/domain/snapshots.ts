@@ -1,3 +1,5 @@
+import { createEvent, type RegentEvent } from './events/catalog.ts';
+
 /** A copy of all keys of the cluster's etcd, as a file in the shared storage. */
 export interface Snapshot {
   /** Its name, by which it is restored. */
@@ -29,17 +31,13 @@ export interface EtcdRestore extends EtcdSeed {
 }
 
 /** What an operator needs to know about it; empty for a first start. */
-export function describeRestore({ snapshot, skipped, ageMs }: EtcdRestore): readonly string[] {
-  const warnings = skipped.map((why) => `an etcd snapshot was not restored: ${why}`);
+export function restoreEvents({ snapshot, skipped, ageMs }: EtcdRestore): readonly RegentEvent[] {
+  const warnings = skipped.map((reason) => createEvent('snapshot.skipped', { reason }));
   if (snapshot === null) return warnings;
-  const age = describeAge(ageMs / 1_000);
-  return [...warnings, `etcd was restored from the snapshot of ${snapshot.takenAt} (${age} old)`];
+  return [...warnings, createEvent('snapshot.seeded', { file: snapshot.file, takenAt: snapshot.takenAt, ageMs })];
 }
 
-function describeAge(seconds: number): string {
-  if (seconds < 120) return `${Math.round(seconds)} s`;
-  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
-}
+export const describeRestore = (restore: EtcdRestore): readonly string[] => restoreEvents(restore).map(({ sentence }) => sentence);
 
 /**
  * Resolves a file name, `newest`, or `former` (the last snapshot of the previous etcd cluster). The aliases skip undo snapshots, so

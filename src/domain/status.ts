@@ -1,5 +1,6 @@
 import type { BackupStatus } from './backups.ts';
 import type { ElectionTimes } from './election-times.ts';
+import type { RegentEvent } from './events/catalog.ts';
 import type { EtcdRestore, Snapshot } from './snapshots.ts';
 
 /** What the daemon says of itself on its socket (`GET /v1/status`): what it believes, for `regent status`. */
@@ -16,7 +17,7 @@ export interface ClusterStatus {
   readonly leader: string | null;
   readonly containers: readonly ContainerStatus[];
   readonly exposure: { readonly epoch: number; readonly container: string | null };
-  /** The latest decisions, oldest first, at most 50, each sentence once. */
+  /** The latest distinct events, oldest first, at most 50. */
   readonly decisions: readonly Decision[];
   /** What is being waited for, why, and what an operator does; the first is what the others wait for, too. Empty when nothing is. */
   readonly waitingFor: readonly string[];
@@ -56,11 +57,12 @@ export interface ContainerStatus {
   readonly sinceMs: number;
 }
 
-/** One decision in one sentence that an operator can read. */
-export interface Decision {
+/** An entry of the event log. */
+export type Decision = RegentEvent & Occurrences;
+
+interface Occurrences {
   /** When it was made last. */
   readonly atMs: number;
-  readonly sentence: string;
   /** How often it was made, as far back as decisions are kept, and when first. */
   readonly times: number;
   readonly firstMs: number;

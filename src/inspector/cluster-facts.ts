@@ -1,6 +1,6 @@
 /** What the cluster is made of, read from its statechart and its children: for the Cluster view, and for `regent status`. */
 import type { ContainerReport } from '../domain/container-reports.ts';
-import { distrustOf, sayTrouble, type LaunchTroubles } from '../domain/launch-troubles.ts';
+import { distrustOf, troubleEvent, type LaunchTroubles } from '../domain/launch-troubles.ts';
 import type { Leader, MemberStatus } from '../domain/leadership.ts';
 import { isMemberOf, type ListedMember } from '../domain/membership.ts';
 import { nameOf, type NameTable } from '../domain/naming.ts';
@@ -160,7 +160,7 @@ export function createClusterFacts({
 
 function distrustedIn(troubles: LaunchTroubles, agentId: string): Pick<AgentFacts, 'distrusted'> {
   const trouble = troubles[agentId];
-  return trouble === undefined || distrustOf(troubles, agentId) === 0 ? {} : { distrusted: sayTrouble(trouble) };
+  return trouble === undefined || distrustOf(troubles, agentId) === 0 ? {} : { distrusted: troubleEvent(trouble).sentence };
 }
 
 function drainedIn({ drained }: Orders, hostname: string): Pick<AgentFacts, 'distrusted'> {

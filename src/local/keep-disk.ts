@@ -4,6 +4,7 @@
  */
 import { statfsSync } from 'node:fs';
 import { createDockerEngine } from '../adapters/docker/engine.ts';
+import { createEvent, type RegentEvent, type ReportEvent } from '../domain/events/catalog.ts';
 import type { RigDescription } from './description.ts';
 
 const lookEveryMs = 5_000;
@@ -12,19 +13,19 @@ const leastFreeBytes = 1024 ** 3;
 /** A container that wrote less has not filled the disk. */
 const guiltyBytes = 256 * 1024 ** 2;
 
-/** Until this program ends. @param told a sentence for each container that was ended */
-export function keepDisk(rig: RigDescription, told: (sentence: string) => void): void {
+/** Runs until the process exits. */
+export function keepDisk(rig: RigDescription, report: ReportEvent): void {
   const look = async (): Promise<void> => {
     // Where the engine does not answer, the next look tries again.
-    const sentence = await endGreediest(rig, leastFreeBytes).catch(() => null);
-    if (sentence !== null) told(sentence);
+    const event = await endGreediest(rig, leastFreeBytes).catch(() => null);
+    if (event !== null) report(event);
     setTimeout(() => void look(), lookEveryMs);
   };
   void look();
 }
 
 /** @returns what was done; `null` where so much is free, or no container is to blame */
-export async function endGreediest({ stateDir, dockerHost }: RigDescription, leastFree: number): Promise<string | null> {
+export async function endGreediest({ stateDir, dockerHost }: RigDescription, leastFree: number): Promise<RegentEvent | null> {
   const { bavail, bsize } = statfsSync(stateDir);
   const free = bavail * bsize;
   if (free >= leastFree) return null;
@@ -33,8 +34,9 @@ export async function endGreediest({ stateDir, dockerHost }: RigDescription, lea
   if (greediest === undefined || greediest.bytes < guiltyBytes) return null;
   await docker.kill(greediest.id, 'SIGKILL');
   const mib = (bytes: number): number => Math.floor(bytes / 1024 ** 2);
-  return (
-    `only ${mib(free)} MiB of the disk were free, and the container ${greediest.id.slice(0, 12)} had written ` +
-    `${mib(greediest.bytes)} MiB beside the share: it was ended`
-  );
+  return createEvent('disk.container_killed', {
+    containerId: greediest.id.slice(0, 12),
+    writtenMib: mib(greediest.bytes),
+    freeMib: mib(free),
+  });
 }

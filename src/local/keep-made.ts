@@ -5,6 +5,7 @@
  * It works under the rig's lock and only where that is free, so it never works against an `up` or a `down`.
  */
 import { RegentError } from '../domain/errors.ts';
+import { createEvent, type RegentEvent, type ReportEvent } from '../domain/events/catalog.ts';
 import { makeAgentFolders, missingMounts } from './agent-mounts.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { letThroughFirewall } from './firewall.ts';
@@ -17,17 +18,17 @@ import { keepShares } from './storage.ts';
 /** Between two looks, in milliseconds: each costs a few short processes. */
 const lookEveryMs = 4_000;
 
-/** Until this program ends. @param told a sentence for each thing that was put back, and for each trouble once */
-export function keepMade(rig: RigDescription, told: (sentence: string) => void, journal: Journal = journalOf(rig.name)): void {
+/** Runs until the process exits. Reports each repair, and each distinct failure once. */
+export function keepMade(rig: RigDescription, report: ReportEvent, journal: Journal = journalOf(rig.name)): void {
   let trouble = '';
   const suspects = new Set<number>();
   const repeat = async (): Promise<void> => {
     try {
-      for (const sentence of await putBack(rig, journal, suspects)) told(sentence);
+      for (const event of await putBack(rig, journal, suspects)) report(event);
       trouble = '';
     } catch (error) {
       const reason = error instanceof RegentError ? `${error.message}. ${error.next ?? ''}` : String(error);
-      if (reason !== trouble) told(`what is missing cannot be put back yet: ${reason}`);
+      if (reason !== trouble) report(createEvent('host.repair_failed', { reason }));
       trouble = reason;
     }
     setTimeout(() => void repeat(), lookEveryMs);
@@ -35,8 +36,8 @@ export function keepMade(rig: RigDescription, told: (sentence: string) => void, 
   void repeat();
 }
 
-/** @returns a sentence for each thing that was put back */
-export async function putBack(rig: RigDescription, journal: Journal, suspects: Set<number>): Promise<readonly string[]> {
+/** @returns an event for each repair */
+export async function putBack(rig: RigDescription, journal: Journal, suspects: Set<number>): Promise<readonly RegentEvent[]> {
   try {
     return await withLock(rig.name, 0, async () => {
       const missing = [...missingOnMachine(), ...(await missingInNetwork(rig)), ...missingMounts(rig)];
@@ -47,9 +48,9 @@ export async function putBack(rig: RigDescription, journal: Journal, suspects: S
       if (missing.length > 0) await makeAgentFolders(rig, journal);
       const remounted = await keepShares(rig, servicesFolder(rig), suspects);
       return [
-        ...missing.map((what) => `${what} was taken away by another program, and is put back`),
-        ...opened.map((chain) => `the machine's firewall dropped what goes over the rig's bridge, and lets it through again: ${chain}`),
-        ...remounted,
+        ...missing.map((resource) => createEvent('host.resource_restored', { resource })),
+        ...opened.map((chain) => createEvent('host.firewall_reopened', { chain })),
+        ...remounted.map((agent) => createEvent('host.share_remounted', { agent })),
       ];
     });
   } catch (error) {

@@ -223,10 +223,10 @@ async function mountShares(rig: RigDescription, services: string): Promise<void>
  * Starts those clients anew whose mount is not at its place though they run: others unmounted it, or the folder below it.
  *
  * @param suspects process ids that had no mount at the look before: one that has just started mounts within moments
- * @returns a sentence for each
+ * @returns the agents whose share was remounted
  */
 export async function keepShares(rig: RigDescription, services: string, suspects: Set<number>): Promise<readonly string[]> {
-  const told: string[] = [];
+  const remounted: string[] = [];
   const found = new Set<number>();
   for (const agent of rig.agents) {
     const part = `share-${agent.name}`;
@@ -236,11 +236,11 @@ export async function keepShares(rig: RigDescription, services: string, suspects
     if (!suspects.has(pid)) continue;
     await stopService(services, part, 2_000);
     await startService(services, part);
-    told.push(`the shared storage was not mounted on ${agent.name} any more, and is mounted again`);
+    remounted.push(agent.name);
   }
   suspects.clear();
   for (const pid of found) suspects.add(pid);
-  return told;
+  return remounted;
 }
 
 /** The share and the folder of notebooks in it belong to the account `regent` of the containers. */

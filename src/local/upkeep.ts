@@ -4,6 +4,7 @@ import { collectCalico } from '../adapters/calico/collector.ts';
 import { endpointUse } from '../adapters/calico/endpoint-use.ts';
 import { keepCalico } from '../adapters/calico/keeper.ts';
 import { createDockerEngine } from '../adapters/docker/engine.ts';
+import { type RegentEvent } from '../domain/events/catalog.ts';
 import { tryCommand } from './command.ts';
 import { completeCalico } from './control-plane.ts';
 import { readRig } from './description.ts';
@@ -19,19 +20,19 @@ const docker = createDockerEngine(rig.dockerHost);
 const nodes = rig.agents.map(({ name }) => name);
 
 keepRoutes(rig, (why) => fail(why, 1));
-keepMade(rig, tell);
-keepDisk(rig, tell);
+keepMade(rig, report);
+keepDisk(rig, report);
 if (etcdctl !== undefined) keepInfraEtcdCopied(rig.stateDir, certifiedInfraEtcdOf(rig, 'root'), etcdctl);
 keepCalico(rig.infraEtcd, {
   complete: () => completeCalico(rig),
   isInUse: endpointUse({ nodes, linksOf, containers: rig.mesos === 'embedded' ? () => docker.list() : null }),
-  told: tell,
+  report,
 });
 collectCalico(rig.infraEtcd, {
   network: rig.network,
   nodes,
   linksOf,
-  told: tell,
+  report,
 });
 
 /** Of an agent, by its name; `null` where they cannot be told. */
@@ -42,8 +43,8 @@ async function linksOf(node: string): Promise<ReadonlySet<string> | null> {
   return new Set((JSON.parse(shown.stdout) as { ifname: string }[]).map(({ ifname }) => ifname));
 }
 
-function tell(sentence: string): void {
-  process.stdout.write(`${sentence}\n`);
+function report({ severity, code, sentence }: RegentEvent): void {
+  process.stdout.write(`${severity} ${code}: ${sentence}\n`);
 }
 
 function fail(why: string, status: number): never {

@@ -1,6 +1,8 @@
 /** Renews the containers' certificates while the cluster is paused. At other times each container's health check does it. */
 import { sendParent, setup } from 'xstate';
+import { createEvent } from '../domain/events/catalog.ts';
 import { limits } from './limits.ts';
+import { reported } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
 import { certificatesWords as words, type StateMeta } from './words.ts';
 
@@ -8,10 +10,7 @@ export const certificatesMachine = setup({
   types: { meta: {} as StateMeta },
   actors: { renewCertificates: promiseSlot<void, Record<string, never>>('renewCertificates') },
   actions: {
-    reportFailure: sendParent((_, why: string) => ({
-      type: 'decision',
-      sentence: `certificate renewal failed and will be retried: ${why}`,
-    })),
+    reportFailure: sendParent((_, reason: string) => reported(createEvent('certificate.renewal_failed', { reason }))),
   },
 }).createMachine({
   id: 'certificates',

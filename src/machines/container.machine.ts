@@ -4,10 +4,11 @@
  * lives as long as the cluster, so that a replacement needs no new id; tasks come and go under it.
  */
 import { assign, sendTo } from 'xstate';
-import { beginning, intentOf, kernelEndSentence, nodeOf, relaunchPauseMs } from './container/context.ts';
+import { createEvent } from '../domain/events/catalog.ts';
+import { beginning, intentOf, nodeOf, relaunchPauseMs } from './container/context.ts';
 import { container } from './container/setup.ts';
-import { starvedSentence } from '../domain/starvation.ts';
 import { limits } from './limits.ts';
+import { reportTaskError, reportTaskTimeout } from './report.ts';
 import { reasonOf } from './slots.ts';
 import { containerWords as words } from './words.ts';
 
@@ -46,29 +47,13 @@ export const containerMachine = container.createMachine({
         onDone: 'launching',
         onError: {
           target: 'wantedAgain',
-          actions: [
-            {
-              type: 'say',
-              params: ({ event, context }) => ({
-                sentence: `the launch of ${context.taskId} waits, because the infra etcd did not take its record: ${reasonOf(event.error)}`,
-              }),
-            },
-            'giveBackOffer',
-            assign({ offer: null, agentId: null, hostname: null }),
-          ],
+          actions: [reportTaskError('container.record_failed'), 'giveBackOffer', assign({ offer: null, agentId: null, hostname: null })],
         },
       },
       after: {
         [limits.storeMs]: {
           target: 'wantedAgain',
-          actions: [
-            {
-              type: 'say',
-              params: { sentence: 'a launch waits, because the infra etcd did not take its record in time' },
-            },
-            'giveBackOffer',
-            assign({ offer: null, agentId: null, hostname: null }),
-          ],
+          actions: [reportTaskTimeout('container.record_failed'), 'giveBackOffer', assign({ offer: null, agentId: null, hostname: null })],
         },
       },
       on: {
@@ -86,11 +71,12 @@ export const containerMachine = container.createMachine({
       meta: words.launching,
       entry: {
         type: 'say',
-        params: ({ context }) => ({
-          sentence: `launching ${context.taskId} on ${context.hostname ?? context.agentId ?? '?'}${
-            context.replaces === null ? '' : ` in place of ${context.replaces}`
-          }`,
-        }),
+        params: ({ context }) =>
+          createEvent('container.launching', {
+            taskId: context.taskId,
+            agent: context.hostname ?? context.agentId ?? '?',
+            replaces: context.replaces,
+          }),
       },
       initial: 'accepting',
       states: {
@@ -100,15 +86,7 @@ export const containerMachine = container.createMachine({
             src: 'launch',
             input: ({ context }) => ({ intent: intentOf(context), offer: context.offer }),
             onDone: 'accepted',
-            onError: {
-              target: 'doubtful',
-              actions: {
-                type: 'say',
-                params: ({ event, context }) => ({
-                  sentence: `the launch of ${context.taskId} may have failed, so Mesos is asked for its state: ${reasonOf(event.error)}`,
-                }),
-              },
-            },
+            onError: { target: 'doubtful', actions: reportTaskError('container.launch_uncertain') },
           },
         },
         // A reconciliation that was asked for before the ACCEPT answers "unknown"; the deadline finds what really got lost.
@@ -150,7 +128,7 @@ export const containerMachine = container.createMachine({
             target: 'alive',
             actions: [
               'noteRunning',
-              { type: 'say', params: ({ context }) => ({ sentence: `${context.taskId} still runs, so this daemon goes on with it` }) },
+              { type: 'say', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
             ],
           },
           { guard: 'isOutOfReach', target: 'outOfReach', actions: 'noteEnd' },
@@ -174,12 +152,7 @@ export const containerMachine = container.createMachine({
         src: 'nodeWatch',
         input: ({ context }) => ({ node: nodeOf(context) }),
         onError: {
-          actions: {
-            type: 'say',
-            params: ({ event, context }) => ({
-              sentence: `the services in ${context.taskId} are not watched any more; kill it to have it replaced: ${reasonOf(event.error)}`,
-            }),
-          },
+          actions: reportTaskError('container.unmonitored'),
         },
       },
       on: {
@@ -199,7 +172,11 @@ export const containerMachine = container.createMachine({
             guard: 'isNewlyStarved',
             actions: [
               'noteWait',
-              { type: 'say', params: ({ context, event }) => ({ sentence: starvedSentence(context.taskId, event.waitMsPerS ?? 0) }) },
+              {
+                type: 'say',
+                params: ({ context, event }) =>
+                  createEvent('container.starved', { taskId: context.taskId, waitMsPerS: event.waitMsPerS ?? 0 }),
+              },
             ],
           },
           { actions: 'noteWait' },
@@ -207,7 +184,8 @@ export const containerMachine = container.createMachine({
         'kernel.ended': {
           actions: {
             type: 'say',
-            params: ({ event, context }) => ({ sentence: kernelEndSentence(context, event) }),
+            params: ({ context, event }) =>
+              createEvent('kernel.killed', { taskId: context.taskId, notebook: event.notebook, outOfMemory: event.outOfMemory }),
           },
         },
       },
@@ -231,27 +209,13 @@ export const containerMachine = container.createMachine({
             },
             onError: {
               target: 'provisioningAgain',
-              actions: [
-                assign({ why: ({ event }) => reasonOf(event.error) }),
-                {
-                  type: 'say',
-                  params: ({ event, context }) => ({ sentence: `SSH in ${context.taskId} is not set up yet: ${reasonOf(event.error)}` }),
-                },
-              ],
+              actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('container.provision_failed')],
             },
           },
           after: {
             [limits.provisionMs]: {
               target: 'provisioningAgain',
-              actions: [
-                assign({ why: 'SSH was not set up in it in time' }),
-                {
-                  type: 'say',
-                  params: ({ context }) => ({
-                    sentence: `SSH in ${context.taskId} is not set up yet: it took longer than ${limits.provisionMs / 1_000} s`,
-                  }),
-                },
-              ],
+              actions: [assign({ why: 'SSH setup timed out' }), reportTaskTimeout('container.provision_failed')],
             },
           },
         },
@@ -269,27 +233,10 @@ export const containerMachine = container.createMachine({
             src: 'recordIntent',
             input: ({ context }) => ({ intent: intentOf(context) }),
             onDone: 'joiningEtcd',
-            onError: {
-              target: 'pinnedAgain',
-              actions: {
-                type: 'say',
-                params: ({ event, context }) => ({
-                  sentence:
-                    `etcd in ${context.taskId} waits, because the infra etcd did not take the container's record: ` + reasonOf(event.error),
-                }),
-              },
-            },
+            onError: { target: 'pinnedAgain', actions: reportTaskError('container.record_failed') },
           },
           after: {
-            [limits.storeMs]: {
-              target: 'pinnedAgain',
-              actions: {
-                type: 'say',
-                params: ({ context }) => ({
-                  sentence: `etcd in ${context.taskId} waits, because the infra etcd did not take the container's record in time`,
-                }),
-              },
-            },
+            [limits.storeMs]: { target: 'pinnedAgain', actions: reportTaskTimeout('container.record_failed') },
           },
         },
         pinnedAgain: {
@@ -314,28 +261,10 @@ export const containerMachine = container.createMachine({
                 src: 'recordIntent',
                 input: ({ context }) => ({ intent: intentOf(context) }),
                 onDone: 'starting',
-                onError: {
-                  target: 'recordingAgain',
-                  actions: {
-                    type: 'say',
-                    params: ({ event, context }) => ({
-                      sentence:
-                        `etcd in ${context.taskId} waits, because the infra etcd did not take the record of its start: ` +
-                        reasonOf(event.error),
-                    }),
-                  },
-                },
+                onError: { target: 'recordingAgain', actions: reportTaskError('container.record_failed') },
               },
               after: {
-                [limits.storeMs]: {
-                  target: 'recordingAgain',
-                  actions: {
-                    type: 'say',
-                    params: ({ context }) => ({
-                      sentence: `etcd in ${context.taskId} waits, because the infra etcd did not take the record of its start in time`,
-                    }),
-                  },
-                },
+                [limits.storeMs]: { target: 'recordingAgain', actions: reportTaskTimeout('container.record_failed') },
               },
               on: { 'etcd.start': { actions: 'noteStart' } },
             },
@@ -362,22 +291,13 @@ export const containerMachine = container.createMachine({
                 },
                 onError: {
                   target: 'startingAgain',
-                  actions: [
-                    assign({ why: ({ event }) => reasonOf(event.error) }),
-                    {
-                      type: 'say',
-                      params: ({ event, context }) => ({ sentence: `etcd of ${context.taskId} did not start: ${reasonOf(event.error)}` }),
-                    },
-                  ],
+                  actions: [assign({ why: ({ event }) => reasonOf(event.error) }), reportTaskError('member.start_failed')],
                 },
               },
               after: {
                 [limits.startEtcdMs]: {
                   target: 'startingAgain',
-                  actions: [
-                    assign({ why: 'etcd did not start in time' }),
-                    { type: 'say', params: ({ context }) => ({ sentence: `etcd of ${context.taskId} did not start in time` }) },
-                  ],
+                  actions: [assign({ why: 'etcd did not start in time' }), reportTaskTimeout('member.start_failed')],
                 },
               },
             },
@@ -428,7 +348,10 @@ export const containerMachine = container.createMachine({
 
     condemned: {
       id: 'condemned',
-      entry: { type: 'say', params: ({ context }) => ({ sentence: `giving up ${context.taskId}: ${context.why}` }) },
+      entry: {
+        type: 'say',
+        params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
+      },
       initial: 'waiting',
       on: { 'framework.removed': { target: 'ending', actions: 'noteEnd' } },
       states: {
@@ -448,12 +371,7 @@ export const containerMachine = container.createMachine({
             src: 'killTask',
             input: ({ context }) => ({ taskId: context.taskId, agentId: context.agentId }),
             onError: {
-              actions: {
-                type: 'say',
-                params: ({ event, context }) => ({
-                  sentence: `Mesos did not take the order to end ${context.taskId}, so it is given again: ${reasonOf(event.error)}`,
-                }),
-              },
+              actions: reportTaskError('container.kill_failed'),
             },
           },
           on: {
@@ -463,11 +381,7 @@ export const containerMachine = container.createMachine({
                 target: '#container.abandoned',
                 actions: {
                   type: 'say',
-                  params: ({ event, context }) => ({
-                    sentence:
-                      `${context.taskId} is to end, but Mesos cannot reach its agent: ${event.news.why}. ` +
-                      'Another container is launched once etcd has removed its member',
-                  }),
+                  params: ({ context, event }) => createEvent('container.abandoned', { taskId: context.taskId, reason: event.news.why }),
                 },
               },
               { guard: 'isGone', target: '#container.lost' },
@@ -513,13 +427,7 @@ export const containerMachine = container.createMachine({
       description: 'Mesos cannot say what became of it. While its etcd answers it stays a member; if it is silent, etcd lets it go first.',
       entry: [
         { type: 'report', params: { phase: 'outOfReach' } },
-        {
-          type: 'say',
-          params: ({ context }) => ({
-            sentence:
-              `Mesos cannot reach the agent of ${context.taskId}: ${context.why}. ` + 'The container stays a member while its etcd answers',
-          }),
-        },
+        { type: 'say', params: ({ context }) => createEvent('container.unreachable', { taskId: context.taskId, reason: context.why }) },
       ],
       on: {
         'task.changed': [
@@ -528,7 +436,7 @@ export const containerMachine = container.createMachine({
             target: 'alive',
             actions: [
               'noteRunning',
-              { type: 'say', params: ({ context }) => ({ sentence: `Mesos reaches the agent of ${context.taskId} again` }) },
+              { type: 'say', params: ({ context }) => createEvent('container.reachable', { taskId: context.taskId }) },
             ],
           },
           { guard: 'isOutOfReach' },
@@ -550,7 +458,10 @@ export const containerMachine = container.createMachine({
     lost: {
       entry: [
         { type: 'report', params: { phase: 'lost' } },
-        { type: 'say', params: ({ context }) => ({ sentence: `${context.taskId} is lost: ${context.why}` }) },
+        {
+          type: 'say',
+          params: ({ context }) => createEvent('container.lost', { taskId: context.taskId, cause: context.cause, reason: context.why }),
+        },
       ],
       always: 'replacing',
     },
@@ -570,26 +481,10 @@ export const containerMachine = container.createMachine({
           { guard: 'hasFailedBefore', target: 'holdingBack' },
           { target: 'wanted', actions: 'beginAnew' },
         ],
-        onError: {
-          target: 'replacingAgain',
-          actions: {
-            type: 'say',
-            params: ({ event, context }) => ({
-              sentence: `the infra etcd did not delete the record of ${context.taskId}, so this is tried again: ${reasonOf(event.error)}`,
-            }),
-          },
-        },
+        onError: { target: 'replacingAgain', actions: reportTaskError('container.cleanup_failed') },
       },
       after: {
-        [limits.cleanUpMs]: {
-          target: 'replacingAgain',
-          actions: {
-            type: 'say',
-            params: ({ context }) => ({
-              sentence: `the infra etcd did not delete the record of ${context.taskId} in time, so this is tried again`,
-            }),
-          },
-        },
+        [limits.cleanUpMs]: { target: 'replacingAgain', actions: reportTaskTimeout('container.cleanup_failed') },
       },
     },
     replacingAgain: { meta: words.replacing, after: { [limits.retryMs]: 'replacing' } },
@@ -598,9 +493,12 @@ export const containerMachine = container.createMachine({
       description: 'What fails at once must not be launched as fast as it fails.',
       entry: {
         type: 'say',
-        params: ({ context }) => ({
-          sentence: `the launch of ${context.taskId} failed: ${context.why}. The next follows in ${relaunchPauseMs(context) / 1_000} s`,
-        }),
+        params: ({ context }) =>
+          createEvent('container.launch_failed', {
+            taskId: context.taskId,
+            reason: context.why,
+            retrySeconds: relaunchPauseMs(context) / 1_000,
+          }),
       },
       after: { relaunchPause: { target: 'wanted', actions: 'beginAnew' } },
     },

@@ -3,6 +3,7 @@
  * types are checked as the program is written; an event without its fields would end the daemon. `cluster.tearDown` is left out on
  * purpose: the inspector's control cannot end a cluster.
  */
+import { removalCauses } from '../domain/events/container.ts';
 import type { SubscriptionCommand, SubscriptionEvent } from '../domain/observations.ts';
 import type { ClusterEvent } from './cluster/context.ts';
 import type {
@@ -34,7 +35,7 @@ type KnownEvent =
 /** A new event without its fields here is refused by the type check. */
 type Fields = {
   readonly [Event in KnownEvent as Exclude<Event['type'], 'cluster.tearDown'>]: {
-    readonly [Field in Exclude<keyof Event, 'type'>]: object;
+    readonly [Field in Exclude<keyof Event, 'type' | 'cause'>]: object;
   };
 };
 
@@ -185,7 +186,9 @@ const fields: Fields = {
   'tasks.reconcile': { tasks: list(record({ taskId: text, agentId: text })) },
 };
 
+const optionalFields: Readonly<Record<string, Readonly<Record<string, object>>>> = { condemn: { cause: oneOf(...removalCauses) } };
+
 /** By type of event. */
 export const eventSchemas: Readonly<Record<string, object>> = Object.fromEntries(
-  Object.entries(fields).map(([type, properties]) => [type, record({ type: { const: type }, ...properties })]),
+  Object.entries(fields).map(([type, properties]) => [type, record({ type: { const: type }, ...properties }, optionalFields[type])]),
 );

@@ -1,10 +1,14 @@
 import type { ContainerReport } from '../domain/container-reports.ts';
+import type { RemovalCause } from '../domain/events/container.ts';
 import type { ReachableNode, TaskNews } from '../domain/observations.ts';
 import type { InverseOffer, PlacementOffer } from '../domain/placement.ts';
 import type { Leader } from '../domain/leadership.ts';
 import type { ListedMember, SparedMember, WantedMember } from '../domain/membership.ts';
 import type { SnapshotOrder } from '../domain/orders.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
+
+/** An event for the root to emit. Statecharts send a whole `Reported`; the inspector's control may send text alone. */
+type Decided = { type: 'decision'; sentence: string };
 
 /** Container → cluster. */
 export type ContainerToCluster =
@@ -16,7 +20,7 @@ export type ContainerToCluster =
   | { type: 'offer.unused'; offerId: string }
   /** Asks what became of a task; an offer that may not have been used up goes back. */
   | { type: 'container.doubtful'; taskId: string; agentId: string; offerId: string | null }
-  | { type: 'decision'; sentence: string };
+  | Decided;
 
 /** Cluster → container. */
 export type ClusterToContainer =
@@ -33,7 +37,7 @@ export type ClusterToContainer =
   | { type: 'leader.lost' }
   | { type: 'jupyter.exposed' }
   | { type: 'jupyter.withdrawn' }
-  | { type: 'condemn'; why: string }
+  | { type: 'condemn'; why: string; cause?: RemovalCause }
   | { type: 'kill.granted' };
 
 /** Container → node watch. */
@@ -60,7 +64,7 @@ export type SessionToCluster =
   | { type: 'agent.staying'; offerId: string }
   | { type: 'task.changed'; news: TaskNews }
   | { type: 'agent.failed'; agentId: string }
-  | { type: 'decision'; sentence: string };
+  | Decided;
 
 /** Leader watch → cluster. */
 export type WatchToCluster =
@@ -82,7 +86,7 @@ export type MembershipToCluster =
   | { type: 'membership.formationFailed'; taskIds: readonly string[] }
   | { type: 'member.replace'; taskId: string; why: string }
   | { type: 'member.start'; taskId: string; initialCluster: string }
-  | { type: 'decision'; sentence: string };
+  | Decided;
 
 /** Cluster → membership. Formed is a cluster that has been seen with a leader, whatever became of it since. */
 export type ClusterToMembership =
@@ -103,7 +107,7 @@ export type GatewayToCluster =
   /** The exposed Jupyter leaves one look after the other unanswered. */
   | { type: 'service.silent'; taskId: string }
   | { type: 'service.condemn'; taskId: string; why: string }
-  | { type: 'decision'; sentence: string };
+  | Decided;
 
 /** Cluster → gateway. */
 export type ClusterToGateway =
@@ -112,11 +116,11 @@ export type ClusterToGateway =
   | { type: 'jupyter.died'; taskId: string };
 
 /** Storage → cluster. */
-export type StorageToCluster = { type: 'storage.changed'; available: boolean; why: string } | { type: 'decision'; sentence: string };
+export type StorageToCluster = { type: 'storage.changed'; available: boolean; why: string } | Decided;
 export type ClusterToStorage = { type: 'nodes.changed'; nodes: readonly ReachableNode[] };
 
 /** Snapshots → cluster. */
-export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | { type: 'decision'; sentence: string };
+export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapshot[] } | Decided;
 /** Cluster → snapshots. */
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }

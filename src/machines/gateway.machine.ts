@@ -4,9 +4,11 @@
  * stands, so a daemon that stopped anywhere goes on from there.
  */
 import { and, assign, not, stateIn } from 'xstate';
+import { createEvent } from '../domain/events/catalog.ts';
 import { draining } from './gateway/draining.ts';
 import { beginning, exposedNode, gateway, heirOf, isPlannedMove, unknownNode } from './gateway/setup.ts';
 import { limits } from './limits.ts';
+import { reportError, reportTimeout, timedOut } from './report.ts';
 import { reasonOf } from './slots.ts';
 import { gatewayWords as words } from './words.ts';
 
@@ -76,24 +78,10 @@ export const gatewayMachine = gateway.createMachine({
           { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ exposure: ({ event }) => event.output }) },
           { target: 'ending', actions: assign({ exposure: ({ event }) => event.output }) },
         ],
-        onError: {
-          target: 'doubting',
-          actions: {
-            type: 'say',
-            params: ({ event }) => ({
-              sentence: `the infra etcd did not take the closing of Jupyter's address, so this is tried again: ${reasonOf(event.error)}`,
-            }),
-          },
-        },
+        onError: { target: 'doubting', actions: reportError('route.close_failed') },
       },
       after: {
-        [limits.storeMs]: {
-          target: 'doubting',
-          actions: {
-            type: 'say',
-            params: { sentence: "the infra etcd did not take the closing of Jupyter's address in time, so this is tried again" },
-          },
-        },
+        [limits.storeMs]: { target: 'doubting', actions: reportTimeout('route.close_failed') },
       },
     },
 
@@ -118,28 +106,10 @@ export const gatewayMachine = gateway.createMachine({
               },
               { target: '#gateway.checking', actions: assign({ exposure: ({ event }) => event.output }) },
             ],
-            onError: {
-              target: 'pausing',
-              actions: {
-                type: 'say',
-                params: ({ event }) => ({
-                  sentence:
-                    `the infra etcd does not say which container Jupyter's address leads to, so it is asked again: ` +
-                    reasonOf(event.error),
-                }),
-              },
-            },
+            onError: { target: 'pausing', actions: reportError('route.read_failed') },
           },
           after: {
-            [limits.storeMs]: {
-              target: 'pausing',
-              actions: {
-                type: 'say',
-                params: {
-                  sentence: "the infra etcd does not say in time which container Jupyter's address leads to, so it is asked again",
-                },
-              },
-            },
+            [limits.storeMs]: { target: 'pausing', actions: reportTimeout('route.read_failed') },
           },
         },
       },
@@ -168,28 +138,10 @@ export const gatewayMachine = gateway.createMachine({
                 src: 'gatewaysFollow',
                 input: ({ context }) => ({ epoch: context.exposure.epoch }),
                 onDone: 'followed',
-                onError: {
-                  target: 'lettingGoAgain',
-                  actions: {
-                    type: 'say',
-                    params: ({ event }) => ({
-                      sentence: `Jupyter cannot move yet, because a gateway has not closed its old connections: ${reasonOf(event.error)}`,
-                    }),
-                  },
-                },
+                onError: { target: 'lettingGoAgain', actions: reportError('route.gateway_pending') },
               },
               after: {
-                [limits.gatewayFollowMs]: {
-                  target: 'lettingGoAgain',
-                  actions: {
-                    type: 'say',
-                    params: {
-                      sentence:
-                        `Jupyter cannot move yet, because a gateway has not closed its old connections within ` +
-                        `${limits.gatewayFollowMs / 1_000} s; it moves at the latest when the lease of that gateway ends`,
-                    },
-                  },
-                },
+                [limits.gatewayFollowMs]: { target: 'lettingGoAgain', actions: reportTimeout('route.gateway_pending') },
               },
             },
             lettingGoAgain: { meta: words.lettingGo, after: { [limits.retryMs]: 'lettingGo' } },
@@ -221,9 +173,11 @@ export const gatewayMachine = gateway.createMachine({
                         target: 'lookingAtHost',
                         actions: {
                           type: 'say',
-                          params: ({ context }) => ({
-                            sentence: `the container ${context.host?.taskId ?? '?'}, in which Jupyter is to end, cannot be reached`,
-                          }),
+                          params: ({ context }) =>
+                            createEvent('jupyter.stop_failed', {
+                              taskId: context.host?.taskId ?? '?',
+                              reason: 'the container is unreachable',
+                            }),
                         },
                       },
                     ],
@@ -231,10 +185,8 @@ export const gatewayMachine = gateway.createMachine({
                       target: 'lookingAtHost',
                       actions: {
                         type: 'say',
-                        params: ({ event, context }) => ({
-                          sentence:
-                            `Jupyter on ${context.host?.taskId ?? '?'} did not end, so its container is checked: ` + reasonOf(event.error),
-                        }),
+                        params: ({ context, event }) =>
+                          createEvent('jupyter.stop_failed', { taskId: context.host?.taskId ?? '?', reason: reasonOf(event.error) }),
                       },
                     },
                   },
@@ -243,11 +195,8 @@ export const gatewayMachine = gateway.createMachine({
                       target: 'lookingAtHost',
                       actions: {
                         type: 'say',
-                        params: ({ context }) => ({
-                          sentence:
-                            `Jupyter on ${context.host?.taskId ?? '?'} has not ended within ${limits.stopJupyterMs / 1_000} s, ` +
-                            'so its container is checked',
-                        }),
+                        params: ({ context }) =>
+                          createEvent('jupyter.stop_failed', { taskId: context.host?.taskId ?? '?', reason: timedOut }),
                       },
                     },
                   },
@@ -317,28 +266,14 @@ export const gatewayMachine = gateway.createMachine({
                 src: 'giveRight',
                 input: ({ context }) => ({ leader: context.leader ?? unknownNode, holder: context.holder }),
                 onDone: { target: 'given', actions: { type: 'noteFound', params: ({ event }) => event.output } },
-                onError: {
-                  target: 'givingAgain',
-                  actions: {
-                    type: 'say',
-                    params: ({ event }) => ({
-                      sentence: `etcd did not take which container's Jupyter may serve, so it is written again: ${reasonOf(event.error)}`,
-                    }),
-                  },
-                },
+                onError: { target: 'givingAgain', actions: reportError('jupyter.lease_failed') },
               },
               on: {
                 'leader.changed': { guard: 'isAnotherLeader', target: 'kept', actions: 'noteLeader' },
                 'container.gone': { guard: 'isLeaderGone', target: 'kept', actions: 'noteGone' },
               },
               after: {
-                [limits.giveRightMs]: {
-                  target: 'givingAgain',
-                  actions: {
-                    type: 'say',
-                    params: { sentence: "etcd did not take in time which container's Jupyter may serve, so it is written again" },
-                  },
-                },
+                [limits.giveRightMs]: { target: 'givingAgain', actions: reportTimeout('jupyter.lease_failed') },
               },
             },
             givingAgain: { meta: words.giving, after: { [limits.retryMs]: 'unled' } },
@@ -369,11 +304,7 @@ export const gatewayMachine = gateway.createMachine({
                     actions: [
                       {
                         type: 'say',
-                        params: ({ context }) => ({
-                          sentence:
-                            `Jupyter on ${context.host?.taskId ?? '?'} has ended by itself, because its right to serve ran out; ` +
-                            'another one may start',
-                        }),
+                        params: ({ context }) => createEvent('jupyter.lease_expired', { taskId: context.host?.taskId ?? '?' }),
                       },
                       'forgetFormer',
                     ],
@@ -400,9 +331,8 @@ export const gatewayMachine = gateway.createMachine({
           target: 'asking',
           actions: {
             type: 'say',
-            params: ({ event, context }) => ({
-              sentence: `Jupyter on ${context.leader?.taskId ?? '?'} did not start, so it is tried again: ${reasonOf(event.error)}`,
-            }),
+            params: ({ context, event }) =>
+              createEvent('jupyter.start_failed', { taskId: context.leader?.taskId ?? '?', reason: reasonOf(event.error) }),
           },
         },
       },
@@ -414,9 +344,8 @@ export const gatewayMachine = gateway.createMachine({
           target: 'asking',
           actions: {
             type: 'say',
-            params: ({ context }) => ({
-              sentence: `Jupyter on ${context.leader?.taskId ?? '?'} ended while it was starting, so it is tried again`,
-            }),
+            params: ({ context }) =>
+              createEvent('jupyter.start_failed', { taskId: context.leader?.taskId ?? '?', reason: 'it exited during startup' }),
           },
         },
       },
@@ -425,9 +354,7 @@ export const gatewayMachine = gateway.createMachine({
           target: 'asking',
           actions: {
             type: 'say',
-            params: ({ context }) => ({
-              sentence: `Jupyter on ${context.leader?.taskId ?? '?'} did not start in time, so it is tried again`,
-            }),
+            params: ({ context }) => createEvent('jupyter.start_failed', { taskId: context.leader?.taskId ?? '?', reason: timedOut }),
           },
         },
       },
@@ -489,30 +416,16 @@ export const gatewayMachine = gateway.createMachine({
         handingOver: {
           meta: words.handingOver,
           description: 'The leadership of etcd goes to another container: there Jupyter either starts, or fails as well.',
-          entry: { type: 'sayFailing', params: { what: 'another container is asked to lead etcd, and Jupyter is tried there' } },
+          entry: { type: 'sayFailing', params: { code: 'jupyter.relocating' } },
           invoke: {
             id: 'handOver',
             src: 'handOver',
             input: ({ context }) => ({ leader: context.leader ?? unknownNode, avoid: [] }),
             onDone: 'here',
-            onError: {
-              target: 'here',
-              actions: {
-                type: 'say',
-                params: ({ event }) => ({
-                  sentence: `no other container took the leadership of etcd, so Jupyter is tried again here: ${reasonOf(event.error)}`,
-                }),
-              },
-            },
+            onError: { target: 'here', actions: reportError('leader.transfer_failed') },
           },
           after: {
-            [limits.handOverMs]: {
-              target: 'here',
-              actions: {
-                type: 'say',
-                params: { sentence: 'no other container took the leadership of etcd in time, so Jupyter is tried again here' },
-              },
-            },
+            [limits.handOverMs]: { target: 'here', actions: reportTimeout('leader.transfer_failed') },
           },
         },
         here: {
@@ -523,18 +436,13 @@ export const gatewayMachine = gateway.createMachine({
         everywhere: {
           meta: words.failingEverywhere,
           description: 'It failed in more than one container, so no container is to blame: it is tried again, less and less often.',
-          entry: { type: 'sayFailing', params: { what: 'it starts nowhere, so no container is replaced, and it is tried again' } },
+          entry: { type: 'sayFailing', params: { code: 'jupyter.failing' } },
           after: { jupyterPause: '#gateway.starting' },
         },
         forWantOfStorage: {
           meta: words.failingForStorage,
           description: 'Its user cannot use the shared storage, which is the same in all containers.',
-          entry: {
-            type: 'say',
-            params: ({ context }) => ({
-              sentence: `Jupyter cannot start, because its user cannot use the shared storage: ${context.failure.words}; it is tried again`,
-            }),
-          },
+          entry: { type: 'say', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.words }) },
           after: { jupyterPause: '#gateway.starting' },
         },
       },
@@ -552,31 +460,15 @@ export const gatewayMachine = gateway.createMachine({
             assign({ exposure: ({ event }) => event.output }),
             {
               type: 'say',
-              params: ({ event }) => ({
-                sentence: `Jupyter is exposed on ${event.output.container ?? '?'} under epoch ${event.output.epoch}`,
-              }),
+              params: ({ event }) => createEvent('route.opened', { taskId: event.output.container ?? '?', epoch: event.output.epoch }),
             },
           ],
         },
-        onError: {
-          target: 'doubting',
-          actions: {
-            type: 'say',
-            params: ({ event }) => ({
-              sentence: `the infra etcd did not take the opening of Jupyter's address, so this is tried again: ${reasonOf(event.error)}`,
-            }),
-          },
-        },
+        onError: { target: 'doubting', actions: reportError('route.open_failed') },
       },
       // A leader that changed or a container that died meanwhile is judged once the write is known to have happened or not.
       after: {
-        [limits.storeMs]: {
-          target: 'doubting',
-          actions: {
-            type: 'say',
-            params: { sentence: "the infra etcd did not take the opening of Jupyter's address in time, so this is tried again" },
-          },
-        },
+        [limits.storeMs]: { target: 'doubting', actions: reportTimeout('route.open_failed') },
       },
     },
     checking: {

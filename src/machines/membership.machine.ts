@@ -3,6 +3,7 @@
  * containers together; afterwards members are removed, added as learners, and promoted, never more than one at a time.
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
+import { createEvent, eventKey, type RegentEvent } from '../domain/events/catalog.ts';
 import {
   initialCluster,
   nextMembershipStep,
@@ -14,6 +15,7 @@ import {
   type WantedMember,
 } from '../domain/membership.ts';
 import { limits } from './limits.ts';
+import { reported } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
 import { membershipWords as words, type StateMeta } from './words.ts';
 import type { ReachableNode } from '../domain/observations.ts';
@@ -34,12 +36,12 @@ interface MembershipContext {
   endpoints: readonly ReachableNode[];
   listed: readonly ListedMember[];
   step: MembershipStep;
-  /** The latest sentences, so that trying again says a thing once. */
+  /** Keys of the latest events, so that a retry is reported once. */
   said: readonly string[];
 }
 
-/** A step and its refusals take turns: so many different sentences are not said again. */
-const rememberedSentences = 4;
+/** A step alternates with its refusals, so several events must be remembered. */
+const rememberedEvents = 4;
 
 export const membershipMachine = setup({
   types: {
@@ -60,7 +62,7 @@ export const membershipMachine = setup({
     ),
     forgetCluster: assign({ formed: false, wanted: [], spared: [], endpoints: [], listed: [], step: { kind: 'none' }, said: [] }),
     tell: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
-    say: sendParent((_, params: { sentence: string }): MembershipToCluster => ({ type: 'decision', ...params })),
+    say: sendParent((_, event: RegentEvent) => reported(event)),
     tellStart: sendParent(({ context }): MembershipToCluster =>
       context.step.kind === 'start'
         ? { type: 'member.start', taskId: context.step.taskId, initialCluster: context.step.initialCluster }
@@ -82,10 +84,10 @@ export const membershipMachine = setup({
     })),
     /** A step that is tried again, or waited for again, is said once. */
     sayStep: enqueueActions(({ context, enqueue }) => {
-      const sentence = sentenceOf(context.step);
-      if (context.said.includes(sentence)) return;
-      enqueue.sendTo(({ self }) => self._parent!, { type: 'decision', sentence } satisfies MembershipToCluster);
-      enqueue.assign({ said: [...context.said, sentence].slice(-rememberedSentences) });
+      const event = eventOf(context.step);
+      if (event === null || context.said.includes(eventKey(event))) return;
+      enqueue.sendTo(({ self }) => self._parent!, reported(event));
+      enqueue.assign({ said: [...context.said, eventKey(event)].slice(-rememberedEvents) });
     }),
     forgetSaid: assign({ said: [] }),
     tellListed: sendParent(({ context }): MembershipToCluster => ({ type: 'members.listed', listed: context.listed })),
@@ -150,7 +152,7 @@ export const membershipMachine = setup({
         bootstrapping: {
           meta: words.bootstrapping,
           entry: [
-            { type: 'say', params: ({ context }) => ({ sentence: `forming one etcd cluster of ${context.wanted.length} containers` }) },
+            { type: 'say', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
             'tellBootstrap',
           ],
           on: {
@@ -314,21 +316,21 @@ function healthyFounders(founders: readonly WantedMember[], now: readonly Wanted
   return now.filter((container) => container.healthy && founders.some(({ taskId }) => taskId === container.taskId)).length;
 }
 
-function sentenceOf(step: MembershipStep): string {
+function eventOf(step: MembershipStep): RegentEvent | null {
   switch (step.kind) {
     case 'remove':
-      return `removing member ${step.memberId} from etcd: ${step.why}`;
+      return createEvent('member.removing', { memberId: step.memberId, reason: step.why });
     case 'add':
-      return `adding ${step.taskId} to etcd as a learner: ${step.why}`;
+      return createEvent('member.adding', { taskId: step.taskId });
     case 'start':
-      return `starting etcd in ${step.taskId}: ${step.why}`;
+      return createEvent('member.starting', { taskId: step.taskId });
     case 'promote':
-      return `promoting ${step.taskId} to a voter: ${step.why}`;
+      return createEvent('member.promoting', { taskId: step.taskId });
     case 'replace':
-      return `replacing ${step.taskId}: ${step.why}`;
+      return createEvent('member.replacing', { taskId: step.taskId, reason: step.why });
     case 'wait':
-      return `etcd's members are not changed yet: ${step.why}`;
+      return createEvent('member.change_deferred', { reason: step.why });
     case 'none':
-      return 'etcd has the members it should have';
+      return null;
   }
 }

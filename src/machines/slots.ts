@@ -23,7 +23,7 @@ export function callbackSlot<Input extends NonReducibleUnknown>(name: string): C
   });
 }
 
-/** One line of an error, for a decision's sentence. */
+/** One line of an error, for the `reason` of an event. */
 export function reasonOf(error: unknown): string {
   const text = wordsOf(error);
   return text.split('\n', 1)[0] ?? text;

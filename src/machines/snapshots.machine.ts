@@ -3,11 +3,13 @@
  * can do it, and one that fails is no harm to the cluster.
  */
 import { assign, sendParent, setup } from 'xstate';
+import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { SnapshotOrder } from '../domain/orders.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';
 import { limits } from './limits.ts';
+import { reported, reportError, reportTimeout, timedOut } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
 import { snapshotsWords as words, type StateMeta } from './words.ts';
 
@@ -41,7 +43,7 @@ export const snapshotsMachine = setup({
     dequeue: assign(({ context }) => ({ wanted: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
     forgetWanted: assign({ wanted: null }),
     tellKept: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
-    say: sendParent((_, params: { sentence: string }): SnapshotsToCluster => ({ type: 'decision', ...params })),
+    say: sendParent((_, event: RegentEvent) => reported(event)),
   },
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
@@ -102,16 +104,10 @@ export const snapshotsMachine = setup({
           { guard: 'hasWanted', target: 'restoring', actions: { type: 'tellKept', params: ({ event }) => event.output } },
           { target: 'resting', actions: { type: 'tellKept', params: ({ event }) => event.output } },
         ],
-        onError: {
-          target: 'failed',
-          actions: { type: 'say', params: ({ event }) => ({ sentence: `no snapshot of etcd could be taken: ${reasonOf(event.error)}` }) },
-        },
+        onError: { target: 'failed', actions: reportError('snapshot.failed') },
       },
       after: {
-        [limits.snapshotMs]: {
-          target: 'failed',
-          actions: { type: 'say', params: { sentence: 'no snapshot of etcd could be taken in time' } },
-        },
+        [limits.snapshotMs]: { target: 'failed', actions: reportTimeout('snapshot.failed') },
       },
     },
     failed: {
@@ -130,18 +126,14 @@ export const snapshotsMachine = setup({
         input: ({ context }) => ({ node: askedNow(context), file: context.wanted ?? '' }),
         onDone: {
           target: 'unknown',
-          actions: {
-            type: 'say',
-            params: ({ context }) => ({ sentence: `etcd has the keys of the snapshot ${context.wanted ?? '?'} again` }),
-          },
+          actions: { type: 'say', params: ({ context }) => createEvent('snapshot.restored', { file: context.wanted ?? '?' }) },
         },
         onError: {
           target: 'resting',
           actions: {
             type: 'say',
-            params: ({ context, event }) => ({
-              sentence: `the snapshot ${context.wanted ?? '?'} could not be restored: ${reasonOf(event.error)}`,
-            }),
+            params: ({ context, event }) =>
+              createEvent('snapshot.restore_failed', { file: context.wanted ?? '?', reason: reasonOf(event.error) }),
           },
         },
       },
@@ -150,7 +142,7 @@ export const snapshotsMachine = setup({
           target: 'resting',
           actions: {
             type: 'say',
-            params: ({ context }) => ({ sentence: `the snapshot ${context.wanted ?? '?'} could not be restored in time: order it again` }),
+            params: ({ context }) => createEvent('snapshot.restore_failed', { file: context.wanted ?? '?', reason: timedOut }),
           },
         },
       },

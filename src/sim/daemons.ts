@@ -2,6 +2,7 @@
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
 import { composeCluster } from '../composition.ts';
 import { etcdLimits } from '../domain/etcd-limits.ts';
+import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
@@ -15,7 +16,7 @@ export interface DaemonRules {
   readonly size: number;
   /** The outside systems as the daemon at this place has them. */
   readonly ports: (place: Place) => Ports;
-  readonly decided: (place: Place, sentence: string) => void;
+  readonly decided: (place: Place, event: RegentEvent) => void;
   readonly failed: (place: Place, error: unknown) => void;
   /** It will do nothing more, by whatever hand. */
   readonly ended: (place: Place) => void;
@@ -87,13 +88,13 @@ export class SimDaemons {
       input: { name: clusterName, size, need, onQuorumLoss },
       clock,
     });
-    actor.on('decision', ({ sentence }) => decided(place, sentence));
+    actor.on('decision', (event) => decided(place, event));
     actor.subscribe({
       error: (error) => failed(place, error),
       complete: () => {
         if (!this.#running.delete(place)) return;
         this.isTornDown ||= actor.getSnapshot().value === 'tornDown';
-        decided(place, 'the daemon ended');
+        decided(place, createEvent('daemon.note', { text: 'the daemon exited' }));
         this.#network.end(place);
         ended(place);
         this.#clock.setTimeout(() => this.fill(), superviseMs);

@@ -4,6 +4,7 @@ import type { composeCluster } from '../composition.ts';
 import type { ClusterActor } from './daemons.ts';
 import { etcdAnswersWithinMs } from './etcd-clients.ts';
 import { faultNamed, faults, type Fault } from './faults.ts';
+import { inject } from './faults/fault.ts';
 import type { Place } from './network.ts';
 import { confirmRecoveries } from './operator.ts';
 import { Random } from './random.ts';
@@ -84,8 +85,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
   };
   const until = (atMs: number, done?: () => boolean): Promise<boolean> => world.run(Math.max(0, atMs - world.clock.now()), done);
   const execute = ({ fault, seed: drawn }: Strike): void => {
-    const did = faultNamed(fault).strike(world, new Random(drawn));
-    if (did !== null) world.tell('fault', did);
+    inject(faultNamed(fault), world, new Random(drawn));
   };
   world.startDaemon();
   if (onQuorumLoss === 'auto') confirmRecoveries(world);
@@ -133,9 +133,9 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
 
 /** Whether the latest loss is a container on its way to an agent of its own: one a minute, so that all is whole in between. */
 function isSpreading({ story, clock }: SimWorld): boolean {
-  const last = story.findLast(({ sentence }) => sentence.includes(' is lost: '));
+  const last = story.findLast(({ event }) => event?.code === 'container.lost');
   if (last === undefined || clock.now() - last.atMs > spreadWithinMs) return false;
-  return / has more than one container, and .+ has room$/.test(last.sentence);
+  return last.event?.code === 'container.lost' && last.event.fields.cause === 'rebalance';
 }
 
 /** As `down` does it, again and again until it is done; what is left then, in one sentence, or `null`. */

@@ -1,4 +1,5 @@
 /** What is never allowed, looked at when a thing is done or after every event; each breach is one sentence. */
+import { type RegentEvent } from '../domain/events/catalog.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';
 import { quorum } from '../domain/membership.ts';
 import { nameAt } from '../domain/naming.ts';
@@ -58,9 +59,10 @@ export class NeverAllowed {
   }
 
   /** A daemon says something: what etcd has lost must be told as it is. */
-  said(place: Place, sentence: string): void {
-    const [, survivor, revision] = /^(\S+) is the only member of etcd now, .* up to revision (\d+)/.exec(sentence) ?? [];
-    if (survivor === undefined || revision === undefined || this.#wentBack.has(sayRevision(survivor, revision))) return;
+  said(place: Place, { code, fields }: RegentEvent): void {
+    if (code !== 'quorum.forced' && code !== 'quorum.recovered') return;
+    const { taskId: survivor, revision } = fields;
+    if (this.#wentBack.has(sayRevision(survivor, revision))) return;
     this.#broken(`${place} says that etcd has everything up to revision ${revision}, which is not what ${survivor} held`);
   }
 

@@ -4,6 +4,7 @@
  */
 import type { InspectionEvent } from 'xstate';
 import type { composeCluster } from '../composition.ts';
+import { type EventCode, type RegentEvent } from '../domain/events/catalog.ts';
 import { quorum } from '../domain/membership.ts';
 import { noOrders, type Orders } from '../domain/orders.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
@@ -52,6 +53,10 @@ export interface StoryLine {
   readonly atMs: number;
   readonly source: string;
   readonly sentence: string;
+  /** Set if a daemon reported the line. */
+  readonly event?: RegentEvent;
+  /** The duration of a temporary fault. */
+  readonly forMs?: number | undefined;
 }
 
 export class SimWorld {
@@ -144,9 +149,9 @@ export class SimWorld {
           memberChange: (what) => this.never.beginChange(place, what),
         });
       },
-      decided: (place, sentence) => {
-        this.tell(place, sentence);
-        this.never.said(place, sentence);
+      decided: (place, event) => {
+        this.tell(place, event.sentence, { event });
+        this.never.said(place, event);
       },
       failed: (place, error) => this.#violated(`the statechart of ${place} failed: ${String(error)}`),
       ended: (place) => this.never.daemonEnded(place),
@@ -211,8 +216,13 @@ export class SimWorld {
     if (this.containers.kill(taskId)) this.mesos.containerEnded(taskId, why);
   }
 
-  tell(source: string, sentence: string): void {
-    const line = { atMs: this.clock.now(), source, sentence };
+  /** The events with this code that daemons have reported, oldest first. */
+  eventsOf<Code extends EventCode>(code: Code): readonly RegentEvent<Code>[] {
+    return this.story.flatMap(({ event }) => (event?.code === code ? [event as RegentEvent<Code>] : []));
+  }
+
+  tell(source: string, sentence: string, details: Pick<StoryLine, 'event' | 'forMs'> = {}): void {
+    const line = { atMs: this.clock.now(), source, sentence, ...details };
     this.story.push(line);
     if (source === 'fault') this.lastFaultMs = line.atMs;
     this.#onStory?.(line);

@@ -116,7 +116,8 @@ describe('from a container into the machine', { concurrency: 1 }, () => {
       await delay(50);
     }
     await inside(await leader(), `printf '%s\\n' '{"kernelOf":"\\u001b]0;title\\u0007a.ipynb","outOfMemory":true}' >> ${events}`);
-    const hears = async (): Promise<boolean> => (await status()).decisions.some(({ sentence }) => sentence.includes('a.ipynb'));
+    const hears = async (): Promise<boolean> =>
+      (await status()).decisions.some(({ code, fields }) => code === 'kernel.killed' && fields.notebook.includes('a.ipynb'));
     await until('what follows the line is heard', hears, 20_000, 250);
     assert.equal((await status()).pid, before.pid);
     // 14: and what it names reaches no terminal as a command.
@@ -183,7 +184,8 @@ describe('by filling the disk beside the share', { concurrency: 1 }, () => {
     const short = (await engineId(id)).slice(0, 12);
     await inside(id, 'head -c 300000000 /dev/zero > /tmp/big');
     assert.equal(await endGreediest(rig, 1), null, 'while enough is free, none is');
-    assert.match((await endGreediest(rig, Number.MAX_SAFE_INTEGER)) ?? '', new RegExp(`container ${short} .* was ended`));
+    const killed = await endGreediest(rig, Number.MAX_SAFE_INTEGER);
+    assert.equal(killed?.code === 'disk.container_killed' && killed.fields.containerId, short);
     const isReplaced = async (): Promise<boolean> => {
       const { whole, containers } = await status();
       return whole && !containers.some(({ containerId }) => containerId === id);

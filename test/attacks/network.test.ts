@@ -137,7 +137,10 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
     const stolen = { ...(JSON.parse(standing) as object), epoch: 1_000_000, address: '127.0.0.1', port: 1 };
     await etcd.put(key, JSON.stringify(stolen));
     await until('it is put right', async () => (await etcd.get(key))?.value === standing, 20_000, 100);
-    const isTold = async (): Promise<boolean> => (await status()).decisions.some(({ sentence }) => sentence.includes(key));
+    const isTold = async (): Promise<boolean> =>
+      (await status()).decisions.some(
+        ({ code, fields }) => code === 'store.keys_restored' && fields.paths.some((path) => path.includes(key)),
+      );
     await until('it is told', isTold, 20_000, 250);
     const said = (await asRoot(`cat ${attackedRig().logDir}/gateway/current`)).out;
     assert.match(said, /refused: no daemon of this cluster wrote/);

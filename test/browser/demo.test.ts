@@ -21,7 +21,7 @@ test('the button kills the leader, the page shows the new one, and a paused worl
     await page.getByRole('button', { name: 'Kill leader' }).click();
     await page.locator('.toast', { hasText: /^SIGKILL to the leader demo-0 \(s\d-i1\)$/ }).waitFor();
     await page
-      .getByText(/Jupyter is exposed on demo-0 \(s\d-i1\) under epoch [34]/)
+      .getByText(/Jupyter on demo-0 \(s\d-i1\) \(epoch [34]\)/)
       .first()
       .waitFor();
     await page.getByText('All is whole').waitFor();

@@ -66,7 +66,7 @@ test('pictures of each view, light and dark', async () => {
       await visitor.ready();
       const { page } = visitor;
       await visitor.show('Story');
-      await page.locator('.story-line', { hasText: `in place of` }).first().getByTitle('Go to this moment').click();
+      await page.locator('.story-line', { hasText: 'to replace' }).first().getByTitle('Go to this moment').click();
       for (const [name, key, arrange] of pictures) {
         await page.keyboard.press(key);
         await arrange?.(page);

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { collectCalico } from '../../src/adapters/calico/collector.ts';
 import { keepEnclosed } from '../../src/adapters/calico/enclosure.ts';
 import { keepCalico } from '../../src/adapters/calico/keeper.ts';
+import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
 import { until } from '../patience.ts';
 import { canRun, sh } from '../rig/felix/agents.ts';
 import { assign, emptyBlock, stringifyExact } from '../../src/protocols/calico/ipam.ts';
@@ -62,14 +63,14 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
   });
 
   test('what other hands take from an endpoint that is in use is put back, and what the CNI plugin takes away is not', async (context) => {
-    const told: string[] = [];
+    const told: RegentEvent[] = [];
     let completed = 0;
     /** Of a container that ends the moment after it was asked for. */
     let ending = '';
     const keeper = keepCalico([replay.url], {
       isInUse: ({ interfaceName }) => Promise.resolve([...replay.links(1), ending].includes(interfaceName)),
       complete: () => Promise.resolve(void (completed += 1)),
-      told: (sentence) => told.push(sentence),
+      report: (event) => told.push(event),
       settleMs: 300,
     });
     context.after(() => keeper.stop());
@@ -87,7 +88,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     });
     for (const [key] of before) await replay.etcd.put(key, 'garbage');
     await until('what was spoilt is put right', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
-    assert.ok(told.every((sentence) => sentence.endsWith('was spoilt, and is put back')));
+    assert.ok(told.every(({ code, fields }) => code === 'calico.key_restored' && fields.damage === 'corrupted'));
     for (const [key] of before) await replay.etcd.delete(key);
     await until('all of it is put back', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
     assert.ok(completed >= 2);
@@ -111,7 +112,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     const isHeld = (key: string): boolean => /workloadendpoints|\/ipam\//.test(key);
     const held = async (): Promise<readonly string[]> => (await replay.keys()).filter(isHeld);
     const standing = await held();
-    const told: string[] = [];
+    const told: RegentEvent[] = [];
     // A DEL that never came: the links went with the container.
     await replay.cni('ADD', 'c2', 'k03rec0000000');
     sh('ip', ['-n', replay.namespaceOf('c2'), 'link', 'delete', 'eth0']);
@@ -123,13 +124,16 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
       nodes: ['agent1', 'agent2', 'agent3'],
       linksOf: (node) =>
         Promise.resolve(new Set([...replay.links(Number(node.slice(-1))), ...(isWired && node === 'agent1' ? ['calik04rec00000'] : [])])),
-      told: (sentence) => told.push(sentence),
+      report: (event) => told.push(event),
       lookEveryMs: 100,
       graceMs: 400,
     });
     context.after(() => collector.stop());
     await until('the one is given back', () => told.length === 1);
-    assert.match(told[0] ?? '', /^10\.60\.\d+\.\d+ of container k03rec0000000, which is on no agent any more, is given back$/);
+    const [released] = told;
+    assert.ok(released?.code === 'calico.addresses_released');
+    assert.equal(released.fields.containerId, 'k03rec0000000');
+    assert.match(released.fields.addresses.join(), /^10\.60\.\d+\.\d+$/);
     assert.deepEqual(
       (await held()).filter((key) => !standing.includes(key)),
       ['/calico/ipam/v2/handle/regent.k04rec0000000'],
@@ -195,7 +199,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
         );
     };
     const [own, other] = [await reaches('c4'), await reaches('c1')];
-    const told: string[] = [];
+    const told: RegentEvent[] = [];
     const enclose = (writes: boolean) =>
       keepEnclosed([replay.url], {
         cluster: 'lab',
@@ -206,20 +210,22 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
             services: [7_901, 7_902].map((port) => ({ address: '10.50.0.1', port, of: 'a service' })),
             neededPorts: [7_902],
           }),
-        told: (sentence) => told.push(sentence),
+        report: (event) => told.push(event),
         lookEveryMs: 100,
       });
     await until('it is open', () => own('10.50.0.1', 7_901));
     const endLook = enclose(false);
     await until('a word', () => told.length > 0);
-    assert.equal(
+    assert.deepEqual(
       told.pop(),
-      'open to containers: a service at 10.50.0.1:7901 (by the profile regent), a service at 10.50.0.1:7902 (by the profile regent)',
+      createEvent('policy.open', {
+        services: ['a service at 10.50.0.1:7901 (by the profile regent)', 'a service at 10.50.0.1:7902 (by the profile regent)'],
+      }),
     );
     await endLook();
     const end = enclose(true);
     await until('it is closed', async () => !(await own('10.50.0.1', 7_901)));
-    assert.deepEqual(told, ['open to containers: a service at 10.50.0.1:7902 (by the profile regent)']);
+    assert.deepEqual(told, [createEvent('policy.open', { services: ['a service at 10.50.0.1:7902 (by the profile regent)'] })]);
     assert.ok(await own('10.50.0.1', 7_902), 'what Mesos needs is open');
     const [{ addresses: [neighbour = ''] } = { addresses: [] }] = await replay.datastore.endpoints();
     assert.ok(await own(neighbour, 9_000), 'its own network is open');

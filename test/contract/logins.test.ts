@@ -219,11 +219,11 @@ setsid sh /run/log-in.sh >/dev/null 2>&1 &`,
     for (const stopAfter of [1, 2, 3]) {
       const controller = new AbortController();
       let told = 0;
-      const tell = (): void => {
+      const report = (): void => {
         told += 1;
         if (told === stopAfter) controller.abort();
       };
-      const renewing = renewKeys({ authority, shell, nodes: () => [first, second], tell, signal: controller.signal });
+      const renewing = renewKeys({ authority, shell, nodes: () => [first, second], report, signal: controller.signal });
       if (stopAfter < 3) await assert.rejects(renewing, { name: 'AbortError' });
       else await renewing;
       assert.equal(told, stopAfter);

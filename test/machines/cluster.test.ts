@@ -160,7 +160,9 @@ test('too few resources are named with figures, and the cluster forms once they 
   const world = new FakeWorld();
   world.cpusMillis = 100;
   const daemon = world.startDaemon();
-  await world.until('the shortage is named', () => world.decisions.some((sentence) => /0\.5 CPUs/.test(sentence)));
+  await world.until('the shortage is named', () =>
+    world.decisions.some(({ code, fields }) => code === 'mesos.resources_insufficient' && fields.reason.includes('0.5 CPUs')),
+  );
   assert.ok(daemon.getSnapshot().matches({ serving: { placement: 'tooFewResources' } }));
   world.cpusMillis = 4000;
   world.offer();
@@ -204,7 +206,7 @@ test('where Mesos wants all machines back at once, no container ends before them
   assert.equal(world.launches.length, 3);
   assert.ok(world.isWhole());
   assert.deepEqual(world.released, []);
-  assert.ok(world.decisions.some((sentence) => sentence.includes('Schedule one machine after the other')));
+  assert.ok(world.decisions.some(({ code }) => code === 'agent.maintenance_blocked'));
   daemon.stop();
 });
 
@@ -215,8 +217,10 @@ test('a container that runs but stays silent is replaced', async () => {
   await world.until('the silent one is replaced', () => world.launches.length === 4 && world.isWhole());
   assert.equal(world.containers.get(victim)?.alive, false);
   assert.ok(
-    world.decisions.some((sentence) => sentence === `giving up ${victim}: etcd does not answer`),
-    world.decisions.join('\n'),
+    world.decisions.some(
+      ({ code, fields }) => code === 'container.evicting' && fields.taskId === victim && fields.reason === 'etcd does not answer',
+    ),
+    JSON.stringify(world.decisions),
   );
   daemon.stop();
 });

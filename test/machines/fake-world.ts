@@ -3,6 +3,7 @@
  * single things fail. It decides nothing and checks nothing; tests look at it.
  */
 import { createActor, fromCallback, fromPromise, type AnyEventObject } from 'xstate';
+import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
 import { clusterMachine } from '../../src/machines/cluster.machine.ts';
 import { containerMachine } from '../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
@@ -37,7 +38,7 @@ export class FakeWorld {
   readonly clock = new VirtualClock();
   readonly containers = new Map<string, FakeContainer>();
   readonly intents = new Map<string, LaunchIntent>();
-  readonly decisions: string[] = [];
+  readonly decisions: RegentEvent[] = [];
   readonly trace: string[] = [];
   readonly launches: string[] = [];
   members: ListedMember[] = [];
@@ -269,8 +270,10 @@ export class FakeWorld {
         clock: world.clock,
       },
     );
-    actor.on('decision', ({ sentence }) => world.decisions.push(sentence));
-    actor.subscribe({ error: (error) => world.decisions.push(`ERROR ${String(error)}`) });
+    actor.on('decision', (event) => world.decisions.push(event));
+    actor.subscribe({
+      error: (error) => world.decisions.push(createEvent('daemon.actor_failed', { actor: 'cluster', reason: String(error) })),
+    });
     actor.start();
     return actor;
   }
@@ -361,7 +364,9 @@ export class FakeWorld {
     for (;;) {
       await new Promise((resolve) => setImmediate(resolve));
       if (done()) return;
-      if (!this.clock.step(end)) throw new Error(`${what}: not within ${withinMs} virtual ms\n${this.decisions.slice(-25).join('\n')}`);
+      if (this.clock.step(end)) continue;
+      const latest = this.decisions.slice(-25).map(({ sentence }) => sentence);
+      throw new Error(`${what}: not within ${withinMs} virtual ms\n${latest.join('\n')}`);
     }
   }
 

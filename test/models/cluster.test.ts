@@ -16,7 +16,7 @@ import type { ContainerInput } from '../../src/machines/container/context.ts';
 import { isProvisioned, type ContainerReport } from '../../src/domain/container-reports.ts';
 import { limits } from '../../src/machines/limits.ts';
 import type { LaunchIntent, StoredCluster } from '../../src/ports/cluster-store.ts';
-import { describeStatechart, sentencesOf } from './statechart.ts';
+import { describeStatechart, fieldsOf } from './statechart.ts';
 import { leavesOf, type Run, type Step } from '#model-tests';
 
 const size = 3;
@@ -315,7 +315,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         const { orders } = step.from.context as ClusterContext;
         for (const { event } of step.toldChildren)
           if (event.type === 'offer.assigned') assert.ok(!orders.drained.includes((event['offer'] as PlacementOffer).hostname));
-        const moved = step.toldChildren.filter(({ event }) => String(event['why']).endsWith('is drained'));
+        const moved = step.toldChildren.filter(({ event }) => event['cause'] === 'drain');
         assert.ok(new Set(moved.map(({ id }) => id)).size <= 1);
         if (moved.length === 0 && !step.started.some(({ slot }) => slot === 'handOver')) return;
         const { healthy, exposed, leader, size } = contextOf(step);
@@ -342,7 +342,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     },
     'a container that shares an agent goes where there is room only while nothing is missing, one at a time, and never the leader':
       () => (step) => {
-        const moved = step.toldChildren.filter(({ event }) => String(event['why']).endsWith('has room'));
+        const moved = step.toldChildren.filter(({ event }) => event['cause'] === 'rebalance');
         if (moved.length === 0) return;
         const { healthy, exposed, leader, reports, size } = step.from.context as ClusterContext;
         const id = moved[0]?.id ?? '';
@@ -428,7 +428,8 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         if (!isServing(step)) return;
         const { shortage } = contextOf(step);
         assert.equal(step.to.matches({ serving: { placement: 'tooFewResources' } }), shortage !== '');
-        if (shortage !== said && shortage !== '') assert.ok(sentencesOf(step).includes(shortage));
+        if (shortage !== said && shortage !== '')
+          assert.ok(fieldsOf(step, 'mesos.resources_insufficient').some(({ reason }) => reason === shortage));
         said = shortage;
       };
     },
@@ -440,16 +441,13 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         const distrusted = distrustedAgents(troubles);
         assert.equal(step.to.matches({ serving: { agents: 'distrusted' } }), distrusted.length > 0);
         for (const agentId of distrusted)
-          assert.equal(
-            sentencesOf(step).filter((sentence) => sentence.startsWith(`no container is launched on ${agentId} `)).length,
-            known.includes(agentId) ? 0 : 1,
-          );
+          assert.equal(fieldsOf(step, 'agent.avoided').filter(({ agent }) => agent === agentId).length, known.includes(agentId) ? 0 : 1);
         for (const agentId of known) {
           if (distrusted.includes(agentId)) continue;
           const isProved =
             isEvent(step, 'container.changed') && reportsOf(step).some((one) => one.agentId === agentId && one.phase === 'member');
           assert.ok(
-            isProved || sentencesOf(step).includes(`containers are launched on ${known.join(', ')} again, as on any other agent`),
+            isProved || fieldsOf(step, 'agent.readmitted').some(({ agents }) => agents.join() === known.join()),
             `${agentId} is trusted for no reason`,
           );
         }
@@ -605,10 +603,8 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       const { refused } = step.move.output as { refused: readonly string[] };
       const known = (step.from.context as ClusterContext).refused;
       assert.deepEqual(
-        sentencesOf(step),
-        refused
-          .filter((why) => !known.includes(why))
-          .map((why) => `a container did not take the new hosts table, so this is tried again: ${why}`),
+        fieldsOf(step, 'names.publish_failed'),
+        refused.filter((why) => !known.includes(why)).map((reason) => ({ reason })),
       );
     },
     'the address of a dead container is forgotten as soon as another container has it': () => (step) => {
@@ -709,7 +705,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       if (begins && !step.from.matches({ serving: { membership: 'beginningAnew' } })) {
         assert.equal(Object.keys(context.reports).length, context.size, 'a container was not heard of yet');
         assert.deepEqual(mayLive(context), [], 'a member may live');
-        assert.ok(sentencesOf(step).some((sentence) => sentence.includes('a new etcd cluster is formed')));
+        assert.equal(fieldsOf(step, 'etcd.all_members_lost').length, 1);
         const exposed = (step.from.context as ClusterContext).exposed.container;
         if (exposed !== null && step.move?.kind === 'event' && step.move.event.type === 'container.changed')
           assert.ok(
@@ -770,7 +766,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     'a daemon that is deposed ends, says so, and leaves nothing running': () => (step) => {
       if (!isEvent(step, 'daemon.deposed') || !step.from.matches('serving')) return;
       assert.equal(step.to.value, 'deposed');
-      assert.deepEqual(sentencesOf(step), ['this daemon has lost its lease in the infra etcd, so it ends: the lease ran out']);
+      assert.deepEqual(fieldsOf(step, 'daemon.lease_lost'), [{ reason: 'the lease ran out' }]);
     },
     'a leader that the others follow, and that does not answer, is given up while they are a quorum': () => (step) => {
       if (!isEvent(step, 'leader.silent') || !step.from.matches('serving')) return;

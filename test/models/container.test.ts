@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
 import type { AnyEventObject } from 'xstate';
+import { createEvent } from '../../src/domain/events/catalog.ts';
 import type { LaunchIntent } from '../../src/ports/cluster-store.ts';
 import { containerMachine } from '../../src/machines/container.machine.ts';
 import type { ContainerInput } from '../../src/machines/container/context.ts';
@@ -477,7 +478,8 @@ describeStatechart(containerMachine, {
         if (move?.kind !== 'event' || move.event.type !== 'cpu.short' || !from.matches('alive')) return;
         const isStarved = move.event['waitMsPerS'] !== null;
         assert.equal(told.length, isStarved && !isKnown ? 1 : 0);
-        for (const { sentence } of told) assert.match(String(sentence), /is starved: .* 300 ms of each second/);
+        for (const { code, fields } of told)
+          assert.deepEqual([code, fields], ['container.starved', { taskId: from.context.taskId, waitMsPerS: 300 }]);
         isKnown = isStarved;
       };
     },
@@ -485,9 +487,8 @@ describeStatechart(containerMachine, {
       () =>
       ({ move, told, from, to }) => {
         if (move?.kind !== 'event' || move.event.type !== 'kernel.ended') return;
-        const sentence =
-          `out of memory: Linux ended the kernel of work.ipynb in ${from.context.taskId}; ` + 'Jupyter starts an empty one in its place';
-        assert.deepEqual(told, from.matches('alive') ? [{ type: 'decision', sentence }] : []);
+        const killed = createEvent('kernel.killed', { taskId: from.context.taskId, notebook: 'work.ipynb', outOfMemory: true });
+        assert.deepEqual(told, from.matches('alive') ? [{ type: 'decision', ...killed }] : []);
         assert.deepEqual(to.value, from.value);
       },
   },

@@ -358,7 +358,7 @@ describeStatechart(gatewayMachine, {
         if (!to.matches('failing') || from.matches('failing')) return;
         const { words } = (to.context as Context).failure;
         assert.notEqual(words, '');
-        assert.ok(told.some(({ type, sentence }) => type === 'decision' && String(sentence).includes(words)));
+        assert.ok(told.some(({ type, fields }) => type === 'decision' && (fields as { reason?: string }).reason === words));
       },
   },
 });

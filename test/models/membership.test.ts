@@ -1,9 +1,10 @@
 /** The model of etcd's membership. */
 import assert from 'node:assert/strict';
+import { eventKey } from '../../src/domain/events/catalog.ts';
 import { nextMembershipStep, peerUrlOf, type ListedMember, type MembershipStep, type WantedMember } from '../../src/domain/membership.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { membershipMachine } from '../../src/machines/membership.machine.ts';
-import { describeStatechart, sentencesOf } from './statechart.ts';
+import { describeStatechart, eventsOf } from './statechart.ts';
 
 const addresses: Readonly<Record<string, string>> = { a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3', d: '10.0.0.4' };
 const member = (name: string, more: Partial<ListedMember> = {}): ListedMember => ({
@@ -184,10 +185,10 @@ describeStatechart(membershipMachine, {
       return (step) => {
         if (step.to.matches('whole') && !step.from.matches('whole')) said = [];
         if (step.move?.kind === 'event' && step.move.event.type === 'members.dead') said = [];
-        for (const sentence of sentencesOf(step)) {
-          if (sentence.startsWith('forming')) continue;
-          assert.ok(!said.slice(-4).includes(sentence), `"${sentence}" is said again`);
-          said.push(sentence);
+        for (const event of eventsOf(step)) {
+          if (event.code === 'etcd.bootstrapping') continue;
+          assert.ok(!said.slice(-4).includes(eventKey(event)), `${eventKey(event)} is reported again`);
+          said.push(eventKey(event));
         }
       };
     },

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { AnyStateMachine } from 'xstate';
 import { describeModel, type ModelOptions, type Step } from '#model-tests';
+import { type EventCode, type EventFields, type RegentEvent } from '../../src/domain/events/catalog.ts';
 
 /** Of these the cluster makes a sentence. */
 const telling = new Set([
@@ -15,13 +16,18 @@ const telling = new Set([
   'node.silent',
 ]);
 
-export function sentencesOf({ told }: Step): readonly string[] {
-  return told.flatMap((event) => (event.type === 'decision' ? [String(event['sentence'])] : []));
+export function eventsOf({ told }: Step): readonly RegentEvent[] {
+  return told.filter(({ type }) => type === 'decision') as unknown as readonly RegentEvent[];
+}
+
+/** The fields of each event with this code that the step reported. */
+export function fieldsOf<Code extends EventCode>(step: Step, code: Code): readonly EventFields<Code>[] {
+  return eventsOf(step).flatMap((event) => (event.code === code ? [event.fields as EventFields<Code>] : []));
 }
 
 /** Decisions are sentences for people: whole, with names and figures where they belong. */
 function judgeSentences(step: Step): void {
-  for (const sentence of sentencesOf(step)) {
+  for (const { sentence } of eventsOf(step)) {
     assert.match(sentence, /\S+ \S+/, `"${sentence}" is no sentence`);
     assert.doesNotMatch(sentence, /undefined|\[object|NaN|\bnull\b|: ?$|\?/, `"${sentence}" says nothing where something belongs`);
   }
@@ -47,7 +53,7 @@ export function describeStatechart(machine: AnyStateMachine, { shape, laws, ...o
         file: join(import.meta.dirname, 'pages', `${machine.id}.md`),
         isRenewed: process.env['REGENT_UPDATE'] === '1',
         by: 'REGENT_UPDATE=1 ./regent test model',
-        sayEvent: (event) => (event.type === 'decision' ? `says: ${String(event['sentence'])}` : null),
+        sayEvent: (event) => (event.type === 'decision' ? `reports ${String(event['code'])}` : null),
       },
     }),
   });

@@ -341,8 +341,8 @@ export const mutants: readonly Mutant[] = [
     'if (standing.holder === holder && !isInDoubt) return found;',
     'if (standing.holder === holder) return found;',
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/naming.region',
     'names-wait-for-ever',
     'new hosts tables wait for a Jupyter that does not start',
     "after: { [limits.namesWaitMs]: 'publishing' },",
@@ -411,8 +411,8 @@ export const mutants: readonly Mutant[] = [
     'offer.isLeaving === true || isToBeEmpty(context, offer)',
     'isToBeEmpty(context, offer)',
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/chart',
     'alone-unasked',
     'a member goes on alone though an operator wants to be asked',
     "goesOnAlone: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context)",
@@ -464,7 +464,7 @@ export const mutants: readonly Mutant[] = [
     'etcd',
     'rebuilt-blindly',
     'a member goes on alone though a majority answers',
-    "    if (hasMajority) return { kind: 'unchanged', why: 'a majority of its members answers after all' };\n",
+    "    if (hasMajority) return { kind: 'unchanged', why: 'a majority of the members responds' };\n",
     '',
   ),
   actors(
@@ -520,10 +520,8 @@ export const mutants: readonly Mutant[] = [
     'gateway',
     'doubt-skipped',
     'a write that seemed to fail is taken for one that did',
-    "target: 'doubting',\n          actions: {\n            type: 'say',\n            params: " +
-      '({ event }) => ({\n              sentence: `the infra etcd did not take the opening',
-    "target: 'ending',\n          actions: {\n            type: 'say',\n            params: " +
-      '({ event }) => ({\n              sentence: `the infra etcd did not take the opening',
+    "target: 'doubting', actions: reportError('route.open_failed')",
+    "target: 'ending', actions: reportError('route.open_failed')",
   ),
   machine(
     'gateway',
@@ -611,21 +609,21 @@ export const mutants: readonly Mutant[] = [
     '],',
   ),
 
-  machine(
-    'cluster',
+  part(
+    'cluster/session.region',
     'framework-id-unstored',
     'tasks are launched before the framework id is written down',
-    "                    target: 'recording',\n                    actions: assign({ frameworkId: ({ event }) => event.frameworkId }),",
-    "                    target: 'subscribed',\n                    actions: [assign({ frameworkId: " +
+    "          target: 'recording',\n          actions: assign({ frameworkId: ({ event }) => event.frameworkId }),",
+    "          target: 'subscribed',\n          actions: [assign({ frameworkId: " +
       "({ event }) => event.frameworkId }), 'reconcile', 'placeOffers'],",
   ),
   part('cluster/mesos.actions', 'offers-kept', 'offers without use are not declined', 'if (idle.length > 0) {', 'if (idle.length > 99) {'),
-  machine(
-    'cluster',
+  part(
+    'cluster/session.region',
     'no-reconcile',
     'Mesos is not asked after tasks when it is found again',
-    "'reconcile',\n                      'placeOffers',\n                      {",
-    "'placeOffers',\n                      {",
+    "'reconcile',\n            'placeOffers',\n            {",
+    "'placeOffers',\n            {",
   ),
   part(
     'cluster/containers.actions',
@@ -641,8 +639,8 @@ export const mutants: readonly Mutant[] = [
     '!canLose(context.listed, healthy, [...leaving, taskId])',
     '!canLose(context.listed, [...healthy, ...context.listed.map(({ name }) => name)], [...leaving, taskId].slice(0, 0))',
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/naming.region',
     'names-not-audited',
     'hosts tables that other hands have changed stay wrong',
     "{ guard: 'hasNamesToAudit', target: 'auditing' },\n",
@@ -734,25 +732,25 @@ export const mutants: readonly Mutant[] = [
     "    enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: [] });\n",
     '',
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/placement.region',
     'offers-unsought',
     'no offers are asked for when a container has died',
-    "                entry: 'askForOffers',\n                always: { guard: or(['hasShortage'",
-    "                always: { guard: or(['hasShortage'",
+    "      entry: 'askForOffers',\n      always: { guard: or(['hasShortage'",
+    "      always: { guard: or(['hasShortage'",
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/placement.region',
     'launch-waits-for-ever',
     'a missing container is not replaced while Jupyter does not start',
     "after: { [limits.launchWaitMs]: 'seekingOffers' },",
     '',
   ),
-  machine(
-    'cluster',
+  part(
+    'cluster/placement.region',
     'launch-before-jupyter',
     'the replacement of a dead leader takes the processor from the Jupyter that users wait for',
-    "                  { guard: and(['hasContainerToLaunch', 'isJupyterAway']), target: 'lettingJupyterMove' },\n",
+    "        { guard: and(['hasContainerToLaunch', 'isJupyterAway']), target: 'lettingJupyterMove' },\n",
     '',
   ),
   part(

@@ -122,7 +122,7 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     });
     assert.match(state, /quorumLost/);
     assert.match(await regent('status'), /- etcd has lost its quorum.*regent recover/);
-    assert.match(await regent('recover', '--yes'), /is the only member of etcd now/);
+    assert.match(await regent('recover', '--yes'), /revision \d+/);
     await healthy(killed);
     assert.equal(await read('missed/0'), '', 'the survivor did lag');
     assert.ok((await put('after', 'x')) > acknowledged);

@@ -120,7 +120,9 @@ describe('the shared storage', () => {
     type('echo "read:$(cat data):$((1 + 1))"');
     assert.equal((await until('the shell answers', () => /read:(\w*):2/.exec(screen)))[1], 'kept');
     const isReported = async (): Promise<boolean> =>
-      (await world.parts.daemon())?.decisions.some(({ sentence }) => sentence.includes('holder.ipynb')) === true;
+      (await world.parts.daemon())?.decisions.some(
+        ({ code, fields }) => code === 'kernel.killed' && fields.notebook.includes('holder.ipynb'),
+      ) === true;
     await until('the kernel restart is reported', isReported, 30_000, 200);
     assert.equal(await holder(`import os; print(os.getpid() != ${holderPid}, open("data").read())`), 'True kept');
     const { warnings } = JSON.parse((await regent('verify', '--json')).out) as { warnings: string[] };

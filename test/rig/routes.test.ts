@@ -123,7 +123,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       told.push(
         ...String(chunk)
           .split('\n')
-          .filter((line) => /put back|firewall/.test(line)),
+          .filter((line) => /^\w+ (host\.|calico\.(key_restored|restore_failed))/.test(line)),
       ),
     );
     await until('the blocks are routed', () => blocks() === wholeBlocks);
@@ -241,7 +241,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       await until('it is put back', () => isBack() && told.length > before, 15_000);
       const sentences = told.slice(before);
       assert.equal(new Set(sentences).size, sentences.length, sentences.join('; '));
-      assert.match(sentences.join('\n'), /was taken away by another program, and is put back/);
+      assert.match(sentences.join('\n'), /host\.resource_restored/);
     });
 
   test(

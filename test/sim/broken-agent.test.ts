@@ -23,7 +23,7 @@ async function replaceOnBrokenAgent(what: 'launches' | 'network', seed: number):
   await world.run(1_000);
   await becomesWhole(world, 300_000);
   assert.deepEqual(onAgent(world, 'agent2'), []);
-  assert.match(world.story.map(({ sentence }) => sentence).join('\n'), /no container is launched on agent2 while other agents have room/);
+  assert.ok(world.eventsOf('agent.avoided').some(({ fields }) => fields.agent === 'agent2'));
   return world;
 }
 

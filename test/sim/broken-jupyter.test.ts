@@ -27,10 +27,16 @@ test('where Jupyter starts nowhere no container is ended, why is said, and it se
     await world.run(300_000);
     const story = tell(world);
     assert.deepEqual(world.containers.living.map(({ taskId }) => taskId).toSorted(), before, `seed ${seed}\n${story}`);
-    assert.doesNotMatch(story, /giving up/, `seed ${seed}\n${story}`);
-    assert.match(story, /starts nowhere, so no container is replaced.*its last words: ModuleNotFoundError/, `seed ${seed}\n${story}`);
+    assert.deepEqual(world.eventsOf('container.evicting'), [], `seed ${seed}\n${story}`);
+    assert.ok(
+      world.eventsOf('jupyter.failing').some(({ fields }) => fields.reason.startsWith('ModuleNotFoundError')),
+      `seed ${seed}\n${story}`,
+    );
     // One at first, and one more each time that what failed elsewhere is tried again, with pauses that have grown by then.
-    assert.ok(new Set(story.match(/leads etcd in term \d+/g)).size <= 4, `seed ${seed}: too many handings over\n${story}`);
+    assert.ok(
+      new Set(world.eventsOf('leader.elected').map(({ fields }) => fields.term)).size <= 4,
+      `seed ${seed}: too many handings over\n${story}`,
+    );
     world.containers.brokenJupyter = null;
     await becomesWhole(world);
     assert.deepEqual(world.containers.living.map(({ taskId }) => taskId).toSorted(), before, `seed ${seed}\n${tell(world)}`);
@@ -50,8 +56,9 @@ test('a container in which only Jupyter fails hands the leadership over, and is 
     const story = tell(world);
     assert.ok(!world.containers.living.some(({ taskId }) => taskId === leader), `seed ${seed}: it lives on\n${story}`);
     assert.equal(world.containers.all.size, 4, `seed ${seed}\n${story}`);
-    const exposedAgain = story.lastIndexOf('is exposed on');
-    assert.ok(story.indexOf('giving up') > story.indexOf('is exposed on', story.indexOf('is asked to lead')), `seed ${seed}\n${story}`);
+    const codes = world.story.map(({ event }) => event?.code);
+    const exposedAgain = codes.indexOf('route.opened', codes.indexOf('jupyter.relocating'));
+    assert.ok(codes.indexOf('container.evicting') > exposedAgain, `seed ${seed}\n${story}`);
     assert.ok(exposedAgain > 0);
     world.end();
   }
@@ -63,8 +70,8 @@ test('without the shared storage Jupyter starts nowhere: no container is blamed,
   world.containers.killJupyter(world.leader ?? assert.fail('no container leads'));
   await world.run(400_000);
   const story = tell(world);
-  assert.doesNotMatch(story, /giving up|is asked to lead/, story);
-  assert.match(story, /its user cannot use the shared storage/, story);
+  assert.deepEqual([...world.eventsOf('container.evicting'), ...world.eventsOf('jupyter.relocating')], [], story);
+  assert.ok(world.eventsOf('jupyter.storage_unusable').length > 0, story);
   world.containers.share.isAway = false;
   await becomesWhole(world);
   assert.equal(world.containers.all.size, 3, tell(world));

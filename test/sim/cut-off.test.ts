@@ -50,7 +50,7 @@ describe('a container that is cut off', () => {
       for (const place of [...world.daemons.places, ...world.gateways.map((gateway) => gateway.place)]) world.network.cut(place, leader);
       world.reconsider();
       await isReplaced(world, leader, limits.silentLeaderMs + 2 * limits.killMs + 10_000);
-      assert.ok(!world.story.some(({ sentence }) => sentence.includes('quorum of etcd is lost')));
+      assert.deepEqual(world.eventsOf('quorum.lost'), []);
     }
   });
 });

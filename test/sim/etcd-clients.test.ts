@@ -23,7 +23,7 @@ describe('etcd whose quorum has died', () => {
       await world.run(5_000);
       assert.notEqual(faultNamed('kill-majority').strike(world, new Random(seed)), null);
       await becomesWhole(world);
-      assert.match(sayStory(world), /is the only member of etcd now, with all that it held, up to revision \d+/);
+      assert.ok(world.eventsOf('quorum.forced').length > 0);
       world.etcdClients.leave();
       await world.run(etcdAnswersWithinMs);
       assert.deepEqual([world.violations[0], world.etcdClients.lost()], [undefined, null], sayStory(world));
@@ -46,7 +46,7 @@ test('etcd that goes back to a snapshot has the keys of that moment, and its use
   assert.ok(world.daemons.order(world.daemonPlace, { type: 'etcd.restore', file }));
   assert.ok(await world.run(30_000, () => keys() === then), sayStory(world));
   await world.run(20_000);
-  assert.match(sayStory(world), /etcd has the keys of the snapshot/);
+  assert.ok(world.eventsOf('snapshot.restored').length > 0);
   world.etcdClients.leave();
   await world.run(etcdAnswersWithinMs);
   assert.deepEqual([world.violations[0], world.etcdClients.lost()], [undefined, null], sayStory(world));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { faultNamed } from '../../src/sim/faults.ts';
+import { inject } from '../../src/sim/faults/fault.ts';
 import { Random } from '../../src/sim/random.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
@@ -21,16 +22,14 @@ async function becomesWhole(world: SimWorld, withinMs: number, seed: number): Pr
   const isNew = (): boolean => world.etcd.voters(world.name)?.every((name) => !before.includes(name)) === true;
   const isWhole = await world.run(withinMs, () => isNew() && world.isWhole());
   assert.ok(isWhole, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${storyOf(world)}`);
-  assert.match(storyOf(world), /a new etcd cluster is formed from the newest snapshot, and files in \/shared stay as they are/);
+  assert.ok(world.eventsOf('etcd.all_members_lost').length > 0);
 }
 
 for (const fault of ['kill-all', 'power-loss', 'remove-framework']) {
   test(`${fault}: a new etcd cluster forms by itself, and what was saved is still there`, async () => {
     for (const seed of seeds) {
       const world = await wholeWorld(seed, seed % 4 === 0 ? 5 : 3);
-      const said = faultNamed(fault).strike(world, new Random(seed));
-      assert.notEqual(said, null);
-      world.tell('fault', said ?? '');
+      assert.notEqual(inject(faultNamed(fault), world, new Random(seed)), null);
       await becomesWhole(world, 60_000, seed);
       world.end();
     }
@@ -72,8 +71,11 @@ test('while an old member may live, no cluster is formed, and the member is name
     for (const { taskId } of others) world.kill(taskId);
     await world.run(60_000);
     assert.deepEqual(world.violations, [], storyOf(world));
-    assert.doesNotMatch(storyOf(world), /a new etcd cluster is formed from/, `seed ${seed}`);
-    assert.match(storyOf(world), new RegExp(`these may still live: ${first.taskId}`), `seed ${seed}\n${storyOf(world)}`);
+    assert.deepEqual(world.eventsOf('etcd.all_members_lost'), [], `seed ${seed}`);
+    assert.ok(
+      world.eventsOf('quorum.lost').some(({ fields }) => fields.members.includes(first.taskId)),
+      `seed ${seed}\n${storyOf(world)}`,
+    );
     world.kill(first.taskId);
     world.network.mendAll();
     world.reconsider();

@@ -22,7 +22,7 @@ test("a machine that is to be maintained is emptied, the leader's, too, while Ju
     await becomesWhole();
     await world.run(60_000);
     assert.equal(agent.tasks.size, 0, `seed ${seed}: it is used again\n${sayStory(world)}`);
-    assert.equal(world.story.filter(({ sentence }) => sentence.includes(`maintenance of ${agent.agentId}`)).length, 1, sayStory(world));
+    assert.equal(world.eventsOf('agent.maintenance').filter(({ fields }) => fields.agent === agent.agentId).length, 1, sayStory(world));
     world.mesos.maintain(agent, false);
     await becomesWhole();
     assert.deepEqual(world.violations, []);

@@ -15,7 +15,7 @@ for (const onQuorumLoss of ['ask', 'auto'] as const)
       for (const { taskId } of others) world.kill(taskId);
       await world.run(120_000);
       assert.equal(world.truth()?.leader ?? null, null, `seed ${seed}\n${sayStory()}`);
-      assert.match(sayStory(), /the quorum of etcd is lost/);
+      assert.equal(world.eventsOf('quorum.lost')[0]?.severity, 'error');
       world.recover();
       const isWhole = await world.run(120_000, () => world.isWhole());
       assert.ok(isWhole, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${sayStory()}`);

@@ -14,7 +14,7 @@ test('while the infra etcd takes no write, whenever that begins, no container is
     const isWhole = await world.run(60_000, () => world.isWhole());
     const story = world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
     assert.ok(isWhole, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${story}`);
-    assert.doesNotMatch(story, /giving up|no container is launched on/, `seed ${seed}\n${story}`);
+    assert.deepEqual([...world.eventsOf('container.evicting'), ...world.eventsOf('agent.avoided')], [], `seed ${seed}\n${story}`);
     assert.equal(world.containers.all.size, 3, `seed ${seed}: a container was launched in place of another\n${story}`);
     world.end();
   }

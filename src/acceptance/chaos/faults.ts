@@ -1,4 +1,5 @@
 /** The faults: what each does to which container, and how one sees that it has taken hold. */
+import { eventsSince } from '../../domain/decisions.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { settledLeader, type Leader } from '../../domain/leadership.ts';
 import { quorum } from '../../domain/membership.ts';
@@ -25,7 +26,7 @@ export interface Done {
   readonly did: string;
   readonly deed: Deed;
   readonly hasTakenHold: () => Promise<boolean>;
-  /** What the daemon's sentence on a container's death must say. */
+  /** What Mesos must give as the reason in `container.lost`. */
   readonly reason?: RegExp;
   /** What does again what was lost, where that is no container. */
   readonly successor?: {
@@ -44,9 +45,6 @@ export interface Fault {
   readonly changesLeader: boolean;
   readonly inject: (scene: Scene) => Promise<Done>;
 }
-
-/** From what the daemon says of a member that it has made the only one. */
-const goesOnAlone = 'is the only member of etcd now';
 
 const isGone = async (world: World, id: string): Promise<boolean> =>
   !(await world.engine.list()).some((container) => container.id === id && container.state === 'running');
@@ -125,7 +123,9 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
           async isThere() {
             const status = await world.parts.daemon();
             if (status?.state.includes('quorumLost.waiting') === true) await world.parts.confirmRecovery?.();
-            return status?.decisions.some(({ atMs, sentence }) => atMs >= beganMs && sentence.includes(goesOnAlone)) === true;
+            return eventsSince(status?.decisions ?? [], beganMs).some(
+              ({ code }) => code === 'quorum.forced' || code === 'quorum.recovered',
+            );
           },
           aftermath: () => Promise.resolve([]),
         },

@@ -159,9 +159,9 @@ export async function play(
 }
 
 async function reasonOf({ parts }: World, taskId: string): Promise<string | null> {
-  const said = `${taskId} is lost: `;
   const { decisions = [] } = (await parts.daemon()) ?? {};
-  return decisions.find(({ sentence }) => sentence.startsWith(said))?.sentence.slice(said.length) ?? null;
+  for (const { code, fields } of decisions) if (code === 'container.lost' && fields.taskId === taskId) return fields.reason;
+  return null;
 }
 
 /** @throws {RegentError} `REGENT_CHAOS` where a condition does not hold: a fault would show nothing */

@@ -6,6 +6,7 @@
  * link, and unchanged, at all looks of a period longer than any plugin works is given back, in one transaction that fails where any
  * part of it was written meanwhile. A plugin that was frozen for longer than that does not write an endpoint whose handle is gone.
  */
+import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { addressOf, parseBlock, release, stringifyExact, type Block } from '../../protocols/calico/ipam.ts';
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
@@ -18,7 +19,7 @@ export interface Collecting {
   readonly nodes: readonly string[];
   /** All links in an agent's network; `null` where they cannot be told. */
   readonly linksOf: (node: string) => Promise<ReadonlySet<string> | null>;
-  readonly told: (sentence: string) => void;
+  readonly report: ReportEvent;
   readonly lookEveryMs?: number;
   /** How long something must be without a link; the CNI plugin gives up after 10 s, and Mesos ends it after 15 s. */
   readonly graceMs?: number;
@@ -41,7 +42,7 @@ export const blockPrefix = `${ipamPrefix}assignment/ipv4/block/`;
 
 /** Looks until it is stopped. */
 export function collectCalico(endpoints: EtcdServers, options: Collecting): { stop(): void } {
-  const { network, nodes, linksOf, told, lookEveryMs = 10_000, graceMs = 40_000 } = options;
+  const { network, nodes, linksOf, report, lookEveryMs = 10_000, graceMs = 40_000 } = options;
   const etcd = createEtcdJsonClient(endpoints);
   /** Since when each is without a link, and as what: a part that changes begins anew. */
   const suspected = new Map<string, { readonly as: string; readonly sinceMs: number }>();
@@ -67,8 +68,7 @@ export function collectCalico(endpoints: EtcdServers, options: Collecting): { st
       if (before?.as !== as) suspected.set(orphan.containerId, { as, sinceMs: nowMs });
       else if (nowMs - before.sinceMs >= graceMs && (await giveBack(orphan))) {
         suspected.delete(orphan.containerId);
-        const what = orphan.addresses.length === 0 ? 'what Calico kept' : orphan.addresses.join(', ');
-        told(`${what} of container ${orphan.containerId}, which is on no agent any more, is given back`);
+        report(createEvent('calico.addresses_released', { containerId: orphan.containerId, addresses: orphan.addresses }));
       }
     }
   };
@@ -94,8 +94,8 @@ export function collectCalico(endpoints: EtcdServers, options: Collecting): { st
       await look();
       trouble = '';
     } catch (error) {
-      const reason = `addresses of no container cannot be looked for yet: ${wordsOf(error)}`;
-      if (reason !== trouble) told(reason);
+      const reason = wordsOf(error);
+      if (reason !== trouble) report(createEvent('calico.collection_failed', { reason }));
       trouble = reason;
       // What was not seen meanwhile may have changed and changed back.
       suspected.clear();

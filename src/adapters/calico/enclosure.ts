@@ -3,6 +3,7 @@
  * users type, and Mesos and etcd obey what reaches them. Says what is open all the same.
  */
 import { createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { createEvent, eventKey, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { passageTo, type Policies } from '../../protocols/calico/egress.ts';
 import { resourceKey, resourcesOf, type PolicySpec, type Resource, type Rule } from '../../protocols/calico/resources.ts';
 import { createPolicy, type CalicoService } from './datastore.ts';
@@ -21,8 +22,8 @@ export interface Enclosure {
   /** Whether a policy is written. Those of others are looked at in any case. */
   readonly writes: boolean;
   readonly controlPlane: () => Promise<ControlPlane>;
-  /** Told on every change. */
-  readonly told: (sentence: string) => void;
+  /** Called on every change. */
+  readonly report: ReportEvent;
   /** A minute where absent. */
   readonly lookEveryMs?: number;
 }
@@ -35,7 +36,7 @@ const policyOf = (cluster: string): string => `regent-${cluster}`;
 const keyOf = (cluster: string): string => resourceKey('globalnetworkpolicies', `default.${policyOf(cluster)}`);
 
 /** Looks again and again; what it answers ends that, and takes the policy away where the cluster has no container any more. */
-export function keepEnclosed(servers: EtcdServers, { cluster, network, writes, controlPlane, told, lookEveryMs = 60_000 }: Enclosure) {
+export function keepEnclosed(servers: EtcdServers, { cluster, network, writes, controlPlane, report, lookEveryMs = 60_000 }: Enclosure) {
   const etcd = createEtcdJsonClient(servers);
   let before = '';
   let timer: NodeJS.Timeout | undefined;
@@ -55,7 +56,7 @@ export function keepEnclosed(servers: EtcdServers, { cluster, network, writes, c
       [{ put: standing.key, value: JSON.stringify({ ...policy, spec }) }],
     );
   };
-  const look = async (): Promise<string> => {
+  const look = async (): Promise<RegentEvent> => {
     const { services, neededPorts } = await controlPlane();
     if (writes) await write(enclosing(cluster, network, neededPorts));
     const [tiers, policies, profiles, networkSets] = await Promise.all([
@@ -68,13 +69,13 @@ export function keepEnclosed(servers: EtcdServers, { cluster, network, writes, c
       const by = passageTo({ address, port }, { tiers, policies, profiles, networkSets }, network, labelOf(cluster));
       return by === null ? [] : [`${of} at ${address}:${port} (by ${by})`];
     });
-    return open.length === 0 ? 'containers are kept from the control plane by Calico' : `open to containers: ${open.join(', ')}`;
+    return open.length === 0 ? createEvent('policy.enforced', {}) : createEvent('policy.open', { services: open });
   };
   const again = async (): Promise<void> => {
-    const sentence = await look().catch((error: unknown) => `whether containers reach the control plane cannot be told: ${wordsOf(error)}`);
+    const event = await look().catch((error: unknown) => createEvent('policy.check_failed', { reason: wordsOf(error) }));
     if (isOver) return;
-    if (sentence !== before) told(sentence);
-    before = sentence;
+    if (eventKey(event) !== before) report(event);
+    before = eventKey(event);
     timer = setTimeout(() => {
       looking = again();
     }, lookEveryMs);

@@ -4,6 +4,7 @@
  * twice. Calico's own programs delete an endpoint together with its link, and its addresses before it, so what is still missing after a
  * while was deleted by another program or by hand.
  */
+import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { isWithin } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
@@ -18,7 +19,7 @@ export interface Keeping {
   readonly isInUse: (endpoint: EndpointSpec) => Promise<boolean | null>;
   /** Makes again what the datastore's owner made; called after anything was deleted. */
   readonly complete: () => Promise<void>;
-  readonly told: (sentence: string) => void;
+  readonly report: ReportEvent;
   /** How long Calico's own programs may take to delete what belongs together; 1.5 s where absent. */
   readonly settleMs?: number;
 }
@@ -31,7 +32,7 @@ const patience = 10;
 const looksAfter = 100;
 
 /** Follows the datastore until it is stopped. */
-export function keepCalico(endpoints: EtcdServers, { isInUse, complete, told, settleMs = 1_500 }: Keeping): { stop(): void } {
+export function keepCalico(endpoints: EtcdServers, { isInUse, complete, report, settleMs = 1_500 }: Keeping): { stop(): void } {
   const etcd = createEtcdJsonClient(endpoints);
   /** The last good values of what stands, and of what was lost and when. */
   const standing = new Map<string, string>();
@@ -89,14 +90,14 @@ export function keepCalico(endpoints: EtcdServers, { isInUse, complete, told, se
           [{ put: key, value }],
         );
         if (!isDone) continue;
-        told(`${key} was ${found === null ? 'deleted' : 'spoilt'}, and is put back`);
+        report(createEvent('calico.key_restored', { path: key, damage: found === null ? 'deleted' : 'corrupted' }));
         checkLater(key, value);
       }
       mending = lost.size === 0 || isStopped ? undefined : setTimeout(() => void mend(), settleMs);
       trouble = '';
     } catch (error) {
-      const reason = `what was lost cannot be put back yet: ${wordsOf(error)}`;
-      if (reason !== trouble) told(reason);
+      const reason = wordsOf(error);
+      if (reason !== trouble) report(createEvent('calico.restore_failed', { reason }));
       trouble = reason;
       mending = isStopped ? undefined : setTimeout(() => void mend(), againMs);
     }
@@ -116,7 +117,7 @@ export function keepCalico(endpoints: EtcdServers, { isInUse, complete, told, se
     };
     const check = setTimeout(() => {
       checks.delete(check);
-      look().catch((error: unknown) => told(`cannot check whether ${key} still belongs to a container: ${String(error)}`));
+      look().catch((error: unknown) => report(createEvent('calico.check_failed', { path: key, reason: wordsOf(error) })));
     }, settleMs);
     checks.add(check);
   };

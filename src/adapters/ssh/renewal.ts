@@ -4,31 +4,31 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import type { Authority } from './authority.ts';
-import type { RenewalStep } from './key-ring.ts';
 
 export interface RenewalOptions {
   readonly authority: Pick<Authority, 'renew'>;
   readonly shell: Pick<NodeShell, 'tend'>;
   /** The containers that there are now. */
   readonly nodes: () => readonly Node[];
-  /** Told after each step, a sentence. */
-  readonly tell: (sentence: string) => void;
+  /** Called after each step. */
+  readonly report: ReportEvent;
   readonly signal: AbortSignal;
   /** For all containers to take a step. */
   readonly withinMs?: number;
 }
 
-const steps: readonly { readonly step: RenewalStep; readonly done: string }[] = [
-  { step: 'prepare', done: 'trust the new keys beside those in use' },
-  { step: 'change', done: 'have certificates of the new authorities' },
-  { step: 'finish', done: 'trust the former keys no more' },
-];
+const steps = [
+  { step: 'prepare', done: 'rotation.prepared' },
+  { step: 'change', done: 'rotation.switched' },
+  { step: 'finish', done: 'rotation.finished' },
+] as const;
 const againMs = 500;
 
 /** @throws {RegentError} `REGENT_RENEWAL_STOPPED` where a container does not take a step; logins go on working */
-export async function renewKeys({ authority, shell, nodes, tell, signal, withinMs = 60_000 }: RenewalOptions): Promise<void> {
+export async function renewKeys({ authority, shell, nodes, report, signal, withinMs = 60_000 }: RenewalOptions): Promise<void> {
   for (const { step, done } of steps) {
     signal.throwIfAborted();
     await authority.renew(step);
@@ -51,11 +51,11 @@ export async function renewKeys({ authority, shell, nodes, tell, signal, withinM
       signal.throwIfAborted();
       if (why === undefined) continue;
       if (performance.now() > untilMs)
-        throw new RegentError('REGENT_RENEWAL_STOPPED', `not every container takes the new keys: ${why}`, {
-          next: 'Logins go on as they are. Once `./regent status` says that the cluster is whole, run `./regent rotate` again.',
+        throw new RegentError('REGENT_RENEWAL_STOPPED', `cannot install the new keys in every container: ${why}`, {
+          next: 'Logins still work. When the cluster is healthy, run `./regent rotate` again.',
         });
       await pause(againMs, undefined, { signal });
     }
-    tell(`${told.size} containers ${done}`);
+    report(createEvent(done, { containers: told.size }));
   }
 }

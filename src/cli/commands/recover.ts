@@ -1,5 +1,7 @@
 /** What etcd holds: copies of it, and a way on where its quorum is lost for good. */
+import { eventsSince } from '../../domain/decisions.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
+import { type EventCode } from '../../domain/events/catalog.ts';
 import { hint } from '../../domain/hint.ts';
 import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
@@ -27,7 +29,7 @@ async function orderSnapshot(name: string): Promise<readonly Snapshot[]> {
   const sinceMs = Date.now();
   await giveOrder(socketPath(name), { type: 'etcd.snapshot' });
   const { snapshots } = await untilStatus(name, (status) => {
-    refuseAfterTrouble(status, /^no snapshot of etcd could be taken/, sinceMs);
+    refuseAfterTrouble(status, ['snapshot.failed'], sinceMs);
     return isListCurrent(status) && status.snapshots[0] !== undefined && status.snapshots[0].file !== before;
   });
   return snapshots;
@@ -70,19 +72,19 @@ export async function recover(options: Options, output: Output): Promise<number>
     await giveOrder(socketPath(name), { type: 'etcd.recover', taskId: survivor?.taskId ?? null });
     if (!output.quiet) output.err('  a member of etcd goes on alone, then others are added …\n');
     await untilStatus(name, (now) => {
-      refuseAfterTrouble(now, /^no member of etcd (went|goes) on alone/, sinceMs);
+      refuseAfterTrouble(now, ['quorum.recovery_failed'], sinceMs);
       return now.state.includes('membership.whole');
     });
   }
   if (chosen !== null) {
     await giveOrder(socketPath(name), { type: 'etcd.restore', file: chosen.file });
     await untilStatus(name, (now) => {
-      refuseAfterTrouble(now, /^(no snapshot of etcd could be taken|the snapshot .* could not be restored)/, sinceMs);
-      return toldSince(now, sinceMs).some((sentence) => sentence.startsWith(`etcd has the keys of the snapshot ${chosen.file}`));
+      refuseAfterTrouble(now, ['snapshot.failed', 'snapshot.restore_failed'], sinceMs);
+      return eventsSince(now.decisions, sinceMs).some(({ code, fields }) => code === 'snapshot.restored' && fields.file === chosen.file);
     });
   }
   const now = await readStatusOf(name);
-  const told = toldSince(now, sinceMs).filter((sentence) => /only member of etcd|keys of the snapshot/.test(sentence));
+  const told = messagesSince(now, ['quorum.forced', 'quorum.recovered', 'snapshot.restored'], sinceMs);
   if (output.json) output.out(`${JSON.stringify({ name, did: told, whole: now.whole })}\n`);
   else
     output.out(`${told.join('\n')}\n${now.whole ? '' : `The cluster is not whole yet: ${hint('status', name)} says what it waits for.\n`}`);
@@ -129,11 +131,11 @@ function chooseSurvivor(
   return found;
 }
 
-const toldSince = ({ decisions }: ClusterStatus, sinceMs: number): readonly string[] =>
-  decisions.filter(({ atMs }) => atMs >= sinceMs).map(({ sentence }) => sentence);
+const messagesSince = ({ decisions }: ClusterStatus, codes: readonly EventCode[], sinceMs: number): readonly string[] =>
+  eventsSince(decisions, sinceMs).flatMap(({ code, sentence }) => (codes.includes(code) ? [sentence] : []));
 
 /** What the daemon gave up is told as an error, not waited for. */
-function refuseAfterTrouble(status: ClusterStatus, trouble: RegExp, sinceMs: number): void {
-  const sentence = toldSince(status, sinceMs).find((told) => trouble.test(told));
+function refuseAfterTrouble(status: ClusterStatus, trouble: readonly EventCode[], sinceMs: number): void {
+  const [sentence] = messagesSince(status, trouble, sinceMs);
   if (sentence !== undefined) throw new RegentError('REGENT_NOT_DONE', sentence, { next: `Run ${hint('status', status.name)}.` });
 }

@@ -8,6 +8,7 @@ import { createGateways, type Gateways } from '../../inspector/gateways.ts';
 import { createRedactor, type Redactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
 import { faultNamed } from '../../sim/faults.ts';
+import { inject } from '../../sim/faults/fault.ts';
 import { Random } from '../../sim/random.ts';
 import type { SimGateway } from '../../sim/sim-gateway.ts';
 import { SimWorld } from '../../sim/world.ts';
@@ -83,14 +84,13 @@ export class LiveWorld {
           facts,
         }).inspect;
       },
-      onStory: ({ source, sentence }) => {
+      onStory: ({ source, sentence, forMs }) => {
         // What daemons decide comes by their own inspection.
         if (source.startsWith('daemon-')) return;
-        const forMs = /\b(?:for|after) (\d+) ms/.exec(sentence)?.[1];
         this.feed.append({
           type: '@inspector.decision',
           sentence: `${source}: ${sentence}`,
-          ...(source === 'fault' && { isFault: true, ...(forMs !== undefined && { forMs: Number(forMs) }) }),
+          ...(source === 'fault' && { isFault: true, ...(forMs !== undefined && { forMs }) }),
         });
       },
     });
@@ -150,9 +150,7 @@ export class LiveWorld {
 
   /** Says what was done; `null` where it cannot be done now. */
   strike(fault: string): string | null {
-    const did = faultNamed(fault).strike(this.#world, this.#random);
-    if (did !== null) this.#world.tell('fault', did);
-    return did;
+    return inject(faultNamed(fault), this.#world, this.#random);
   }
 
   isWhole(): boolean {

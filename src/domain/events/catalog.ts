@@ -39,6 +39,9 @@ export function createEvent<Code extends EventCode>(code: Code, fields: EventFie
   return { code, severity, fields: fields as unknown, sentence: render(fields) } as RegentEvent;
 }
 
+/** Equal for repetitions of an event. */
+export const eventKey = ({ code, fields }: RegentEvent): string => `${code} ${JSON.stringify(fields)}`;
+
 const logLevels = { info: 'info', warning: 'warn', error: 'error' } as const;
 type EventLogger = Readonly<Record<(typeof logLevels)[Severity], (record: object, message: string) => void>>;
 

@@ -94,7 +94,7 @@ export const containersActions = {
       return;
     enqueue.sendTo(target, {
       type: 'condemn',
-      why: 'the other etcd members follow it as their leader, but it does not answer this daemon',
+      why: 'it leads etcd but does not respond to the daemon',
     });
   }),
 
@@ -127,7 +127,7 @@ export const containersActions = {
     for (const { taskId, etcdStarted } of Object.values(context.reports)) {
       const target = containerOf(context, taskId);
       if (!etcdStarted || target === undefined || !event.taskIds.includes(taskId)) continue;
-      enqueue.sendTo(target, { type: 'condemn', why: 'another founder of its etcd cluster ended before the first election' });
+      enqueue.sendTo(target, { type: 'condemn', why: 'another initial member died before the first election' });
     }
   }),
 };

@@ -78,9 +78,6 @@ export type ClusterEvent =
   | Order
   | { type: 'quorum.lost' };
 
-/** For observers outside of the statechart: one sentence a decision. */
-export type ClusterEmitted = { type: 'decision'; sentence: string };
-
 /** The context before the daemon has taken charge. */
 export function beginning({ name, size, need, onQuorumLoss }: ClusterInput): ClusterContext {
   return {

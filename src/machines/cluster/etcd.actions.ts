@@ -1,8 +1,10 @@
 /** Actions about etcd in the containers: start it, note its members and its leader, tell the other actors. */
 import { etcdEndpoints, isProvisioned, reportOfTask } from '../../domain/container-reports.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
 import { isMemberOf } from '../../domain/membership.ts';
 import type { ClusterToContainer } from '../events.ts';
-import { containerId, containerOf, votersOf, type ClusterContext, type ClusterEmitted } from './context.ts';
+import { reported } from '../report.ts';
+import { containerId, containerOf, votersOf, type ClusterContext } from './context.ts';
 import { cluster } from './setup.ts';
 
 /** What a container has to know of the leader and of Jupyter's address. Telling it again does no harm. */
@@ -77,10 +79,7 @@ export const etcdActions = {
     if (event.taskId !== (context.leader?.taskId ?? context.names[0])) return;
     const endpoints = etcdEndpoints(context.reports).filter(({ taskId }) => taskId !== event.taskId);
     if (endpoints.length === 0) return;
-    enqueue.emit({
-      type: 'decision',
-      sentence: `etcd in ${event.taskId}, which led, has ended: the other members are to elect at once`,
-    } satisfies ClusterEmitted);
+    enqueue.emit(reported(createEvent('leader.died', { taskId: event.taskId })));
     enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
   }),
 

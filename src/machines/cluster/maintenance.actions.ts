@@ -1,8 +1,10 @@
 /** What is done while nothing is amiss: containers end whose agent is drained, or that are too many; those that share an agent are spread. */
 import { reportOfTask, type ContainerReport } from '../../domain/container-reports.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
 import { distrustOf } from '../../domain/launch-troubles.ts';
 import { fits, type PlacementOffer } from '../../domain/placement.ts';
 import { isCrowded, nextMove, type Move } from '../../domain/spreading.ts';
+import { reported } from '../report.ts';
 import { containerId, wantedSize, type ClusterContext, type ClusterEvent } from './context.ts';
 import { cluster } from './setup.ts';
 
@@ -82,10 +84,11 @@ export const maintenanceActions = {
     if (report === undefined) return;
     const isTooMany = report.slot >= wantedSize(context);
     const isDrained = report.hostname !== null && context.orders.drained.includes(report.hostname);
+    const cause = isTooMany ? 'scale_down' : isDrained ? 'drain' : 'maintenance';
     const why = isTooMany
-      ? `the cluster is to have ${wantedSize(context)} containers`
-      : `its agent ${report.hostname ?? '?'} is ${isDrained ? 'drained' : 'about to be maintained'}`;
-    enqueue.sendTo(containerId(report.slot), { type: 'condemn', why });
+      ? `scaling down to ${wantedSize(context)} containers`
+      : `its agent ${report.hostname ?? '?'} is ${isDrained ? 'drained' : 'due for maintenance'}`;
+    enqueue.sendTo(containerId(report.slot), { type: 'condemn', why, cause });
   }),
 
   /** Mesos asks again while containers are there; what it has announced before is said once. */
@@ -95,17 +98,11 @@ export const maintenanceActions = {
     const leaving = [...context.leaving, ...event.offers];
     enqueue.assign({ leaving });
     if (fresh.length > 0 && hasNowhereToGo({ ...context, leaving })) {
-      const sentence =
-        'Mesos announces maintenance of every agent that has a container: the containers stay, and end with their machines. ' +
-        'Schedule one machine after the other';
-      return enqueue.emit({ type: 'decision', sentence });
+      return enqueue.emit(reported(createEvent('agent.maintenance_blocked', {})));
     }
     for (const { agentId } of fresh) {
       const { hostname = null } = Object.values(context.reports).find((report) => report.agentId === agentId) ?? {};
-      enqueue.emit({
-        type: 'decision',
-        sentence: `Mesos announces maintenance of ${hostname ?? agentId}: its containers move to other agents, one after the other`,
-      });
+      enqueue.emit(reported(createEvent('agent.maintenance', { agent: hostname ?? agentId })));
     }
   }),
 
@@ -138,6 +135,7 @@ export const maintenanceActions = {
     enqueue.sendTo(containerId(slot), {
       type: 'condemn',
       why: `${hostname ?? 'its agent'} has more than one container, and ${move.to} has room`,
+      cause: 'rebalance',
     });
   }),
 };

@@ -1,9 +1,11 @@
 /** Actions about Mesos: offers are used or given back, and news of a task goes to its container's actor. */
 import { afterAllotment, allotOffers } from '../../domain/allotment.ts';
 import { reportOfTask } from '../../domain/container-reports.ts';
-import { distrustedAgents, distrustOf, noteOutcome, sayTrouble } from '../../domain/launch-troubles.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { distrustedAgents, distrustOf, noteOutcome, troubleEvent } from '../../domain/launch-troubles.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import { limits } from '../limits.ts';
+import { reported } from '../report.ts';
 import { containerId } from './context.ts';
 import { isToBeEmpty } from './maintenance.actions.ts';
 import { cluster } from './setup.ts';
@@ -32,12 +34,7 @@ export const mesosActions = {
     const there = Object.values(context.reports).filter((report) => report.agentId === agentId && report.phase !== 'wanted');
     if (there.length === 0) return;
     const hostname = there[0]?.hostname ?? agentId;
-    enqueue.emit({
-      type: 'decision',
-      sentence:
-        `the Mesos master has lost the agent ${hostname}, so it is asked for the state of ` +
-        `${there.map(({ taskId }) => taskId).join(', ')}`,
-    });
+    enqueue.emit(reported(createEvent('agent.lost', { agent: hostname, taskIds: there.map(({ taskId }) => taskId) })));
     enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: there.map(({ taskId }) => ({ taskId, agentId })) });
   }),
 
@@ -67,7 +64,7 @@ export const mesosActions = {
     }
     if (shortage !== context.shortage) {
       enqueue.assign({ shortage });
-      if (shortage !== '') enqueue.emit({ type: 'decision', sentence: shortage });
+      if (shortage !== '') enqueue.emit(reported(createEvent('mesos.resources_insufficient', { reason: shortage })));
     }
   }),
 
@@ -84,14 +81,14 @@ export const mesosActions = {
     const known = distrustedAgents(context.troubles);
     for (const agentId of distrustedAgents(troubles)) {
       const trouble = troubles[agentId];
-      if (trouble !== undefined && !known.includes(agentId)) enqueue.emit({ type: 'decision', sentence: sayTrouble(trouble) });
+      if (trouble !== undefined && !known.includes(agentId)) enqueue.emit(reported(troubleEvent(trouble)));
     }
   }),
 
   trustAgents: cluster.enqueueActions(({ context, enqueue }) => {
     const names = distrustedAgents(context.troubles).map((agentId) => context.troubles[agentId]?.hostname ?? agentId);
     enqueue.assign({ troubles: {} });
-    enqueue.emit({ type: 'decision', sentence: `containers are launched on ${names.join(', ')} again, as on any other agent` });
+    enqueue.emit(reported(createEvent('agent.readmitted', { agents: names })));
   }),
 
   giveBackOffer: cluster.enqueueActions(({ event, enqueue }) => {
@@ -106,7 +103,7 @@ export const mesosActions = {
     if (report !== undefined && report.phase !== 'wanted' && report.phase !== 'lost') {
       enqueue.sendTo(containerId(report.slot), { type: 'task.changed', news: event.news });
     } else if (event.news.phase === 'running' || event.news.phase === 'starting') {
-      enqueue.emit({ type: 'decision', sentence: `ending ${event.news.taskId}, because the cluster does not use it` });
+      enqueue.emit(reported(createEvent('mesos.orphan_killed', { taskId: event.news.taskId })));
       enqueue.sendTo('mesosSession', { type: 'task.kill', taskId: event.news.taskId, agentId: null });
     }
   }),

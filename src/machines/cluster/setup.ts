@@ -1,5 +1,6 @@
 /** The types that the cluster's statechart and its actions share, and the actors that it invokes. */
 import { assign, emit, enqueueActions, setup } from 'xstate';
+import { createEvent, type EventFields, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { Rebuilt } from '../../domain/membership.ts';
 import type { NameTable } from '../../domain/naming.ts';
 import type { Orders } from '../../domain/orders.ts';
@@ -12,11 +13,12 @@ import { gatewayMachine } from '../gateway.machine.ts';
 import { leaderWatchMachine } from '../leader-watch.machine.ts';
 import { membershipMachine } from '../membership.machine.ts';
 import { mesosSessionMachine } from '../mesos-session.machine.ts';
+import { reported, type Reported } from '../report.ts';
 import { callbackSlot, promiseSlot } from '../slots.ts';
 import { snapshotsMachine } from '../snapshots.machine.ts';
 import { storageMachine } from '../storage.machine.ts';
 import type { StateMeta } from '../words.ts';
-import { containerOf, type ClusterContext, type ClusterEmitted, type ClusterEvent, type ClusterInput } from './context.ts';
+import { containerOf, type ClusterContext, type ClusterEvent, type ClusterInput } from './context.ts';
 
 /** Containers that have been given a hosts table, by task id. */
 interface Published {
@@ -39,7 +41,7 @@ export const cluster = setup({
     input: {} as ClusterInput,
     context: {} as ClusterContext,
     events: {} as ClusterEvent,
-    emitted: {} as ClusterEmitted,
+    emitted: {} as Reported,
     meta: {} as StateMeta,
   },
   actors: {
@@ -64,46 +66,32 @@ export const cluster = setup({
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
   },
   actions: {
-    say: emit((_, params: { sentence: string }): ClusterEmitted => ({ type: 'decision', ...params })),
-    sayAlone: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
-      type: 'decision',
-      sentence: `${sayRevision(rebuilt)}: by Mesos' own word the majority of the members has ended, and what only those had is lost`,
-    })),
-    sayUnconfirmed: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
-      type: 'decision',
-      sentence:
-        `most etcd members have died, and recovery needs confirmation: ${rebuilt.kind === 'unconfirmed' ? rebuilt.why : '?'}. ` +
-        'Run `./regent recover`',
-    })),
-    sayRecovered: emit((_, rebuilt: Rebuilt): ClusterEmitted => ({
-      type: 'decision',
-      sentence:
-        `${sayRevision(rebuilt)}, as an operator has ordered: ` +
-        'what only the others had is lost, and they are ended where they still run',
-    })),
+    say: emit((_, event: RegentEvent) => reported(event)),
+    sayAlone: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
+    sayUnconfirmed: emit((_, rebuilt: Rebuilt) =>
+      reported(createEvent('quorum.confirmation_needed', { reason: rebuilt.kind === 'unconfirmed' ? rebuilt.why : '?' })),
+    ),
+    sayRecovered: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
     /** Learners that no voter is left to promote: no quorum needs them, and no new etcd cluster forms while one lives. */
     endVoteless: enqueueActions(({ context, enqueue }, rebuilt: Rebuilt) => {
       if (rebuilt.kind !== 'voteless') return;
       for (const taskId of rebuilt.taskIds) {
         const target = containerOf(context, taskId);
         if (target === undefined) continue;
-        enqueue.sendTo(target, { type: 'condemn', why: 'it has no vote in etcd yet, and every member that had one has ended' });
+        enqueue.sendTo(target, { type: 'condemn', why: 'it is a learner, and all voters have died' });
         enqueue.sendTo(target, { type: 'kill.granted' });
       }
     }),
     /** The same refusal is told once. */
     sayRefused: enqueueActions(({ context, enqueue }, { refused }: Published) => {
       for (const why of refused)
-        if (!context.refused.includes(why))
-          enqueue.emit({
-            type: 'decision',
-            sentence: `a container did not take the new hosts table, so this is tried again: ${why}`,
-          } satisfies ClusterEmitted);
+        if (!context.refused.includes(why)) enqueue.emit(reported(createEvent('names.publish_failed', { reason: why })));
     }),
-    passDecision: emit(({ event }): ClusterEmitted => ({
-      type: 'decision',
-      sentence: event.type === 'decision' ? event.sentence : '',
-    })),
+    passDecision: emit(({ event }) =>
+      'code' in event
+        ? (event as Reported)
+        : reported(createEvent('daemon.note', { text: event.type === 'decision' ? event.sentence : '' })),
+    ),
     notePublished: assign(({ context }, { table, written, refused }: Published) => ({
       refused,
       published: { ...context.published, ...Object.fromEntries(written.map((taskId) => [taskId, table])) },
@@ -111,8 +99,6 @@ export const cluster = setup({
   },
 });
 
-function sayRevision(rebuilt: Rebuilt): string {
-  return rebuilt.kind === 'alone'
-    ? `${rebuilt.taskId} is the only member of etcd now, with all that it held, up to revision ${rebuilt.revision}`
-    : '?';
+function survivorOf(rebuilt: Rebuilt): EventFields<'quorum.forced'> {
+  return rebuilt.kind === 'alone' ? { taskId: rebuilt.taskId, revision: rebuilt.revision } : { taskId: '?', revision: '?' };
 }

@@ -1,5 +1,6 @@
 /** The context of a container's statechart, and its reports to the cluster. */
 import type { ContainerReport } from '../../domain/container-reports.ts';
+import type { RemovalCause } from '../../domain/events/container.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import { taskIdOf } from '../../domain/task-id.ts';
@@ -40,6 +41,8 @@ export interface ContainerContext {
   /** Incarnations in a row that never came to be a member. */
   failures: number;
   why: string;
+  /** Reported when the container is evicted or lost. */
+  cause: RemovalCause;
   /** Milliseconds of each second that its etcd waits for a CPU, while it is starved; `null` while it is not. */
   cpuWaitMsPerS: number | null;
 }
@@ -67,6 +70,7 @@ export function beginning(input: ContainerInput): ContainerContext {
     attempts: 0,
     failures: 0,
     why: '',
+    cause: 'failure',
     cpuWaitMsPerS: null,
   };
 }
@@ -88,22 +92,12 @@ export function nextIncarnation(context: ContainerContext): Partial<ContainerCon
     attempts: 0,
     failures: context.failures + 1,
     why: '',
+    cause: 'failure',
   };
 }
 
 export function relaunchPauseMs({ failures }: ContainerContext): number {
   return Math.min(limits.relaunchMaxMs, limits.relaunchMs * 2 ** (failures - 1));
-}
-
-/** What Linux says of a kernel that it ended, in words for `status`. */
-export function kernelEndSentence(
-  { taskId }: ContainerContext,
-  { notebook, outOfMemory }: { readonly notebook: string; readonly outOfMemory: boolean | null },
-): string {
-  const kernel = `the kernel of ${notebook === '' ? 'a notebook' : notebook} in ${taskId}`;
-  const next = 'Jupyter starts an empty one in its place';
-  if (outOfMemory === true) return `out of memory: Linux ended ${kernel}; ${next}`;
-  return `${kernel} was killed${outOfMemory === null ? ', perhaps for lack of memory' : ''}; ${next}`;
 }
 
 export function nodeOf(context: ContainerContext): ReachableNode {

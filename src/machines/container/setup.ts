@@ -1,6 +1,7 @@
 /** The actors that a container's statechart invokes, its actions and its guards. */
 import { assign, sendParent, setup } from 'xstate';
 import type { ContainerReport } from '../../domain/container-reports.ts';
+import { type RegentEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
@@ -8,6 +9,7 @@ import type { Provisioned, ProvisionOptions } from '../../ports/node-shell.ts';
 import type { ClusterToContainer, ContainerToCluster, NodeWatchToContainer } from '../events.ts';
 import { limits } from '../limits.ts';
 import { nodeWatchMachine } from '../node-watch.machine.ts';
+import { reported } from '../report.ts';
 import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../words.ts';
 import { nextIncarnation, relaunchPauseMs, reportOf, type ContainerContext, type ContainerInput } from './context.ts';
@@ -35,7 +37,7 @@ export const container = setup({
       type: 'container.changed',
       report: reportOf(context, params.phase),
     })),
-    say: sendParent((_, params: { sentence: string }): ContainerToCluster => ({ type: 'decision', ...params })),
+    say: sendParent((_, event: RegentEvent) => reported(event)),
     askAfterTask: sendParent(({ context }): ContainerToCluster => ({
       type: 'container.doubtful',
       taskId: context.taskId,
@@ -62,13 +64,11 @@ export const container = setup({
           }
         : {},
     ),
-    noteEnd: assign(({ event }) =>
-      event.type === 'task.changed'
-        ? { why: event.news.why }
-        : event.type === 'condemn' || event.type === 'framework.removed'
-          ? { why: event.why }
-          : {},
-    ),
+    noteEnd: assign(({ event }) => {
+      if (event.type === 'condemn') return { why: event.why, cause: event.cause ?? 'failure' };
+      if (event.type === 'task.changed') return { why: event.news.why, cause: 'failure' };
+      return event.type === 'framework.removed' ? { why: event.why, cause: 'failure' } : {};
+    }),
     noteStart: assign(({ event }) =>
       event.type === 'etcd.start' ? { initialCluster: event.initialCluster, initialClusterState: event.initialClusterState } : {},
     ),

@@ -3,8 +3,9 @@
  * fencing starts afterwards. If its container turns out to have failed, a second closing cancels the drain.
  */
 import { not } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../limits.ts';
-import { reasonOf } from '../slots.ts';
+import { reportError, reportTimeout } from '../report.ts';
 import { gatewayWords as words } from '../words.ts';
 import { gateway, unknownNode, type GatewayContext } from './setup.ts';
 
@@ -12,9 +13,7 @@ const cancel = {
   target: '#gateway.closing',
   actions: {
     type: 'say',
-    params: ({ context }: { context: GatewayContext }) => ({
-      sentence: `${context.host?.taskId ?? '?'} does not follow the new leader, so its requests in flight are aborted`,
-    }),
+    params: ({ context }: { context: GatewayContext }) => createEvent('route.drain_cancelled', { taskId: context.host?.taskId ?? '?' }),
   },
 } as const;
 
@@ -27,19 +26,10 @@ export const draining = gateway.createStateConfig({
     src: 'gatewaysFollow',
     input: ({ context }) => ({ epoch: context.exposure.epoch }),
     onDone: 'ending',
-    onError: {
-      target: 'ending',
-      actions: {
-        type: 'say',
-        params: ({ event }) => ({ sentence: `Jupyter stops without waiting for its requests in flight: ${reasonOf(event.error)}` }),
-      },
-    },
+    onError: { target: 'ending', actions: reportError('route.drain_failed') },
   },
   after: {
-    [limits.gatewayFollowMs]: {
-      target: 'ending',
-      actions: { type: 'say', params: { sentence: 'a gateway did not finish its requests in flight in time, so Jupyter stops now' } },
-    },
+    [limits.gatewayFollowMs]: { target: 'ending', actions: reportTimeout('route.drain_failed') },
   },
   initial: 'waiting',
   states: {

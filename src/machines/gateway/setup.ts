@@ -1,10 +1,12 @@
 /** The context of the gateway's statechart, its actors, actions and guards. */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { backoffMs } from '../../domain/backoff.ts';
+import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import { hostOf, type Exposure } from '../../domain/exposure.ts';
 import type { JupyterEnd, JupyterFailure, JupyterLook, ReachableNode } from '../../domain/observations.ts';
 import type { ClusterToGateway, GatewayToCluster } from '../events.ts';
 import { limits } from '../limits.ts';
+import { reported } from '../report.ts';
 import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../words.ts';
 
@@ -89,7 +91,7 @@ export const gateway = setup({
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
   },
   actions: {
-    say: sendParent((_, params: { sentence: string }): GatewayToCluster => ({ type: 'decision', ...params })),
+    say: sendParent((_, event: RegentEvent) => reported(event)),
     noteLeader: assign(({ context, event }) => {
       if (event.type !== 'leader.changed') return {};
       return event.leader?.taskId === context.leader?.taskId ? {} : { leader: event.leader, attempts: 0 };
@@ -116,21 +118,17 @@ export const gateway = setup({
     })),
     tellSilent: sendParent(({ context }): GatewayToCluster => ({ type: 'service.silent', taskId: context.exposure.container ?? '' })),
     tellWithdrawn: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.exposure.epoch })),
-    sayDead: sendParent(({ context }): GatewayToCluster => ({
-      type: 'decision',
-      sentence: `Jupyter on ${context.exposure.container ?? '?'} has ended`,
-    })),
-    sayFailing: sendParent(({ context }, params: { what: string }): GatewayToCluster => ({
-      type: 'decision',
-      sentence: `Jupyter does not start in ${context.failedOn.join(', ')}: ${params.what}; its last words: ${context.failure.words}`,
-    })),
+    sayDead: sendParent(({ context }) => reported(createEvent('jupyter.down', { taskId: context.exposure.container ?? '?' }))),
+    sayFailing: sendParent(({ context }, { code }: { code: 'jupyter.relocating' | 'jupyter.failing' }) =>
+      reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.words })),
+    ),
     condemnHost: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.condemn',
       taskId: context.host?.taskId ?? '',
       why:
         context.silences >= limits.stopSilences
-          ? 'its Jupyter may still run, and the container answers nothing'
-          : 'its Jupyter runs on, however often it is ended',
+          ? 'it is unresponsive, and its Jupyter may still be running'
+          : 'its Jupyter cannot be stopped',
     })),
     noteFailure: assign((_, { failure }: { failure: JupyterFailure }) => ({ failure })),
     /**
@@ -154,7 +152,7 @@ export const gateway = setup({
         enqueue.sendTo(({ self }) => self._parent!, {
           type: 'service.condemn',
           taskId: failed,
-          why: `Jupyter does not start in it, but starts in ${context.exposure.container ?? '?'}; its last words: ${context.failure.words}`,
+          why: `Jupyter does not start in it, but starts in ${context.exposure.container ?? '?'}: ${context.failure.words}`,
         } satisfies GatewayToCluster);
       }
       enqueue.assign({ failedOn: [], failure: noFailure, rounds: 0, silences: 0, attempts: 0 });

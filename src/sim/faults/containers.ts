@@ -57,7 +57,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.brokenJupyter = null),
       );
       world.containers.killJupyter(leader);
-      return `SIGKILL to Jupyter on ${leader}, and for ${forMs} ms it starts nowhere`;
+      return { did: `SIGKILL to Jupyter on ${leader}, and for ${forMs} ms it starts nowhere`, forMs };
     },
   },
   {
@@ -84,7 +84,7 @@ export const containerFaults: readonly Fault[] = [
         () => world.containers.freeze(victim, true),
         () => world.containers.freeze(victim, false),
       );
-      return `${victim} is frozen for ${forMs} ms`;
+      return { did: `${victim} is frozen for ${forMs} ms`, forMs };
     },
   },
   {
@@ -120,7 +120,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.flaky = 0.3),
         () => (world.containers.flaky = 0),
       );
-      return `every third step inside containers fails for ${forMs} ms`;
+      return { did: `every third step inside containers fails for ${forMs} ms`, forMs };
     },
   },
   {
@@ -134,7 +134,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.broken = 0.3),
         () => (world.containers.broken = 0),
       );
-      return `every third command over SSH runs, but its connection breaks, for ${forMs} ms`;
+      return { did: `every third command over SSH runs, but its connection breaks, for ${forMs} ms`, forMs };
     },
   },
   {
@@ -148,7 +148,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.halfTables = 0.4),
         () => (world.containers.halfTables = 0),
       );
-      return `hosts tables are written in part only, now and then, for ${forMs} ms`;
+      return { did: `hosts tables are written in part only, now and then, for ${forMs} ms`, forMs };
     },
   },
   {
@@ -163,7 +163,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.slowStartMs = slowMs),
         () => (world.containers.slowStartMs = 0),
       );
-      return `containers take up to ${slowMs} ms to start, for ${forMs} ms`;
+      return { did: `containers take up to ${slowMs} ms to start, for ${forMs} ms`, forMs };
     },
   },
   {
@@ -189,7 +189,10 @@ export const containerFaults: readonly Fault[] = [
     strike(world, random) {
       const forMs = random.int(500, 1_000);
       if (!world.etcd.moveLeaderInVain(world.name, forMs)) return null;
-      return `etcd is to move its leadership, but no member takes it: the leader takes no change for ${forMs} ms, and leads on`;
+      return {
+        did: `etcd is to move its leadership, but no member takes it: the leader takes no change for ${forMs} ms, and leads on`,
+        forMs,
+      };
     },
   },
   {
@@ -213,7 +216,10 @@ export const containerFaults: readonly Fault[] = [
         () => (world.etcd.lagMs = 15_000),
         () => (world.etcd.lagMs = 0),
       );
-      return `for ${forMs} ms learners that start take up to 15 s to catch up, and followers hear up to 3 s late of a new leader`;
+      return {
+        did: `for ${forMs} ms learners that start take up to 15 s to catch up, and followers hear up to 3 s late of a new leader`,
+        forMs,
+      };
     },
   },
   {
@@ -227,7 +233,7 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.share.isAway = true),
         () => (world.containers.share.isAway = false),
       );
-      return `the shared storage is away for ${forMs} ms`;
+      return { did: `the shared storage is away for ${forMs} ms`, forMs };
     },
   },
   {
@@ -240,10 +246,10 @@ export const containerFaults: readonly Fault[] = [
       if (!share.loseBrick(agentId, stallMs)) return null;
       const emptyMs = stallMs + random.int(0, 20_000);
       world.clock.setTimeout(() => share.bringBack(agentId), emptyMs);
-      return (
-        `the brick of ${agentId} is lost: the shared storage stalls for ${stallMs} ms, and has the brick again, empty, ` +
-        `after ${emptyMs} ms`
-      );
+      return {
+        did: `the brick of ${agentId} is lost: storage stalls for ${stallMs} ms, and the brick returns empty after ${emptyMs} ms`,
+        forMs: stallMs,
+      };
     },
   },
 ];

@@ -19,7 +19,7 @@ export const daemonFaults: readonly Fault[] = [
       world.killDaemon();
       const afterMs = random.int(1, 4_000);
       restartAfter(world, afterMs);
-      return `SIGKILL to the daemon, started again after ${afterMs} ms`;
+      return { did: `SIGKILL to the daemon, started again after ${afterMs} ms`, forMs: afterMs };
     },
   },
   {
@@ -31,7 +31,7 @@ export const daemonFaults: readonly Fault[] = [
       const sends = random.int(1, 60);
       const afterMs = random.int(1, 4_000);
       world.daemons.killBeforeSend(place, sends, () => {
-        world.tell('fault', `SIGKILL to ${place} in the middle of what it does, started again after ${afterMs} ms`);
+        world.tell('fault', `SIGKILL to ${place} in the middle of what it does, started again after ${afterMs} ms`, { forMs: afterMs });
         restartAfter(world, afterMs);
       });
       return `${place} will be killed before its ${sends}th message from now`;
@@ -50,7 +50,7 @@ export const daemonFaults: readonly Fault[] = [
         () => world.network.freeze(place),
         () => world.network.wake(place),
       );
-      return `${place} is frozen for ${forMs} ms`;
+      return { did: `${place} is frozen for ${forMs} ms`, forMs };
     },
   },
   {
@@ -65,7 +65,7 @@ export const daemonFaults: readonly Fault[] = [
         () => (world.store.refusesWrites = true),
         () => (world.store.refusesWrites = false),
       );
-      return `the infra etcd refuses every write for ${forMs} ms`;
+      return { did: `the infra etcd refuses every write for ${forMs} ms`, forMs };
     },
   },
   {
@@ -76,7 +76,7 @@ export const daemonFaults: readonly Fault[] = [
       world.give({ ...world.orders, isPaused: true });
       const forMs = random.int(1_000, 30_000);
       world.clock.setTimeout(() => world.give({ ...world.orders, isPaused: false }), forMs);
-      return `an operator pauses Regent for ${forMs} ms`;
+      return { did: `an operator pauses Regent for ${forMs} ms`, forMs };
     },
   },
   {
@@ -88,7 +88,7 @@ export const daemonFaults: readonly Fault[] = [
       world.give(drain(world.orders, hostname));
       const forMs = random.int(1_000, 60_000);
       world.clock.setTimeout(() => world.give(undrain(world.orders, hostname)), forMs);
-      return `an operator drains ${hostname} for ${forMs} ms`;
+      return { did: `an operator drains ${hostname} for ${forMs} ms`, forMs };
     },
   },
   {
@@ -101,7 +101,7 @@ export const daemonFaults: readonly Fault[] = [
       world.give({ ...world.orders, size });
       const forMs = random.int(1_000, 90_000);
       world.clock.setTimeout(() => world.give({ ...world.orders, size: null }), forMs);
-      return `an operator scales to ${size} containers for ${forMs} ms`;
+      return { did: `an operator scales to ${size} containers for ${forMs} ms`, forMs };
     },
   },
   {
@@ -115,7 +115,7 @@ export const daemonFaults: readonly Fault[] = [
         if (newest === undefined || !world.daemons.order(world.daemonPlace, { type: 'etcd.restore', file: newest })) return;
         world.tell('fault', `an operator orders that etcd goes back to ${newest}`);
       }, afterMs);
-      return `an operator orders a snapshot, and will go back to the newest after ${afterMs} ms`;
+      return { did: `an operator orders a snapshot, and will go back to the newest after ${afterMs} ms`, forMs: afterMs };
     },
   },
   {
@@ -129,7 +129,7 @@ export const daemonFaults: readonly Fault[] = [
         const { places } = world.daemons;
         if (places.length > world.daemons.wanted) world.daemons.kill(random.pick(places));
       }, forMs);
-      return `${place} is started beside the other; one of them is killed after ${forMs} ms`;
+      return { did: `${place} is started beside the other; one of them is killed after ${forMs} ms`, forMs };
     },
   },
 ];

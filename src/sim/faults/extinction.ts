@@ -46,7 +46,10 @@ export const extinctionFaults: readonly Fault[] = [
         for (const gateway of world.gateways) gateway.start();
         world.restartDaemon();
       }, afterMs);
-      return `the power is lost: daemon, gateways and ${count} containers die; all is started again after ${afterMs} ms`;
+      return {
+        did: `the power is lost: daemon, gateways and ${count} containers die; all is started again after ${afterMs} ms`,
+        forMs: afterMs,
+      };
     },
   },
   {

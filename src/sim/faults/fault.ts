@@ -8,7 +8,21 @@ export interface Fault {
   /** What it does, in words for lists of faults. */
   readonly help: string;
   /** Does it, if it can be done now without taking the quorum along; says what was done, or `null`. */
-  readonly strike: (world: SimWorld, random: Random) => string | null;
+  readonly strike: (world: SimWorld, random: Random) => string | TemporaryFault | null;
+}
+
+export interface TemporaryFault {
+  readonly did: string;
+  readonly forMs: number;
+}
+
+/** Injects a fault and logs it. Returns its description, or `null` if it cannot be injected now. */
+export function inject(fault: Fault, world: SimWorld, random: Random): string | null {
+  const outcome = fault.strike(world, random);
+  if (outcome === null) return null;
+  const { did, ...details } = typeof outcome === 'string' ? { did: outcome } : outcome;
+  world.tell('fault', did, details);
+  return did;
 }
 
 /** Does something for a while; the milliseconds it will last. */

@@ -14,7 +14,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (agent.isUp = false),
         () => (agent.isUp = true),
       );
-      return `the Mesos agent ${agent.agentId} is away for ${forMs} ms`;
+      return { did: `the Mesos agent ${agent.agentId} is away for ${forMs} ms`, forMs };
     },
   },
   {
@@ -33,7 +33,7 @@ export const mesosFaults: readonly Fault[] = [
         () => world.network.cut(agentId),
         () => world.network.mend(agentId),
       );
-      return `the machine of ${agentId} is cut off, with all its containers, for ${forMs} ms`;
+      return { did: `the machine of ${agentId} is cut off, with all its containers, for ${forMs} ms`, forMs };
     },
   },
   {
@@ -45,7 +45,7 @@ export const mesosFaults: readonly Fault[] = [
       world.mesos.maintain(agent, true);
       const forMs = random.int(1_000, 60_000);
       world.clock.setTimeout(() => world.mesos.maintain(agent, false), forMs);
-      return `Mesos announces maintenance of ${agent.agentId}, and calls it off after ${forMs} ms`;
+      return { did: `Mesos announces maintenance of ${agent.agentId}, and calls it off after ${forMs} ms`, forMs };
     },
   },
   {
@@ -54,7 +54,7 @@ export const mesosFaults: readonly Fault[] = [
     strike(world, random) {
       const downMs = random.int(200, 4_000);
       world.mesos.failOver(downMs);
-      return `the Mesos master dies; another leads after ${downMs} ms`;
+      return { did: `the Mesos master dies; another leads after ${downMs} ms`, forMs: downMs };
     },
   },
   {
@@ -71,7 +71,7 @@ export const mesosFaults: readonly Fault[] = [
     strike(world, random) {
       const forMs = random.int(1_000, 25_000);
       if (!world.mesos.stall(forMs)) return null;
-      return `the stream of Mesos' events stalls for ${forMs} ms without closing`;
+      return { did: `the stream of Mesos' events stalls for ${forMs} ms without closing`, forMs };
     },
   },
   {
@@ -85,7 +85,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (world.mesos.updates.latestMs = 2_500),
         () => (world.mesos.updates.latestMs = 0),
       );
-      return `status updates come late, twice and out of order for ${forMs} ms`;
+      return { did: `status updates come late, twice and out of order for ${forMs} ms`, forMs };
     },
   },
   {
@@ -99,7 +99,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (world.mesos.stalestMs = 3_000),
         () => (world.mesos.stalestMs = 0),
       );
-      return `answers to reconciliation are up to 3 s old for ${forMs} ms`;
+      return { did: `answers to reconciliation are up to 3 s old for ${forMs} ms`, forMs };
     },
   },
   {
@@ -113,7 +113,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (world.mesos.failingLaunches = 0.5),
         () => (world.mesos.failingLaunches = 0),
       );
-      return `every second launch fails for ${forMs} ms`;
+      return { did: `every second launch fails for ${forMs} ms`, forMs };
     },
   },
   {
@@ -125,7 +125,10 @@ export const mesosFaults: readonly Fault[] = [
       const forMs = random.int(2_000, 60_000);
       mesos.broken.set(agentId, what);
       clock.setTimeout(() => mesos.broken.delete(agentId), forMs);
-      return `${what === 'launches' ? 'every launch fails' : 'whatever is launched has no network'} on ${agentId} for ${forMs} ms`;
+      return {
+        did: `${what === 'launches' ? 'every launch fails' : 'whatever is launched has no network'} on ${agentId} for ${forMs} ms`,
+        forMs,
+      };
     },
   },
   {
@@ -139,7 +142,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (world.mesos.droppedLaunches = 0.6),
         () => (world.mesos.droppedLaunches = 0),
       );
-      return `most launches are dropped on their way to the agent for ${forMs} ms`;
+      return { did: `most launches are dropped on their way to the agent for ${forMs} ms`, forMs };
     },
   },
 ];

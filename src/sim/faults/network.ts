@@ -3,10 +3,10 @@ import { masterPlace } from '../mesos.ts';
 import type { Random } from '../random.ts';
 import { storePlace } from '../store.ts';
 import type { SimWorld } from '../world.ts';
-import { anyMember, forAWhile, type Fault } from './fault.ts';
+import { anyMember, forAWhile, type Fault, type TemporaryFault } from './fault.ts';
 
 /** Cuts two places off from each other, one way or both. */
-function partition(world: SimWorld, random: Random, a: string, b: string): string {
+function partition(world: SimWorld, random: Random, a: string, b: string): TemporaryFault {
   const oneWay = random.chance(0.3);
   const forMs = forAWhile(
     world,
@@ -15,7 +15,7 @@ function partition(world: SimWorld, random: Random, a: string, b: string): strin
     () => (oneWay ? world.network.cutOneWay(b, a) : world.network.cut(a, b)),
     () => world.network.mend(a, b),
   );
-  return `${a} and ${b} are cut off from each other${oneWay ? ', one way,' : ''} for ${forMs} ms`;
+  return { did: `${a} and ${b} are cut off from each other${oneWay ? ', one way,' : ''} for ${forMs} ms`, forMs };
 }
 
 export const networkFaults: readonly Fault[] = [
@@ -32,7 +32,7 @@ export const networkFaults: readonly Fault[] = [
         () => world.network.cut(victim),
         () => world.network.mend(victim),
       );
-      return `${victim} is cut off for ${forMs} ms`;
+      return { did: `${victim} is cut off for ${forMs} ms`, forMs };
     },
   },
   {
@@ -64,7 +64,7 @@ export const networkFaults: readonly Fault[] = [
       const afterMs = random.int(1, 6_000);
       gateway.kill();
       world.clock.setTimeout(() => gateway.start(), afterMs);
-      return `SIGKILL to ${gateway.place}, started again after ${afterMs} ms`;
+      return { did: `SIGKILL to ${gateway.place}, started again after ${afterMs} ms`, forMs: afterMs };
     },
   },
   {
@@ -80,7 +80,7 @@ export const networkFaults: readonly Fault[] = [
         () => world.network.freeze(place),
         () => world.network.wake(place),
       );
-      return `${place} is frozen for ${forMs} ms`;
+      return { did: `${place} is frozen for ${forMs} ms`, forMs };
     },
   },
   {
@@ -95,7 +95,7 @@ export const networkFaults: readonly Fault[] = [
         () => (world.store.isMute = true),
         () => (world.store.isMute = false),
       );
-      return `watches of the exposure are mute for ${forMs} ms`;
+      return { did: `watches of the exposure are mute for ${forMs} ms`, forMs };
     },
   },
   {
@@ -134,7 +134,7 @@ export const networkFaults: readonly Fault[] = [
         () => each((a, b) => world.network.cut(a, b)),
         () => each((a, b) => world.network.mend(a, b)),
       );
-      return `${here.join(', ')} do not reach the others for ${forMs} ms`;
+      return { did: `${here.join(', ')} do not reach the others for ${forMs} ms`, forMs };
     },
   },
   {
@@ -166,7 +166,7 @@ export const networkFaults: readonly Fault[] = [
         () => (world.network.loss = share),
         () => (world.network.loss = 0),
       );
-      return `${share * 100} % of all messages are lost for ${forMs} ms`;
+      return { did: `${share * 100} % of all messages are lost for ${forMs} ms`, forMs };
     },
   },
   {
@@ -180,7 +180,7 @@ export const networkFaults: readonly Fault[] = [
         () => (world.network.slowestMs = 250),
         () => (world.network.slowestMs = 4),
       );
-      return `messages take up to 250 ms for ${forMs} ms`;
+      return { did: `messages take up to 250 ms for ${forMs} ms`, forMs };
     },
   },
 ];

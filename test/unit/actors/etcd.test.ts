@@ -268,7 +268,7 @@ test('learners never go on alone; that all that may live are learners is told, a
   assert.deepEqual(await rebuilt(['a']), voteless);
   await assert.rejects(rebuilt(['a', 'b']), /these may still live: a, b/);
   assert.deepEqual(await recovered(null), voteless, 'by the word of an operator the others are dead');
-  await assert.rejects(recovered('a'), /a has no vote in etcd yet/);
+  await assert.rejects(recovered('a'), { code: 'REGENT_NO_VOTE' });
   await assert.rejects(recovered('b'), /b does not answer/, 'an operator who names a silent member loses no other one');
   assert.deepEqual(shell.calls, []);
 });

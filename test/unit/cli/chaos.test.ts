@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { describe, test } from 'node:test';
 import { watchClosing } from '../../../src/acceptance/chaos/closing-watch.ts';
+import { createEvent } from '../../../src/domain/events/catalog.ts';
 import type { FaultName } from '../../../src/domain/fault-names.ts';
 import { faults } from '../../../src/acceptance/chaos/faults.ts';
 import { watchLeaders } from '../../../src/acceptance/chaos/leaders-watch.ts';
@@ -39,7 +40,7 @@ function mendedCluster(): FakeCluster {
   cluster.onKill = (id) => {
     const dead = cluster.containers.find((container) => container.id === id);
     const fresh = fakeContainer(4);
-    cluster.story.push(`${dead?.taskId} is lost: TASK_FAILED`);
+    cluster.story.push(createEvent('container.lost', { taskId: dead?.taskId ?? '', cause: 'failure', reason: 'TASK_FAILED' }));
     cluster.containers = [...cluster.containers.filter((container) => container !== dead), fresh];
     const leader = cluster.containers[0]?.taskId ?? '';
     cluster.names = swapped(cluster.names, leader).map((taskId) => (taskId === dead?.taskId ? fresh.taskId : taskId));
@@ -199,7 +200,7 @@ test('where most containers are killed the member that is left goes on, and no n
     cluster.names = cluster.containers.map(({ taskId }) => taskId);
     cluster.exposed = { epoch: 3, container: 't3', address: '10.9.0.3', port: 8888 };
     const atMs = Date.now() + 1;
-    cluster.decisions = [{ atMs, firstMs: atMs, times: 1, sentence: 't3 is the only member of etcd now, with all that it held' }];
+    cluster.decisions = [{ atMs, firstMs: atMs, times: 1, ...createEvent('quorum.forced', { taskId: 't3', revision: '7' }) }];
   };
   const { failed, did, successor } = await round(cluster, 'kill-majority');
   assert.deepEqual(failed, []);

@@ -1,4 +1,5 @@
 /** A cluster in memory, as `verify` and `chaos` look at one. */
+import { type RegentEvent } from '../../../src/domain/events/catalog.ts';
 import type { Exposure } from '../../../src/domain/exposure.ts';
 import type { MemberStatus } from '../../../src/domain/leadership.ts';
 import type { Decision } from '../../../src/domain/status.ts';
@@ -39,7 +40,7 @@ export class FakeCluster {
   daemons: number[] = [11, 12];
   frozen: number[] = [];
   /** What the daemon has said. */
-  story: string[] = [];
+  story: RegentEvent[] = [];
   /** Masters, agents and ZooKeeper servers. */
   mesos: (PartState & { readonly kind: PartKind; readonly pid: number })[] = [];
   frameworkId = 'F';
@@ -123,7 +124,7 @@ export class FakeCluster {
         signal: (pid, signal) => this.onSignal(pid, signal),
         daemon: () => {
           const pid = this.daemons.find((daemon) => !this.frozen.includes(daemon));
-          const told = this.story.map((sentence): Decision => ({ sentence, atMs: 0, firstMs: 0, times: 1 }));
+          const told = this.story.map((event): Decision => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
           const decisions = [...told, ...this.decisions];
           const { frameworkId } = this;
           return Promise.resolve(pid === undefined ? null : { pid, state: 'serving; session.subscribed', frameworkId, decisions });

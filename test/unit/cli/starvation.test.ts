@@ -10,6 +10,6 @@ test('verify names each container whose etcd waits for a CPU above the limit, wi
   cluster.answer = (id, script) =>
     Promise.resolve({ exitCode: 0, stdout: script.includes('etcd-waits') ? (waits[id] ?? '') : '', stderr: '' });
   const [sentence, ...more] = await starvedIn(cluster.world);
-  assert.match(sentence ?? '', new RegExp(`^etcd in t2 is starved: it waits for a CPU ${limits.starvedMsPerS + 1} ms of each second`));
+  assert.match(sentence ?? '', new RegExp(`^etcd in t2 is CPU-starved .* ${limits.starvedMsPerS + 1} ms per second`));
   assert.deepEqual(more, []);
 });

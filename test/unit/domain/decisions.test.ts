@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { keptDecisions, sayDecision, withDecision } from '../../../src/domain/decisions.ts';
+import { keptDecisions, recordEvent, sayDecision } from '../../../src/domain/decisions.ts';
+import { createEvent, type RegentEvent } from '../../../src/domain/events/catalog.ts';
 import type { Decision } from '../../../src/domain/status.ts';
 
+const note = (text: string): RegentEvent => createEvent('daemon.note', { text });
 const after = (sentences: readonly string[]): readonly Decision[] =>
-  sentences.reduce<readonly Decision[]>((all, sentence, k) => withDecision(all, sentence, k * 1_000), []);
+  sentences.reduce<readonly Decision[]>((all, sentence, k) => recordEvent(all, note(sentence), k * 1_000), []);
 
 describe('decisions', () => {
   test('that are made again and again take one place, however many others come between, and are counted', () => {
@@ -34,10 +36,10 @@ describe('decisions', () => {
   });
 
   test('are told with a time that has a zone', () => {
-    assert.equal(sayDecision({ atMs: 3_600_000, sentence: 'it is so', times: 1, firstMs: 3_600_000 }), '01:00:00.000Z  it is so');
+    assert.equal(sayDecision({ atMs: 3_600_000, ...note('it is so'), times: 1, firstMs: 3_600_000 }), '01:00:00.000Z  daemon.note: it is so');
     assert.equal(
-      sayDecision({ atMs: 3_600_000, sentence: 'it is so', times: 3, firstMs: 0 }),
-      '01:00:00.000Z  it is so (3 times since 00:00:00.000Z)',
+      sayDecision({ atMs: 3_600_000, ...note('it is so'), times: 3, firstMs: 0 }),
+      '01:00:00.000Z  daemon.note: it is so (3 times since 00:00:00.000Z)',
     );
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ContainerReport } from '../../../src/domain/container-reports.ts';
-import { distrustedAgents, distrustOf, noteOutcome, sayTrouble, type LaunchTroubles } from '../../../src/domain/launch-troubles.ts';
+import { distrustedAgents, distrustOf, noteOutcome, troubleEvent, type LaunchTroubles } from '../../../src/domain/launch-troubles.ts';
 
 type Phase = ContainerReport['phase'];
 
@@ -38,20 +38,17 @@ describe('an agent', () => {
     assert.deepEqual(distrustedAgents(once), []);
     const twice = launchThrough(once, ['launching', 'provisioning', 'lost']);
     assert.deepEqual(distrustedAgents(twice), ['a1']);
-    assert.equal(
-      sayTrouble(twice['a1'] ?? assert.fail()),
-      'no container is launched on agent1 while other agents have room: 2 launches in a row failed there (the network is broken)',
-    );
+    assert.deepEqual(troubleEvent(twice['a1'] ?? assert.fail()).fields, { agent: 'agent1', failures: 2, reason: 'the network is broken' });
   });
 
   test('is distrusted at once where a container had to be given up, which counts once', () => {
     const troubles = launchThrough({}, givenUp);
     assert.deepEqual(distrustedAgents(troubles), ['a1']);
-    assert.equal(
-      sayTrouble(troubles['a1'] ?? assert.fail()),
-      'no container is launched on agent1 while other agents have room: ' +
-        'a container that was launched there had to be replaced (the network is broken)',
-    );
+    assert.deepEqual(troubleEvent(troubles['a1'] ?? assert.fail()).fields, {
+      agent: 'agent1',
+      failures: 1,
+      reason: 'the network is broken',
+    });
   });
 
   test('is distrusted more with each launch that fails', () => {

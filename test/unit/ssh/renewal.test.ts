@@ -25,7 +25,7 @@ describe('the renewal of all keys', () => {
         },
       },
       nodes,
-      tell: () => undefined,
+      report: () => undefined,
       signal: new AbortController().signal,
       withinMs,
     }).then(
@@ -51,7 +51,7 @@ describe('the renewal of all keys', () => {
       },
       () => [node('a'), node('b')],
     );
-    assert.match(String(end), /not every container takes the new keys: b: no connection/);
+    assert.match(String(end), /: b: no connection/);
     assert.deepEqual(done, ['prepare', 'a']);
   });
 

@@ -1,0 +1,56 @@
+/** The cluster's setup with all named actions and guards. Each region is built from it. */
+import { isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/container-reports.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { distrustedAgents } from '../../domain/launch-troubles.ts';
+import { canLose, isMajorityDead, quorum } from '../../domain/membership.ts';
+import { reasonOf } from '../slots.ts';
+import { containersActions } from './containers.actions.ts';
+import { desiredNames, isFormed, isJupyterAway, nodesToAudit, nodesToPublish, type ClusterContext } from './context.ts';
+import { etcdActions } from './etcd.actions.ts';
+import { isToSpread, maintenanceActions, spreadStep } from './maintenance.actions.ts';
+import { mesosActions } from './mesos.actions.ts';
+import { serviceActions } from './service.actions.ts';
+import { cluster } from './setup.ts';
+
+export const chart = cluster.extend({
+  actions: { ...containersActions, ...mesosActions, ...etcdActions, ...serviceActions, ...maintenanceActions },
+  guards: {
+    hasNamesToGive: ({ context }) => desiredNames(context) !== context.names,
+    hasNamesToPublish: ({ context }) => nodesToPublish(context).length > 0,
+    isJupyterAway: ({ context }) => isJupyterAway(context),
+    hasContainerToLaunch: ({ context }) => Object.values(context.reports).some(({ phase }) => phase === 'wanted'),
+    hasNamesToAudit: ({ context }) => nodesToAudit(context).length > 0,
+    hasLostQuorum: ({ context }) => isFormed(context) && stillHealthy(context.reports, context.healthy).length < quorum(context.size),
+    isSpareable: ({ context, event }) =>
+      event.type === 'container.silent' && canLose(context.listed, stillHealthy(context.reports, context.healthy), [event.taskId]),
+    // Nothing can be lost any more: by Mesos' own word no member of the etcd cluster that was formed lives.
+    isExtinct: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
+    mayAskSurvivor: ({ context }) =>
+      context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
+    mayHaveMajority: ({ context }) => !hasDeadMajority(context),
+    goesOnAlone: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
+    isForming: ({ context }) => Object.keys(context.published).length === 0,
+    isToSpread: ({ context }) => isToSpread(context),
+    hasRoomElsewhere: ({ context, event }) => spreadStep(context, event) !== null,
+    hasShortage: ({ context }) => context.shortage !== '',
+    hasDistrusted: ({ context }) => distrustedAgents(context.troubles).length > 0,
+  },
+});
+
+export const tellLeadership = ['tellRoles', 'tellWhereJupyterBelongs'] as const;
+
+/** An error in a child actor is a bug: the daemon reports it and exits, and its supervisor restarts it. */
+export const exitOnFailure = (actor: string) =>
+  ({
+    target: 'deposed',
+    actions: {
+      type: 'say',
+      params: ({ event }: { event: { error: unknown } }) => createEvent('daemon.actor_failed', { actor, reason: reasonOf(event.error) }),
+    },
+  }) as const;
+
+/** Whether Mesos has reported the majority of the voters dead. */
+function hasDeadMajority({ listed, reports, size }: ClusterContext): boolean {
+  const mayLive = possibleMembers(reports).map(({ taskId }) => taskId);
+  return Object.keys(reports).length === size && isMajorityDead(listed, mayLive);
+}

@@ -1,0 +1,43 @@
+/** Tracks the etcd leader, and detects a lost quorum. */
+import { raise } from 'xstate';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { limits } from '../limits.ts';
+import { clusterWords as words } from '../words.ts';
+import { chart, tellLeadership } from './chart.ts';
+
+export const leadership = chart.createStateConfig({
+  initial: 'unknown',
+  on: {
+    'leader.settled': {
+      target: '.settled',
+      actions: [
+        'noteLeader',
+        'tellClusterId',
+        ...tellLeadership,
+        { type: 'say', params: ({ event }) => createEvent('leader.elected', { taskId: event.leader.taskId, term: event.leader.raftTerm }) },
+      ],
+    },
+  },
+  states: {
+    // If no majority names a leader for so long, the quorum is lost.
+    unknown: {
+      meta: words.leaderUnknown,
+      after: {
+        [limits.quorumLossMs]: [
+          { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
+          { target: 'unknown', reenter: true },
+        ],
+      },
+    },
+    electing: {
+      meta: words.electing,
+      after: {
+        [limits.quorumLossMs]: [
+          { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
+          { target: 'electing', reenter: true },
+        ],
+      },
+    },
+    settled: { meta: words.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
+  },
+});

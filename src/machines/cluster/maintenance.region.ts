@@ -1,0 +1,117 @@
+/** Planned changes: draining, scaling and rebalancing. */
+import { assign, cancel, not, raise } from 'xstate';
+import { reportOfTask } from '../../domain/container-reports.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { drain, undrain } from '../../domain/orders.ts';
+import { limits } from '../limits.ts';
+import { reportError, reportTimeout, reportWriteError } from '../report.ts';
+import { clusterWords as words } from '../words.ts';
+import { chart } from './chart.ts';
+import { wantedSize } from './context.ts';
+import { leavingContainers, leavingStep } from './maintenance.actions.ts';
+
+/** An order to scale that came too early; a later order takes its place. */
+const waitingScale = 'waitingScale';
+
+export const maintenance = chart.createStateConfig({
+  meta: words.maintained,
+  description:
+    'An agent that is drained, or that Mesos wants back for maintenance, is emptied, and so is a slot that is one too many: ' +
+    'the leadership goes first, then one container after the other. ' +
+    'Containers that share an agent are spread as soon as another one has room.',
+  initial: 'watching',
+  on: {
+    'agent.drain': {
+      target: '.recording',
+      actions: [
+        assign({ orders: ({ context, event }) => drain(context.orders, event.hostname) }),
+        { type: 'say', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
+      ],
+    },
+    'cluster.scale': [
+      {
+        // The founders of an etcd cluster are told of each other: a daemon that expects more of them would found another one.
+        guard: 'isForming',
+        actions: [
+          cancel(waitingScale),
+          raise(({ event }) => event, { id: waitingScale, delay: limits.retryMs }),
+          { type: 'say', params: ({ event }) => createEvent('cluster.scaling_deferred', { to: event.size }) },
+        ],
+      },
+      {
+        target: '.recording',
+        actions: [
+          cancel(waitingScale),
+          assign({ orders: ({ context, event }) => ({ ...context.orders, size: event.size }) }),
+          { type: 'say', params: ({ context, event }) => createEvent('cluster.scaling', { from: context.size, to: event.size }) },
+        ],
+      },
+    ],
+    'agent.undrain': {
+      target: '.recording',
+      actions: [
+        assign({ orders: ({ context, event }) => undrain(context.orders, event.hostname) }),
+        { type: 'say', params: ({ event }) => createEvent('agent.undrained', { agent: event.hostname }) },
+      ],
+    },
+  },
+  states: {
+    recording: {
+      meta: words.recordingOrders,
+      invoke: {
+        id: 'saveOrders',
+        src: 'saveOrders',
+        input: ({ context }) => ({ orders: context.orders }),
+        onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'watching' }],
+        onError: { target: 'recordingAgain', actions: reportWriteError('command') },
+      },
+      after: { [limits.storeMs]: 'recordingAgain' },
+    },
+    recordingAgain: { meta: words.recordingOrders, after: { [limits.retryMs]: 'recording' } },
+    watching: {
+      always: [
+        { guard: ({ context }) => leavingStep(context).kind === 'handOver', target: 'handingOver' },
+        { guard: ({ context }) => leavingStep(context).kind === 'move', target: 'pausing', actions: 'endLeaving' },
+        { guard: 'isToSpread', target: 'crowded' },
+      ],
+    },
+    crowded: {
+      meta: words.crowded,
+      description: 'With the agent that two of three containers share, etcd would lose its quorum.',
+      always: { guard: not('isToSpread'), target: 'watching' },
+      on: { 'containers.spread': 'seekingRoom' },
+      after: { [limits.spreadEveryMs]: 'seekingRoom' },
+    },
+    seekingRoom: {
+      meta: words.seekingRoom,
+      entry: 'askForOffers',
+      always: { guard: not('isToSpread'), target: 'watching' },
+      on: { 'offers.received': { guard: 'hasRoomElsewhere', target: 'pausing', actions: 'moveToRoom' } },
+      after: { [limits.offersMs]: 'crowded' },
+    },
+    handingOver: {
+      meta: words.handingOver,
+      invoke: {
+        id: 'handOver',
+        src: 'handOver',
+        input: ({ context }) => ({
+          leader: {
+            taskId: context.leader?.taskId ?? '',
+            address: reportOfTask(context.reports, context.leader?.taskId ?? '')?.address ?? '',
+          },
+          avoid: leavingContainers(context).map(({ taskId }) => taskId),
+        }),
+        onDone: 'pausing',
+        onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
+      },
+      after: {
+        [limits.handOverMs]: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') },
+      },
+    },
+    pausing: {
+      meta: words.moving,
+      description: 'What was done shows in the reports of the containers after a moment.',
+      after: { [limits.drainPauseMs]: 'watching' },
+    },
+  },
+});

@@ -1,0 +1,188 @@
+/** The health of etcd's membership, and recovery from a lost quorum. */
+import { etcdEndpoints, possibleMembers } from '../../domain/container-reports.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { type Rebuilt } from '../../domain/membership.ts';
+import { emptyNames } from '../../domain/naming.ts';
+import { limits } from '../limits.ts';
+import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
+import { clusterWords as words } from '../words.ts';
+import { chart, tellLeadership } from './chart.ts';
+import { type ClusterContext } from './context.ts';
+import { type Survivors } from './setup.ts';
+
+/** From wherever the membership stands. */
+const beginAnew = { guard: 'isExtinct', target: '#cluster.serving.membership.beginningAnew' } as const;
+const rebuild = { guard: 'goesOnAlone', target: 'rebuilding' } as const;
+
+const isVoteless = ({ event }: { event: { output: Rebuilt } }): boolean => event.output.kind === 'voteless';
+const endVoteless = { type: 'endVoteless', params: ({ event }: { event: { output: Rebuilt } }) => event.output } as const;
+
+export const membership = chart.createStateConfig({
+  initial: 'forming',
+  on: {
+    'membership.whole': { target: '.whole', actions: tellLeadership },
+    'quorum.lost': '.quorumLost',
+  },
+  states: {
+    forming: { meta: words.forming, always: [beginAnew, rebuild] },
+    whole: { meta: words.whole, always: [beginAnew, rebuild], on: { 'membership.changing': 'repairing' } },
+    repairing: { meta: words.repairing, always: [beginAnew, rebuild] },
+    rebuilding: {
+      meta: words.rebuilding,
+      description:
+        "By Mesos' own word the majority of the members has ended, and a container that has ended does not come back. " +
+        'The member that knows most goes on alone, with all that it holds; then others are added.',
+      always: beginAnew,
+      // What was said before it goes on alone comes too late.
+      on: { 'membership.whole': {}, 'quorum.lost': {} },
+      initial: 'asking',
+      states: {
+        asking: {
+          invoke: {
+            id: 'rebuildEtcd',
+            src: 'rebuildEtcd',
+            input: survivorsOf,
+            onDone: [
+              {
+                guard: ({ event }) => event.output.kind === 'alone',
+                target: 'rebuilt',
+                actions: { type: 'sayAlone', params: ({ event }) => event.output },
+              },
+              { guard: isVoteless, target: 'askingAgain', actions: endVoteless },
+              {
+                guard: ({ event }) => event.output.kind === 'unconfirmed',
+                target: '#cluster.serving.membership.quorumLost',
+                actions: { type: 'sayUnconfirmed', params: ({ event }) => event.output },
+              },
+              {
+                target: 'askingAgain',
+                actions: {
+                  type: 'say',
+                  params: ({ event }) =>
+                    createEvent('quorum.force_deferred', { reason: event.output.kind === 'unchanged' ? event.output.why : '?' }),
+                },
+              },
+            ],
+            onError: { target: 'askingAgain', actions: reportError('quorum.force_failed') },
+          },
+          after: {
+            [limits.rebuildMs]: { target: 'askingAgain', actions: reportTimeout('quorum.force_failed') },
+          },
+        },
+        askingAgain: {
+          always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
+          after: { [limits.retryMs]: 'asking' },
+        },
+        rebuilt: {
+          description: 'Its members are listed anew, which shows that it goes on.',
+          always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
+          after: { [limits.rebuildMs]: 'asking' },
+        },
+      },
+    },
+    quorumLost: {
+      meta: words.quorumLost,
+      always: beginAnew,
+      initial: 'waiting',
+      states: {
+        waiting: {
+          after: {
+            [limits.rebuildAgainMs]: [
+              { guard: 'mayAskSurvivor', target: 'asking' },
+              { target: 'waiting', reenter: true },
+            ],
+          },
+        },
+        asking: {
+          description: 'A daemon that has just taken charge knows no list of the members: the member that is left does.',
+          invoke: {
+            id: 'askSurvivor',
+            src: 'rebuildEtcd',
+            input: survivorsOf,
+            onDone: [
+              {
+                guard: ({ event }) => event.output.kind === 'alone',
+                target: '#cluster.serving.membership.rebuilding.rebuilt',
+                actions: { type: 'sayAlone', params: ({ event }) => event.output },
+              },
+              { target: 'waiting', actions: endVoteless },
+            ],
+            onError: { target: 'waiting', actions: reportError('quorum.force_failed') },
+          },
+          after: {
+            [limits.rebuildMs]: { target: 'waiting', actions: reportTimeout('quorum.force_failed') },
+          },
+        },
+        recovering: {
+          meta: words.rebuilding,
+          description: 'An operator says that the silent members are dead for good, which Mesos cannot know.',
+          // The survivor may lead before the command returns, and its result must still be reported.
+          on: { 'leader.settled': {} },
+          invoke: {
+            id: 'recoverEtcd',
+            src: 'recoverEtcd',
+            input: ({ context, event }) => ({
+              endpoints: etcdEndpoints(context.reports),
+              taskId: event.type === 'etcd.recover' ? event.taskId : null,
+            }),
+            onDone: [
+              { guard: isVoteless, target: 'waiting', actions: endVoteless },
+              {
+                target: '#cluster.serving.membership.rebuilding.rebuilt',
+                actions: { type: 'sayRecovered', params: ({ event }) => event.output },
+              },
+            ],
+            onError: { target: 'waiting', actions: reportError('quorum.recovery_failed') },
+          },
+          after: {
+            [limits.rebuildMs]: { target: 'waiting', actions: reportTimeout('quorum.recovery_failed') },
+          },
+        },
+      },
+      // A repeated report must not interrupt the recovery.
+      on: { 'leader.settled': 'repairing', 'etcd.recover': '.recovering', 'quorum.lost': {} },
+      entry: {
+        type: 'say',
+        params: ({ context }) => createEvent('quorum.lost', { members: possibleMembers(context.reports).map(({ taskId }) => taskId) }),
+      },
+    },
+    beginningAnew: {
+      meta: words.beginningAnew,
+      description:
+        "By Mesos' own word no member of the etcd cluster lives, so nothing can be lost any more: " +
+        'the address of the dead is closed, then their names are forgotten, then a new etcd cluster is formed.',
+      entry: { type: 'say', params: createEvent('etcd.all_members_lost', {}) },
+      initial: 'closing',
+      // These events are about the old etcd cluster, which is no more.
+      on: { 'membership.whole': {}, 'quorum.lost': {}, 'service.exposed': '.closing' },
+      states: {
+        closing: {
+          entry: 'closeToTheDead',
+          always: { guard: ({ context }) => context.exposed.container === null, target: 'forgetting' },
+        },
+        forgetting: {
+          invoke: {
+            id: 'forgetNames',
+            src: 'forgetNames',
+            input: ({ context }) => ({ names: emptyNames(context.size) }),
+            onDone: { target: '#cluster.serving.membership.forming', actions: ['forgetMembers', 'broadcast'] },
+            onError: { target: 'forgettingAgain', actions: reportWriteError('cleared hostnames') },
+          },
+          after: {
+            [limits.storeMs]: { target: 'forgettingAgain', actions: reportWriteTimeout('cleared hostnames') },
+          },
+        },
+        forgettingAgain: { after: { [limits.retryMs]: 'closing' } },
+      },
+    },
+  },
+});
+
+/** Where the majority of etcd's members has died: which answer, and which may live though they do not. */
+function survivorsOf({ context }: { context: ClusterContext }): Survivors {
+  return {
+    endpoints: etcdEndpoints(context.reports),
+    mayLive: possibleMembers(context.reports).map(({ taskId }) => taskId),
+    policy: context.onQuorumLoss,
+  };
+}

@@ -1,0 +1,25 @@
+/** Whether the route to Jupyter is open. */
+import { createEvent } from '../../domain/events/catalog.ts';
+import { clusterWords as words } from '../words.ts';
+import { chart, tellLeadership } from './chart.ts';
+
+export const service = chart.createStateConfig({
+  initial: 'withdrawn',
+  on: {
+    'service.exposed': { target: '.exposed', actions: ['noteExposure', ...tellLeadership] },
+    'service.withdrawn': { target: '.withdrawn', actions: ['noteExposure', ...tellLeadership] },
+  },
+  states: {
+    withdrawn: { meta: words.withdrawn },
+    exposed: {
+      meta: words.exposed,
+      on: {
+        'service.silent': {
+          target: 'silent',
+          actions: { type: 'say', params: ({ event }) => createEvent('jupyter.unresponsive', { taskId: event.taskId }) },
+        },
+      },
+    },
+    silent: { meta: words.silent },
+  },
+});

@@ -1,0 +1,34 @@
+/** Shorthands for the `say` action, which reports an event from the catalog. */
+import { createEvent, type EventCode, type EventFields, type RegentEvent } from '../domain/events/catalog.ts';
+import { reasonOf } from './slots.ts';
+
+/** A catalog event on its way to the root statechart, which emits it. */
+export type Reported = { readonly type: 'decision' } & RegentEvent;
+
+export const reported = (event: RegentEvent): Reported => ({ type: 'decision', ...event });
+
+/** The `reason` of an operation that missed its deadline. */
+export const timedOut = 'timed out';
+
+type Failed = { readonly event: { readonly error: unknown } };
+type OfTask = { readonly context: { readonly taskId: string } };
+type CodeWith<Fields> = { [Code in EventCode]: [Fields, EventFields<Code>] extends [EventFields<Code>, Fields] ? Code : never }[EventCode];
+type FailureCode = CodeWith<{ reason: string }>;
+type TaskFailureCode = CodeWith<{ taskId: string; reason: string }>;
+
+const say = <Params>(params: Params) => ({ type: 'say', params }) as const;
+
+/** For `onError`. */
+export const reportError = (code: FailureCode) => say(({ event }: Failed) => createEvent(code, { reason: reasonOf(event.error) }));
+/** For `after`. */
+export const reportTimeout = (code: FailureCode) => say(createEvent(code, { reason: timedOut }));
+
+export const reportTaskError = (code: TaskFailureCode) =>
+  say(({ context, event }: Failed & OfTask) => createEvent(code, { taskId: context.taskId, reason: reasonOf(event.error) }));
+export const reportTaskTimeout = (code: TaskFailureCode) =>
+  say(({ context }: OfTask) => createEvent(code, { taskId: context.taskId, reason: timedOut }));
+
+/** @param record what could not be saved in the infra etcd */
+export const reportWriteError = (record: string) =>
+  say(({ event }: Failed) => createEvent('store.write_failed', { record, reason: reasonOf(event.error) }));
+export const reportWriteTimeout = (record: string) => say(createEvent('store.write_failed', { record, reason: timedOut }));
