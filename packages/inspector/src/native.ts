@@ -2,6 +2,7 @@
  * A program with our own client: what its feed says becomes part of this one. Session ids and sequence numbers are the program's, and are
  * translated; a line that is not as the format says is left out, so that no program can spoil what viewers are told of the others.
  */
+import { codeOf } from './decision.ts';
 import type { Feed } from './feed.ts';
 import type { Change, InspectedEvent, Json, MachineDefinition, Program, Seq, SessionId, TakenTransition, Timer } from './feed-format.ts';
 import type { Redactor } from './plain.ts';
@@ -140,6 +141,7 @@ export function watchNative(feed: Feed, redactor: Redactor, program: Program): N
     void feed.append({
       type: '@inspector.decision',
       sentence: redactor.text(textOf(line['sentence'])),
+      ...codeOf(line, redactor),
       ...(line['sessionId'] !== undefined && { sessionId: idOf(line['sessionId']) }),
       ...causeOf(line),
     });

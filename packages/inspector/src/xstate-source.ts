@@ -6,6 +6,7 @@
 import type { AnyActorRef, AnyStateMachine, AnyTransitionDefinition, InspectionEvent } from 'xstate';
 import { changesBetween } from './changes.ts';
 import type { Clock } from './clock.ts';
+import { codeOf } from './decision.ts';
 import { definitionOf, nameOf } from './definition.ts';
 import type { FactsTeller } from './facts-teller.ts';
 import type { Feed } from './feed.ts';
@@ -281,13 +282,13 @@ export function createXStateSource({ feed, clock, redactor, program, onTrouble, 
     } else if (type === 'xstate.cancel' && params.sendId !== undefined) {
       if (watched.timers.delete(params.sendId)) (watched.timersCleared ??= []).push(redactor.names.text(params.sendId));
     } else if (type === 'xstate.emit' && params.event !== undefined) {
-      if (params.event.type === 'decision' && typeof params.event['sentence'] === 'string') onDecision(watched, params.event['sentence']);
+      if (params.event.type === 'decision' && typeof params.event['sentence'] === 'string') onDecision(watched, params.event);
       else if (watched.emitted.length < mostEmitted) watched.emitted.push(plainEvent(params.event));
     }
   };
 
   /** What a child decided and its parents only passed on is the child's. */
-  const onDecision = (watched: Watched, sentence: string): void => {
+  const onDecision = (watched: Watched, decision: Readonly<Record<string, unknown>>): void => {
     // The timeline at a decision shows the facts that it was decided on.
     facts?.now();
     const current = watched.queue[0];
@@ -295,7 +296,13 @@ export function createXStateSource({ feed, clock, redactor, program, onTrouble, 
       current !== undefined && (current.event as { type?: unknown }).type === 'decision' ? senders.get(current.event) : undefined;
     const sessionId = passed?.sessionId ?? watched.ref.sessionId;
     const causeSeq = passed?.causeSeq ?? current?.seq;
-    feed.append({ type: '@inspector.decision', sentence: redactor.text(sentence), sessionId, ...(causeSeq !== undefined && { causeSeq }) });
+    feed.append({
+      type: '@inspector.decision',
+      sentence: redactor.text(String(decision['sentence'])),
+      ...codeOf(decision, redactor),
+      sessionId,
+      ...(causeSeq !== undefined && { causeSeq }),
+    });
   };
   /** The sender of each event under way, and the event that the sender was dealing with. */
   const senders = new WeakMap<object, { readonly sessionId: string; readonly causeSeq: Seq | undefined }>();

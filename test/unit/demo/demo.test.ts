@@ -46,11 +46,17 @@ class Viewer {
     }
   }
 
+  /** @param pattern matches the code and the fields as JSON, or the text of an injected fault */
   decided(pattern: RegExp, after = 0): Promise<FeedEvent> {
     return this.find((told) =>
       told
         .flatMap((message) => (message.type === 'events' ? message.events : []))
-        .find((event) => event.seq > after && event.type === '@inspector.decision' && pattern.test(event.sentence)),
+        .find(
+          (event) =>
+            event.seq > after &&
+            event.type === '@inspector.decision' &&
+            pattern.test(event.code === undefined ? event.sentence : `${event.code} ${JSON.stringify(event.fields)}`),
+        ),
     );
   }
 
@@ -78,13 +84,13 @@ test("the page's socket lists the faults, strikes the leader, and tells how the 
     assert.equal(hello.control, false);
     demo.world.speed = 10;
 
-    const { seq } = await viewer.decided(/^Jupyter is exposed on demo-s\d-g1-i1 under epoch 1$/);
+    const { seq } = await viewer.decided(/^route\.opened .*"epoch":1\}$/);
     viewer.send({ type: 'demo.strike', id: 'one', fault: 'kill-leader' });
     const done = await viewer.find((told) => told.find((message) => message.type === 'demo.done' && message.id === 'one'));
     assert.match('sentence' in done ? done.sentence : '', /^SIGKILL to the leader demo-s\d-g1-i1$/);
     await viewer.decided(/^fault: SIGKILL to the leader/, seq);
-    await viewer.decided(/ is lost: TASK_FAILED, killed$/, seq);
-    await viewer.decided(/^Jupyter is exposed on demo-s\d-g1-i1 under epoch 3$/, seq);
+    await viewer.decided(/^container\.lost .*"TASK_FAILED, killed"/, seq);
+    await viewer.decided(/^route\.opened .*"demo-s\d-g1-i1","epoch":3\}$/, seq);
 
     viewer.send({ type: 'demo.strike', id: 'two', fault: 'earthquake' });
     const refused = await viewer.find((told) => told.find((message) => message.type === 'demo.refused' && message.id === 'two'));
@@ -133,7 +139,7 @@ test('at the speed of life it forms as well, though often nothing is due for lon
   try {
     await viewer.greeted();
     demo.world.speed = 1;
-    await viewer.decided(/^Jupyter is exposed on demo-s\d-g1-i1 under epoch 1$/);
+    await viewer.decided(/^route\.opened .*"epoch":1\}$/);
   } finally {
     viewer.close();
     await demo.close();
@@ -146,7 +152,7 @@ test('time stands still while the speed is 0, and all viewers are told', async (
   try {
     await Promise.all([one, other].map((viewer) => viewer.greeted()));
     demo.world.speed = 10;
-    await one.decided(/leads etcd/);
+    await one.decided(/^leader\.elected/);
     one.send({ type: 'demo.setSpeed', id: 'a', speed: 0 });
     const stopped = await other.find((told) => told.find((message) => message.type === 'demo.speed'));
     assert.equal(stopped.speed, 0);

@@ -36,7 +36,10 @@ describe('decisions', () => {
   });
 
   test('are told with a time that has a zone', () => {
-    assert.equal(sayDecision({ atMs: 3_600_000, ...note('it is so'), times: 1, firstMs: 3_600_000 }), '01:00:00.000Z  daemon.note: it is so');
+    assert.equal(
+      sayDecision({ atMs: 3_600_000, ...note('it is so'), times: 1, firstMs: 3_600_000 }),
+      '01:00:00.000Z  daemon.note: it is so',
+    );
     assert.equal(
       sayDecision({ atMs: 3_600_000, ...note('it is so'), times: 3, firstMs: 0 }),
       '01:00:00.000Z  daemon.note: it is so (3 times since 00:00:00.000Z)',

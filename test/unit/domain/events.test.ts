@@ -38,7 +38,9 @@ test('a log at level error has the lost quorum, with code and fields, and no les
   const log = pino({ level: 'error', base: null, timestamp: false }, { write: (line) => void lines.push(JSON.parse(line)) });
   const lost = createEvent('quorum.lost', { members: ['a'] });
   for (const event of [createEvent('cluster.paused', {}), createEvent('leader.died', { taskId: 'b' }), lost]) logEvent(log, event);
-  assert.deepEqual(lines, [{ level: 50, event: 'decision', code: 'quorum.lost', severity: 'error', fields: { members: ['a'] }, msg: lost.sentence }]);
+  assert.deepEqual(lines, [
+    { level: 50, event: 'decision', code: 'quorum.lost', severity: 'error', fields: { members: ['a'] }, msg: lost.sentence },
+  ]);
 });
 
 test('an entry of the event log keeps its released fields', () => {
@@ -59,5 +61,6 @@ test('messages of an ebfde5d daemon get the codes that commands wait for', () =>
     ['etcd has the keys of the snapshot a.db again', 'snapshot.restored', { file: 'a.db' }],
     ['the quorum of etcd is lost: no majority', 'daemon.note', { text: 'the quorum of etcd is lost: no majority' }],
   ] as const;
-  for (const [sentence, code, fields] of cases) assert.deepEqual(fromLegacySentence(sentence), { code, severity: catalog[code].severity, fields, sentence });
+  for (const [sentence, code, fields] of cases)
+    assert.deepEqual(fromLegacySentence(sentence), { code, severity: catalog[code].severity, fields, sentence });
 });

@@ -119,6 +119,10 @@ export interface Timer {
 export interface DecisionEvent extends Stamp {
   readonly type: '@inspector.decision';
   readonly sentence: string;
+  /** Present if the program emitted a `code` with the sentence. */
+  readonly code?: string;
+  readonly severity?: string;
+  readonly fields?: Json;
   /** Not a decision, but what was done to a simulated world. */
   readonly isFault?: boolean;
   /** How long that lasts, in milliseconds of that world's time. */
