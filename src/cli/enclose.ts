@@ -5,7 +5,6 @@ import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import type { Feature } from '../daemon/context.ts';
 import type { DaemonSettings } from '../daemon/settings.ts';
-import { createEvent } from '../domain/events/catalog.ts';
 import { parseMasters } from '../domain/masters.ts';
 import { agentsOf } from './join-mesos.ts';
 
@@ -17,7 +16,7 @@ export const networkPolicy: Feature = ({ settings, emit, onStop }) => {
       network: settings.network,
       writes: settings.networkPolicy === 'write',
       controlPlane: () => controlPlaneOf(settings),
-      told: (text) => emit(createEvent('daemon.note', { text })),
+      report: emit,
     }),
   );
 };

@@ -2,7 +2,7 @@
 import { exposureSigner } from '../adapters/store/exposure-key.ts';
 import { createEvent } from '../domain/events/catalog.ts';
 import type { Settings } from '../domain/settings.ts';
-import { describeRestore, type EtcdRestore } from '../domain/snapshots.ts';
+import { restoreEvents, type EtcdRestore } from '../domain/snapshots.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { openAdapters } from './adapters.ts';
 import { ApiServer } from './api-server.ts';
@@ -40,10 +40,10 @@ export async function runDaemon(given: Settings, extraFeatures: readonly Feature
     },
     onEtcdRestored: (restore) => {
       etcdRestore = restore;
-      for (const text of describeRestore(restore)) events.emit(createEvent('daemon.note', { text }));
+      for (const event of restoreEvents(restore)) events.emit(event);
     },
   });
-  actor.on('decision', ({ sentence }) => events.emit(createEvent('daemon.note', { text: sentence })));
+  actor.on('decision', (event) => events.emit(event));
 
   const daemon: DaemonContext = {
     ...adapters,

@@ -1,6 +1,6 @@
 /** Logs each event, keeps the recent ones for the status, and notifies subscribers. */
 import type { Logger } from 'pino';
-import { withDecision } from '../domain/decisions.ts';
+import { recordEvent } from '../domain/decisions.ts';
 import { logEvent, type ReportEvent } from '../domain/events/catalog.ts';
 import type { Decision } from '../domain/status.ts';
 
@@ -16,7 +16,7 @@ export function createEventLog(log: Logger): EventLog {
   const listeners = new Set<ReportEvent>();
   return {
     emit: (event) => {
-      recent = withDecision(recent, event.sentence, Date.now());
+      recent = recordEvent(recent, event, Date.now());
       logEvent(log, event);
       for (const listener of listeners) listener(event);
     },

@@ -1,17 +1,17 @@
 import { renewKeys } from '../../adapters/ssh/renewal.ts';
 import { rotateKeys } from '../../api/routes/keys.ts';
-import { createEvent } from '../../domain/events/catalog.ts';
+import type { ReportEvent } from '../../domain/events/catalog.ts';
 import type { Feature } from '../context.ts';
 
 /** Rotations run one at a time. One stops when its client disconnects, and the next continues from there. */
 export const keyRotation: Feature = ({ api, authority, shell, nodes, emit }) => {
   let previous: Promise<unknown> = Promise.resolve();
   api.stream(rotateKeys, (_, { send, signal }) => {
-    const tell = (sentence: string): void => {
-      emit(createEvent('daemon.note', { text: sentence }));
-      send({ sentence });
+    const report: ReportEvent = (event) => {
+      emit(event);
+      send({ sentence: event.sentence });
     };
-    const rotation = previous.then(() => renewKeys({ authority, shell, nodes, tell, signal }));
+    const rotation = previous.then(() => renewKeys({ authority, shell, nodes, report, signal }));
     previous = rotation.catch(() => {});
     return rotation;
   });
