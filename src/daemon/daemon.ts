@@ -43,7 +43,7 @@ export async function runDaemon(given: Settings, extraFeatures: readonly Feature
       for (const event of restoreEvents(restore)) events.emit(event);
     },
   });
-  actor.on('decision', (event) => events.emit(event));
+  actor.on('decision', ({ type: _type, ...event }) => events.emit(event));
 
   const daemon: DaemonContext = {
     ...adapters,

@@ -33,7 +33,7 @@ export const clusterMachine = chart.createMachine({
   states: {
     takingCharge: {
       meta: words.takingCharge,
-      description: 'One daemon at a time: the lease of the one before must have ended.',
+      description: 'Only one daemon is active: the previous lease must expire first.',
       invoke: {
         id: 'takeCharge',
         src: 'takeCharge',
@@ -167,7 +167,7 @@ export const clusterMachine = chart.createMachine({
 
     refused: {
       type: 'final',
-      description: 'A cluster of another size would take the members that there are for strangers.',
+      description: 'With a different size, the daemon would treat existing members as orphans.',
     },
     tornDown: { type: 'final' },
     notTornDown: { type: 'final' },

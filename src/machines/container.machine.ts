@@ -38,7 +38,7 @@ export const containerMachine = container.createMachine({
 
     offered: {
       meta: words.offered,
-      description: 'The intent is written down before Mesos hears of it, so that a restart launches at most once.',
+      description: 'The intent is stored before the launch, so that a restart launches at most once.',
       entry: { type: 'report', params: { phase: 'launching' } },
       invoke: {
         id: 'recordIntent',
@@ -62,7 +62,7 @@ export const containerMachine = container.createMachine({
     },
     wantedAgain: {
       meta: words.offered,
-      description: 'A store that refuses at once must not be asked as fast as Mesos makes offers.',
+      description: 'Limits the retry rate if the store fails immediately.',
       entry: { type: 'report', params: { phase: 'launching' } },
       after: { [limits.retryMs]: 'wanted' },
     },
@@ -93,7 +93,7 @@ export const containerMachine = container.createMachine({
         accepted: {},
         doubtful: {
           meta: words.doubtful,
-          description: "An ACCEPT that failed may still have arrived: only the task's own status, or its absence, settles it.",
+          description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
           entry: 'askAfterTask',
           on: {
             'task.changed': [
@@ -119,7 +119,7 @@ export const containerMachine = container.createMachine({
 
     adopting: {
       meta: words.adopting,
-      description: 'Found in the store after a restart; the cluster asks Mesos what became of it.',
+      description: 'Found in the store after a restart, and being reconciled with Mesos.',
       entry: { type: 'report', params: { phase: 'launching' } },
       on: {
         'task.changed': [
@@ -227,7 +227,7 @@ export const containerMachine = container.createMachine({
         },
         pinned: {
           meta: words.pinned,
-          description: 'What was learnt at first contact is written down before etcd hears of the container.',
+          description: 'Address and host key are stored before the container joins etcd.',
           invoke: {
             id: 'recordPinned',
             src: 'recordIntent',
@@ -241,7 +241,7 @@ export const containerMachine = container.createMachine({
         },
         pinnedAgain: {
           meta: words.pinned,
-          description: "A store's trouble is never the container's: it is asked for as long as it takes, and no try is counted.",
+          description: 'Store failures are retried indefinitely and do not count against the container.',
           after: { [limits.retryMs]: 'pinned' },
         },
 
@@ -270,7 +270,7 @@ export const containerMachine = container.createMachine({
             },
             recordingAgain: {
               meta: words.recordingStart,
-              description: 'The order to start etcd is kept here: a founder of the cluster gets it only once.',
+              description: 'Keeps the start command, which an initial member receives only once.',
               on: { 'etcd.start': { actions: 'noteStart' } },
               after: { [limits.retryMs]: 'recording' },
             },
@@ -357,7 +357,7 @@ export const containerMachine = container.createMachine({
       states: {
         waiting: {
           meta: words.condemned,
-          description: 'A member is ended only while the others are a quorum without it.',
+          description: 'A member is killed only while the others form a quorum.',
           entry: { type: 'report', params: { phase: 'condemned' } },
           always: { guard: 'isNoMember', target: 'killing' },
           on: { 'kill.granted': 'killing', 'task.changed': { guard: 'isDead', target: '#container.lost' } },
@@ -395,9 +395,7 @@ export const containerMachine = container.createMachine({
 
     abandoned: {
       meta: words.abandoned,
-      description:
-        "To be ended and out of Mesos' reach: its etcd may live on. etcd lets its member go first, whether or not it answers; " +
-        'until then the slot stays taken.',
+      description: 'Evicted but unreachable, so its etcd may still run. The slot stays occupied until etcd removes the member.',
       entry: { type: 'report', params: { phase: 'abandoned' } },
       on: {
         'task.changed': [
@@ -416,15 +414,14 @@ export const containerMachine = container.createMachine({
     ending: {
       meta: words.ending,
       description:
-        'Mesos has removed the framework and ends its tasks. For as long as an executor may take, ' +
-        'Mesos knows no such task while it still lives, so no word of it counts before.',
+        'Mesos removed the framework. A running task is reported as unknown until its executor shuts down, so updates are ignored.',
       entry: { type: 'report', params: { phase: 'ending' } },
       after: { [limits.executorShutdownMs]: { target: 'outOfReach', actions: 'askAfterTask' } },
     },
 
     outOfReach: {
       meta: words.outOfReach,
-      description: 'Mesos cannot say what became of it. While its etcd answers it stays a member; if it is silent, etcd lets it go first.',
+      description: 'Its state is unknown to Mesos. It stays a member while its etcd responds; otherwise etcd removes it first.',
       entry: [
         { type: 'report', params: { phase: 'outOfReach' } },
         { type: 'say', params: ({ context }) => createEvent('container.unreachable', { taskId: context.taskId, reason: context.why }) },
@@ -468,7 +465,7 @@ export const containerMachine = container.createMachine({
 
     replacing: {
       meta: words.replacing,
-      description: 'Takes away what the dead one left (SSH connection, endpoint, intent), then wants an offer again.',
+      description: 'Cleans up the SSH connection, endpoint and intent, then requests an offer.',
       invoke: {
         id: 'cleanUp',
         src: 'cleanUp',
@@ -490,7 +487,7 @@ export const containerMachine = container.createMachine({
     replacingAgain: { meta: words.replacing, after: { [limits.retryMs]: 'replacing' } },
     holdingBack: {
       meta: words.holdingBack,
-      description: 'What fails at once must not be launched as fast as it fails.',
+      description: 'Backs off after repeated launch failures.',
       entry: {
         type: 'say',
         params: ({ context }) =>

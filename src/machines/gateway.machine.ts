@@ -22,7 +22,7 @@ export const gatewayMachine = gateway.createMachine({
   },
   states: {
     recovering: {
-      description: 'What a daemon before this one exposed goes on being exposed; what it closed, a gateway may not have heard of yet.',
+      description: 'An open route of the previous daemon stays open. A gateway may not have seen a closed one yet.',
       always: [{ guard: 'isExposed', target: 'open' }, { target: 'ending' }],
     },
 
@@ -32,7 +32,7 @@ export const gatewayMachine = gateway.createMachine({
       initial: 'looking',
       states: {
         looking: {
-          description: 'Its death may have gone unheard: while no daemon lived, or with a broken connection.',
+          description: 'Detects an exit that was missed during a daemon restart or a broken connection.',
           invoke: {
             id: 'lookAtJupyter',
             src: 'lookAtJupyter',
@@ -56,7 +56,7 @@ export const gatewayMachine = gateway.createMachine({
         },
         silent: {
           meta: words.silent,
-          description: 'Users get no answer either. A busy Jupyter is not a dead one, so it is looked at again before it is given up.',
+          description: 'Jupyter may only be busy, so it is probed again before it is restarted.',
           entry: 'tellSilent',
           after: { [limits.jupyterLookEveryMs]: 'looking' },
         },
@@ -89,7 +89,7 @@ export const gatewayMachine = gateway.createMachine({
 
     doubting: {
       meta: words.closing,
-      description: 'A write that failed may have been carried out: what stands is read before anything else is written.',
+      description: 'A failed write may have been applied, so the route is read before the next write.',
       initial: 'pausing',
       states: {
         pausing: { after: { [limits.retryMs]: 'reading' } },
@@ -118,8 +118,8 @@ export const gatewayMachine = gateway.createMachine({
     ending: {
       meta: words.ending,
       description:
-        'Three things come about side by side, and no Jupyter starts before all of them are true: the gateways have let go of the former ' +
-        'one, that one has ended, and etcd has written down whose Jupyter may serve.',
+        'A new Jupyter starts only after the gateways have disconnected, the old Jupyter has stopped, and etcd has stored the serving ' +
+        'lease.',
       type: 'parallel',
       entry: ['tellWithdrawn', assign({ attempts: 0, silences: 0 })],
       exit: assign({ attempts: 0, silences: 0 }),
@@ -154,8 +154,7 @@ export const gatewayMachine = gateway.createMachine({
           states: {
             ended: { meta: words.ended, always: { guard: 'hasHost', target: 'running' } },
             running: {
-              description:
-                'The container is asked to end its Jupyter. One that cannot be reached ends it by itself, because its right is taken away.',
+              description: 'Asks the container to stop Jupyter. An unreachable one stops it when its serving lease expires.',
               always: { guard: not('hasHost'), target: 'ended' },
               initial: 'stopping',
               states: {
@@ -203,8 +202,7 @@ export const gatewayMachine = gateway.createMachine({
                 },
                 lookingAtHost: {
                   meta: words.ending,
-                  description:
-                    'Evidence before anything is fenced: has it ended meanwhile, does it run on, or does the container say nothing at all?',
+                  description: 'Checks before fencing whether Jupyter has stopped, still runs, or is unreachable.',
                   invoke: {
                     id: 'lookAtHost',
                     src: 'lookAtJupyter',
@@ -229,12 +227,12 @@ export const gatewayMachine = gateway.createMachine({
                 stoppingAgain: { meta: words.ending, after: { [limits.stopAgainMs]: 'stopping' } },
                 unanswered: {
                   meta: words.ending,
-                  description: 'Mesos tells of the end of a container up to a second after it.',
+                  description: "Mesos reports a container's exit up to a second late.",
                   after: { [limits.unansweredMs]: 'stopping' },
                 },
                 fencing: {
                   meta: words.fencing,
-                  description: 'Mesos ends its container, as soon as etcd can do without it; its end comes as container.gone.',
+                  description: 'Mesos kills the container once the quorum allows it. container.gone confirms this.',
                   entry: 'condemnHost',
                   after: { [limits.killMs]: 'stopping' },
                 },
@@ -248,8 +246,8 @@ export const gatewayMachine = gateway.createMachine({
           states: {
             kept: {
               description:
-                'Another container that leads has the right at once. Where the same one leads on, none may have it until the former ' +
-                'Jupyter has ended; a container that is reached ends it within moments.',
+                'A new leader gets the serving lease at once. If the leader is unchanged, no container gets it until the old Jupyter ' +
+                'stops.',
               always: [
                 { guard: 'hasHeir', target: 'giving' },
                 { guard: not('hasHost'), target: 'unled' },
@@ -259,7 +257,7 @@ export const gatewayMachine = gateway.createMachine({
             unled: { meta: words.closed, always: { guard: 'hasLeader', target: 'giving' } },
             giving: {
               meta: words.giving,
-              description: 'The containers ask etcd whether their Jupyter may serve, so that is written down first.',
+              description: 'Containers read the serving lease from etcd, so it is written first.',
               entry: assign({ holder: ({ context }) => heirOf(context) }),
               invoke: {
                 id: 'giveRight',
@@ -288,14 +286,13 @@ export const gatewayMachine = gateway.createMachine({
         },
 
         expiry: {
-          description: 'Where a former Jupyter does not say that it has ended, time decides: it ends by itself once its right has run out.',
+          description: 'If the old Jupyter does not confirm that it stopped, the expiry of its serving lease guarantees it.',
           initial: 'standing',
           states: {
             standing: { meta: words.standing, always: { guard: stateIn({ ending: { right: 'given' } }), target: 'running' } },
             running: {
               meta: words.running,
-              description:
-                'No majority confirms the right of a former Jupyter any more, and no later write gives it back to one that may still run.',
+              description: 'The old serving lease can no longer be renewed, and is never granted again to a Jupyter that may still run.',
               after: {
                 [limits.rightOverMs]: [
                   {
@@ -361,7 +358,7 @@ export const gatewayMachine = gateway.createMachine({
     },
     asking: {
       meta: words.starting,
-      description: 'Its log, and whether its user can use the storage, say why it did not start.',
+      description: "Reads Jupyter's log and checks the storage to find the cause.",
       invoke: {
         id: 'explainJupyter',
         src: 'explainJupyter',
@@ -396,9 +393,7 @@ export const gatewayMachine = gateway.createMachine({
     },
 
     failing: {
-      description:
-        'Jupyter does not start in the leader. What fails in one container is told from what fails everywhere, ' +
-        'and nothing is killed to find out.',
+      description: 'Jupyter does not start on the leader. A local failure is distinguished from a general one without killing a container.',
       entry: 'noteRound',
       initial: 'deciding',
       on: {
@@ -415,7 +410,7 @@ export const gatewayMachine = gateway.createMachine({
         },
         handingOver: {
           meta: words.handingOver,
-          description: 'The leadership of etcd goes to another container: there Jupyter either starts, or fails as well.',
+          description: 'Transfers the leadership to try Jupyter in another container.',
           entry: { type: 'sayFailing', params: { code: 'jupyter.relocating' } },
           invoke: {
             id: 'handOver',
@@ -430,18 +425,18 @@ export const gatewayMachine = gateway.createMachine({
         },
         here: {
           meta: words.failingHere,
-          description: 'As long as no other container leads, it is tried again where it failed.',
+          description: 'Retries in the same container until another one leads.',
           after: { jupyterPause: '#gateway.starting' },
         },
         everywhere: {
           meta: words.failingEverywhere,
-          description: 'It failed in more than one container, so no container is to blame: it is tried again, less and less often.',
+          description: 'Jupyter failed in several containers, so none is replaced. Retries with backoff.',
           entry: { type: 'sayFailing', params: { code: 'jupyter.failing' } },
           after: { jupyterPause: '#gateway.starting' },
         },
         forWantOfStorage: {
           meta: words.failingForStorage,
-          description: 'Its user cannot use the shared storage, which is the same in all containers.',
+          description: 'The notebook user cannot use the shared storage, which affects all containers.',
           entry: { type: 'say', params: ({ context }) => createEvent('jupyter.storage_unusable', { reason: context.failure.words }) },
           after: { jupyterPause: '#gateway.starting' },
         },

@@ -146,7 +146,7 @@ export const membershipMachine = setup({
         },
         failed: {
           meta: words.waitingForAll,
-          description: 'Founders that die again and again must not be launched as fast as they die.',
+          description: 'Limits the relaunch rate if initial members keep dying.',
           after: { [limits.formAgainMs]: 'waitingForAll' },
         },
         bootstrapping: {
@@ -277,7 +277,7 @@ export const membershipMachine = setup({
 
     waiting: {
       meta: words.waiting,
-      description: 'etcd or a container is not ready for the next step; that is no fault.',
+      description: 'etcd or a container is not ready for the next step. This is normal.',
       entry: [{ type: 'tell', params: { type: 'membership.changing' } }, 'sayStep'],
       on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
       after: { [limits.membershipWaitMs]: 'listing' },
@@ -285,7 +285,7 @@ export const membershipMachine = setup({
 
     incomplete: {
       meta: words.incomplete,
-      description: 'Every container there is votes, but there are fewer than wanted.',
+      description: 'All running containers are voters, but some containers are missing.',
       entry: { type: 'tell', params: { type: 'membership.changing' } },
       on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
     },

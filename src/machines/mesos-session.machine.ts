@@ -91,7 +91,7 @@ export const mesosSessionMachine = setup({
           states: {
             findingMaster: {
               meta: words.findingMaster,
-              description: 'Looking for the leading master: in ZooKeeper, or one URL after the other.',
+              description: 'Finds the leading master through ZooKeeper or by trying each URL.',
             },
             subscribing: { meta: words.subscribing },
           },
@@ -116,7 +116,7 @@ export const mesosSessionMachine = setup({
             hearing: { meta: words.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
             heartbeatMissed: {
               meta: words.heartbeatMissed,
-              description: 'The master is silent for longer than its heartbeat takes; soon it counts as gone.',
+              description: 'The master missed its heartbeat. The subscription is dropped if this persists.',
               on: { 'mesos.heardAgain': 'hearing' },
             },
           },
@@ -147,12 +147,12 @@ export const mesosSessionMachine = setup({
     },
     failedOver: {
       meta: words.failedOver,
-      description: 'Another scheduler has subscribed with the same id. Trying again would end that one, which would try again.',
+      description: 'Another scheduler subscribed with the same id. Resubscribing would make the two displace each other forever.',
       entry: { type: 'tell', params: ({ context }) => ({ type: 'session.failedOver', why: context.why }) },
     },
     tornDown: {
       meta: words.tornDown,
-      description: 'The master has removed the framework (torn down, or its failover timeout ran out): only a new id helps.',
+      description: 'The framework was torn down or its failover timeout expired. A new id is needed.',
       entry: [{ type: 'tell', params: ({ context }) => ({ type: 'session.removed', why: context.why }) }, assign({ frameworkId: null })],
       after: { backoff: 'connected' },
     },

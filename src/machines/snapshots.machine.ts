@@ -64,7 +64,7 @@ export const snapshotsMachine = setup({
   states: {
     unknown: {
       meta: words.unknown,
-      description: 'A cluster that was formed anew is offered the snapshots of the one before.',
+      description: 'A new etcd cluster also lists the snapshots of its predecessor.',
       always: { guard: 'hasNodes', target: 'listing' },
     },
     listing: {
@@ -112,7 +112,7 @@ export const snapshotsMachine = setup({
     },
     failed: {
       meta: words.failed,
-      description: 'Nothing is restored without a snapshot of what there is.',
+      description: 'A restore requires a snapshot of the current data.',
       entry: 'forgetWanted',
       always: startQueued,
       after: { [limits.snapshotAgainMs]: 'taking' },

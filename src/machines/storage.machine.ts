@@ -77,12 +77,12 @@ export const storageMachine = setup({
     },
     unseen: {
       meta: words.unseen,
-      description: 'The container that was asked does not answer, which says nothing of the storage: another is asked.',
+      description: 'The probed container is unresponsive, so another one is tried.',
       after: { [limits.retryMs * 4]: 'probing' },
     },
     unavailable: {
       meta: words.unavailable,
-      description: 'The same container is asked again: others may have the storage, and `status` would say so in turn.',
+      description: 'Probes the same container again, so that the status does not flap.',
       after: { [limits.retryMs * 4]: 'probing' },
     },
   },

@@ -10,7 +10,7 @@ export const agents = chart.createStateConfig({
     trusted: { meta: words.trusted, always: { guard: 'hasDistrusted', target: 'distrusted' } },
     distrusted: {
       meta: words.distrusted,
-      description: 'Launches failed on some of them, which are passed over while others have room; what was wrong may be put right.',
+      description: 'Agents on which launches failed are avoided for a limited time, while others have capacity.',
       always: { guard: not('hasDistrusted'), target: 'trusted' },
       after: { [limits.distrustMs]: { target: 'trusted', actions: 'trustAgents' } },
     },

@@ -16,9 +16,8 @@ const waitingScale = 'waitingScale';
 export const maintenance = chart.createStateConfig({
   meta: words.maintained,
   description:
-    'An agent that is drained, or that Mesos wants back for maintenance, is emptied, and so is a slot that is one too many: ' +
-    'the leadership goes first, then one container after the other. ' +
-    'Containers that share an agent are spread as soon as another one has room.',
+    'Drains agents and removes surplus slots: the leadership moves first, then one container at a time. Containers that share an agent ' +
+    'are rebalanced when another agent has capacity.',
   initial: 'watching',
   on: {
     'agent.drain': {
@@ -77,7 +76,7 @@ export const maintenance = chart.createStateConfig({
     },
     crowded: {
       meta: words.crowded,
-      description: 'With the agent that two of three containers share, etcd would lose its quorum.',
+      description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('isToSpread'), target: 'watching' },
       on: { 'containers.spread': 'seekingRoom' },
       after: { [limits.spreadEveryMs]: 'seekingRoom' },
@@ -110,7 +109,7 @@ export const maintenance = chart.createStateConfig({
     },
     pausing: {
       meta: words.moving,
-      description: 'What was done shows in the reports of the containers after a moment.',
+      description: 'Waits for the container reports to reflect the last step.',
       after: { [limits.drainPauseMs]: 'watching' },
     },
   },

@@ -29,9 +29,7 @@ export const membership = chart.createStateConfig({
     repairing: { meta: words.repairing, always: [beginAnew, rebuild] },
     rebuilding: {
       meta: words.rebuilding,
-      description:
-        "By Mesos' own word the majority of the members has ended, and a container that has ended does not come back. " +
-        'The member that knows most goes on alone, with all that it holds; then others are added.',
+      description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
       always: beginAnew,
       // What was said before it goes on alone comes too late.
       on: { 'membership.whole': {}, 'quorum.lost': {} },
@@ -74,7 +72,7 @@ export const membership = chart.createStateConfig({
           after: { [limits.retryMs]: 'asking' },
         },
         rebuilt: {
-          description: 'Its members are listed anew, which shows that it goes on.',
+          description: 'The next member list confirms the recovery.',
           always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
           after: { [limits.rebuildMs]: 'asking' },
         },
@@ -94,7 +92,7 @@ export const membership = chart.createStateConfig({
           },
         },
         asking: {
-          description: 'A daemon that has just taken charge knows no list of the members: the member that is left does.',
+          description: 'A new daemon has no member list, so it asks a survivor.',
           invoke: {
             id: 'askSurvivor',
             src: 'rebuildEtcd',
@@ -115,7 +113,7 @@ export const membership = chart.createStateConfig({
         },
         recovering: {
           meta: words.rebuilding,
-          description: 'An operator says that the silent members are dead for good, which Mesos cannot know.',
+          description: 'An operator confirms that the unresponsive members are permanently gone, which Mesos cannot know.',
           // The survivor may lead before the command returns, and its result must still be reported.
           on: { 'leader.settled': {} },
           invoke: {
@@ -149,8 +147,7 @@ export const membership = chart.createStateConfig({
     beginningAnew: {
       meta: words.beginningAnew,
       description:
-        "By Mesos' own word no member of the etcd cluster lives, so nothing can be lost any more: " +
-        'the address of the dead is closed, then their names are forgotten, then a new etcd cluster is formed.',
+        'Mesos reports all members dead. The route is closed, the hostnames are cleared, and a new etcd cluster is bootstrapped.',
       entry: { type: 'say', params: createEvent('etcd.all_members_lost', {}) },
       initial: 'closing',
       // These events are about the old etcd cluster, which is no more.

@@ -26,8 +26,7 @@ export const naming = chart.createStateConfig({
     },
     auditing: {
       meta: words.current,
-      description:
-        'Every container is given the table that it should have; a change goes first. Until one is found wrong, names are right.',
+      description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
       always: [
         { guard: 'hasNamesToGive', target: 'current' },
         { guard: 'hasNamesToPublish', target: 'publishing' },
@@ -58,7 +57,7 @@ export const naming = chart.createStateConfig({
     },
     lettingJupyterMove: {
       meta: words.publishing,
-      description: 'Users wait for Jupyter, and writing the tables would take the processor from it. So the tables wait, but not for long.',
+      description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
       always: [
         { guard: or(['hasNamesToGive', not('hasNamesToPublish')]), target: 'current' },
         { guard: not('isJupyterAway'), target: 'publishing' },
@@ -85,7 +84,7 @@ export const naming = chart.createStateConfig({
       },
     },
     checking: {
-      description: 'Containers that could not be reached are tried again after a pause; newer names go out at once.',
+      description: 'Unreachable containers are retried after a delay. New hostnames are published at once.',
       always: [
         { guard: 'hasNamesToGive', target: 'current' },
         { guard: 'hasNamesToPublish', target: 'publishingAgain' },

@@ -6,7 +6,7 @@ import { clusterWords as words } from '../words.ts';
 import { chart, exitOnFailure } from './chart.ts';
 
 export const paused = chart.createStateConfig({
-  description: 'An operator works on the cluster by hand. What runs goes on, and whatever is missing stays so.',
+  description: 'Manual maintenance: containers keep running, and nothing is repaired.',
   invoke: [
     { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
     { id: 'certificates', src: 'certificates', onError: exitOnFailure('certificates') },

@@ -17,9 +17,7 @@ export const placement = chart.createStateConfig({
     },
     lettingJupyterMove: {
       meta: words.jupyterFirst,
-      description:
-        'Users wait for Jupyter, and once they have it, all their pages ask for kernels. A container that starts would ' +
-        'take the processor from both. So the replacement waits, but not for long.',
+      description: 'Delays the replacement briefly, to leave the CPU to the starting Jupyter and its kernels.',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
       after: { [limits.launchWaitMs]: 'seekingOffers' },
     },
@@ -31,7 +29,7 @@ export const placement = chart.createStateConfig({
     },
     tooFewResources: {
       meta: words.tooFewResources,
-      description: 'Mesos may still have the order to make no offers, from a time when no container needed one.',
+      description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'askForOffers',
       always: { guard: not('hasShortage'), target: 'enough' },
       after: { [limits.seekAgainMs]: { target: 'tooFewResources', reenter: true } },

@@ -20,7 +20,7 @@ export const session = chart.createStateConfig({
     },
     recording: {
       meta: words.recording,
-      description: 'The framework id is kept before anything is launched under it.',
+      description: 'The framework id is stored before anything is launched under it.',
       invoke: {
         id: 'saveFrameworkId',
         src: 'saveFrameworkId',
@@ -43,9 +43,8 @@ export const session = chart.createStateConfig({
     removed: {
       meta: words.removed,
       description:
-        'Mesos has removed the framework. The id of a new one is written down once all executors have had their time: ' +
-        'a daemon that takes over earlier must learn of the removal, too, ' +
-        'or it would believe that the tasks are gone already.',
+        'Mesos removed the framework. The new id is stored only after the executor shutdown period, so that a daemon that takes over ' +
+        'does not assume that the old tasks are gone.',
       initial: 'unsubscribed',
       on: {
         'session.lost': { target: '.unsubscribed', actions: 'dropOffers' },

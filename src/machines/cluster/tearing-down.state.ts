@@ -7,9 +7,7 @@ import { chart } from './chart.ts';
 
 export const tearingDown = chart.createStateConfig({
   meta: words.tearingDown,
-  description:
-    'Asked for by `down`: nothing is launched, repaired or subscribed any more. The framework and its tasks are ended, ' +
-    'then what the store knows of them is deleted.',
+  description: 'Requested by `down`: stops all repairs, tears down the framework and its tasks, then deletes their records.',
   initial: 'asking',
   states: {
     asking: {

@@ -4,7 +4,7 @@ import { anyMember, forAWhile, type Fault } from './fault.ts';
 export const containerFaults: readonly Fault[] = [
   {
     name: 'kill-follower',
-    help: 'a container that does not lead dies',
+    help: "a follower's container dies",
     strike(world, random) {
       const victim = anyMember(world, random, world.leader);
       if (victim === null) return null;
@@ -14,7 +14,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'kill-leader',
-    help: 'the container that leads etcd dies',
+    help: "the leader's container dies",
     strike(world) {
       const { leader } = world;
       if (leader === null || !world.canLose(leader)) return null;
@@ -24,7 +24,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'kill-jupyter',
-    help: 'Jupyter dies; its container lives on',
+    help: 'Jupyter dies, but its container keeps running',
     strike(world) {
       const { leader } = world;
       if (leader === null) return null;
@@ -34,7 +34,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'stray-jupyter',
-    help: 'Jupyter is started by hand in a container that does not lead',
+    help: 'Jupyter is started manually on a follower',
     strike(world, random) {
       const others = world.containers.living.map(({ taskId }) => taskId).filter((taskId) => taskId !== world.leader);
       if (others.length === 0) return null;
@@ -45,7 +45,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'broken-jupyter',
-    help: 'Jupyter starts in no container for a while, and the one that runs dies',
+    help: 'Jupyter dies and temporarily fails to start in every container',
     strike(world, random) {
       const { leader } = world;
       if (leader === null || world.containers.brokenJupyter !== null) return null;
@@ -57,23 +57,23 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.brokenJupyter = null),
       );
       world.containers.killJupyter(leader);
-      return { did: `SIGKILL to Jupyter on ${leader}, and for ${forMs} ms it starts nowhere`, forMs };
+      return { did: `SIGKILL to Jupyter on ${leader}; every start fails for ${forMs} ms`, forMs };
     },
   },
   {
     name: 'broken-jupyter-here',
-    help: 'Jupyter dies in the leading container and starts there no more',
+    help: 'Jupyter dies and never starts again in that container',
     strike(world) {
       const { leader } = world;
       if (leader === null || world.containers.brokenJupyter !== null) return null;
       world.containers.brokenJupyter = leader;
       world.containers.killJupyter(leader);
-      return `SIGKILL to Jupyter on ${leader}, where it starts no more`;
+      return `SIGKILL to Jupyter on ${leader}, where it cannot start again`;
     },
   },
   {
     name: 'freeze',
-    help: 'a container stands still for a while',
+    help: 'a container freezes temporarily',
     strike(world, random) {
       const victim = anyMember(world, random);
       if (victim === null) return null;
@@ -100,13 +100,13 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'spoil-trust',
-    help: 'the certificates of a container are spoilt',
+    help: "a container's certificates are corrupted",
     strike(world, random) {
       const victims = world.containers.livingOf(world.name).filter(({ trusted }) => trusted);
       if (victims.length === 0) return null;
       const { taskId } = random.pick(victims);
       world.containers.spoilTrust(taskId);
-      return `the certificates of ${taskId} are spoilt`;
+      return `the certificates of ${taskId} are corrupted`;
     },
   },
   {
@@ -139,7 +139,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'half-tables',
-    help: 'hosts tables are written in part only for a while',
+    help: 'writes of hosts files are temporarily truncated',
     strike(world, random) {
       const forMs = forAWhile(
         world,
@@ -148,12 +148,12 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.halfTables = 0.4),
         () => (world.containers.halfTables = 0),
       );
-      return { did: `hosts tables are written in part only, now and then, for ${forMs} ms`, forMs };
+      return { did: `some writes of hosts files are truncated for ${forMs} ms`, forMs };
     },
   },
   {
     name: 'slow-start',
-    help: 'containers take long to start for a while',
+    help: 'containers temporarily start slowly',
     strike(world, random) {
       const slowMs = random.pick([3_000, 15_000, 70_000]);
       const forMs = forAWhile(
@@ -185,12 +185,12 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'move-leader-in-vain',
-    help: 'etcd is asked to move its leadership, and no member takes it',
+    help: 'a leadership transfer times out',
     strike(world, random) {
       const forMs = random.int(500, 1_000);
       if (!world.etcd.moveLeaderInVain(world.name, forMs)) return null;
       return {
-        did: `etcd is to move its leadership, but no member takes it: the leader takes no change for ${forMs} ms, and leads on`,
+        did: `a leadership transfer times out, blocking writes for ${forMs} ms`,
         forMs,
       };
     },
@@ -207,7 +207,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'lagging-member',
-    help: 'new members take long to catch up, and others hear late of a new leader, for a while',
+    help: 'learners and followers temporarily lag',
     strike(world, random) {
       const forMs = forAWhile(
         world,
@@ -224,7 +224,7 @@ export const containerFaults: readonly Fault[] = [
   },
   {
     name: 'storage-away',
-    help: 'the shared storage is away for a while',
+    help: 'the shared storage is temporarily unavailable',
     strike(world, random) {
       const forMs = forAWhile(
         world,
@@ -233,12 +233,12 @@ export const containerFaults: readonly Fault[] = [
         () => (world.containers.share.isAway = true),
         () => (world.containers.share.isAway = false),
       );
-      return { did: `the shared storage is away for ${forMs} ms`, forMs };
+      return { did: `the shared storage is unavailable for ${forMs} ms`, forMs };
     },
   },
   {
     name: 'lose-brick',
-    help: 'a brick of the shared storage is lost with what is on it: the storage stalls until it is given up',
+    help: 'a storage brick loses its data, and the storage stalls until the brick times out',
     strike(world, random) {
       const agentId = random.pick(world.containers.share.holders);
       const { share } = world.containers;

@@ -24,14 +24,14 @@ export const daemonFaults: readonly Fault[] = [
   },
   {
     name: 'kill-daemon-midway',
-    help: 'the daemon is killed between two steps of its next work',
+    help: 'the daemon is killed in the middle of its next operation',
     strike(world, random) {
       const place = world.daemonPlace;
       if (place === null) return null;
       const sends = random.int(1, 60);
       const afterMs = random.int(1, 4_000);
       world.daemons.killBeforeSend(place, sends, () => {
-        world.tell('fault', `SIGKILL to ${place} in the middle of what it does, started again after ${afterMs} ms`, { forMs: afterMs });
+        world.tell('fault', `SIGKILL to ${place} in the middle of an operation, started again after ${afterMs} ms`, { forMs: afterMs });
         restartAfter(world, afterMs);
       });
       return `${place} will be killed before its ${sends}th message from now`;
@@ -39,7 +39,7 @@ export const daemonFaults: readonly Fault[] = [
   },
   {
     name: 'freeze-daemon',
-    help: 'the daemon stands still for a while',
+    help: 'the daemon freezes temporarily',
     strike(world, random) {
       const place = world.daemonPlace;
       if (place === null || world.network.isFrozen(place)) return null;
@@ -55,7 +55,7 @@ export const daemonFaults: readonly Fault[] = [
   },
   {
     name: 'refusing-store',
-    help: 'the infra etcd takes no write of a daemon for a while',
+    help: 'the infra etcd temporarily rejects writes',
     strike(world, random) {
       if (world.store.refusesWrites) return null;
       const forMs = forAWhile(
@@ -106,16 +106,16 @@ export const daemonFaults: readonly Fault[] = [
   },
   {
     name: 'restore-snapshot',
-    help: 'an operator has etcd take a snapshot, and goes back to one after a while',
+    help: 'an operator takes an etcd snapshot and later restores one',
     strike(world, random) {
       if (!world.daemons.order(world.daemonPlace, { type: 'etcd.snapshot' })) return null;
       const afterMs = random.int(1_000, 30_000);
       world.clock.setTimeout(() => {
         const [newest] = world.containers.snapshots;
         if (newest === undefined || !world.daemons.order(world.daemonPlace, { type: 'etcd.restore', file: newest })) return;
-        world.tell('fault', `an operator orders that etcd goes back to ${newest}`);
+        world.tell('fault', `an operator restores the etcd snapshot ${newest}`);
       }, afterMs);
-      return { did: `an operator orders a snapshot, and will go back to the newest after ${afterMs} ms`, forMs: afterMs };
+      return { did: `an operator takes a snapshot, and restores the newest after ${afterMs} ms`, forMs: afterMs };
     },
   },
   {

@@ -20,7 +20,7 @@ export const extinctionFaults: readonly Fault[] = [
   },
   {
     name: 'kill-majority',
-    help: 'most containers die at once, so that etcd has no quorum any more',
+    help: 'most containers die at once, so etcd loses its quorum',
     strike(world, random) {
       const voters = world.containers.livingOf(world.name).filter(({ taskId }) => world.etcd.runs(taskId));
       const most = quorum(voters.length);
@@ -35,9 +35,9 @@ export const extinctionFaults: readonly Fault[] = [
   },
   {
     name: 'power-loss',
-    help: 'daemon, gateways and all containers die at once; what the infra etcd keeps stays',
+    help: 'daemon, gateways and all containers die at once; the infra etcd keeps its data',
     strike(world, random) {
-      const count = killEveryContainer(world, 'TASK_FAILED, the machine was started anew');
+      const count = killEveryContainer(world, 'TASK_FAILED, the machine rebooted');
       if (count === 0) return null;
       for (const place of world.daemons.places) world.daemons.kill(place);
       for (const gateway of world.gateways) gateway.kill();
@@ -54,7 +54,7 @@ export const extinctionFaults: readonly Fault[] = [
   },
   {
     name: 'remove-framework',
-    help: 'the framework is torn down in Mesos by hand, which ends all of its tasks',
+    help: 'the framework is torn down manually, which kills its tasks',
     strike(world) {
       if (!world.mesos.removeFramework(world.store.frameworkId)) return null;
       return `the framework ${String(world.store.frameworkId)} is removed from Mesos by hand`;

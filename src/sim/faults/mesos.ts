@@ -4,7 +4,7 @@ import { forAWhile, type Fault } from './fault.ts';
 export const mesosFaults: readonly Fault[] = [
   {
     name: 'kill-agent',
-    help: 'a Mesos agent is away for a while; its containers live on',
+    help: 'a Mesos agent is temporarily down; its containers keep running',
     strike(world, random) {
       const agent = random.pick([...world.mesos.agents.values()]);
       const forMs = forAWhile(
@@ -14,7 +14,7 @@ export const mesosFaults: readonly Fault[] = [
         () => (agent.isUp = false),
         () => (agent.isUp = true),
       );
-      return { did: `the Mesos agent ${agent.agentId} is away for ${forMs} ms`, forMs };
+      return { did: `the Mesos agent ${agent.agentId} is down for ${forMs} ms`, forMs };
     },
   },
   {
@@ -38,7 +38,7 @@ export const mesosFaults: readonly Fault[] = [
   },
   {
     name: 'maintain-agent',
-    help: "an operator schedules maintenance of an agent's machine for a while, with Mesos' own means",
+    help: 'an operator schedules Mesos maintenance for an agent',
     strike(world, random) {
       const agent = random.pick([...world.mesos.agents.values()]);
       if (agent.isLeaving) return null;
@@ -59,7 +59,7 @@ export const mesosFaults: readonly Fault[] = [
   },
   {
     name: 'rescind',
-    help: 'Mesos takes all offers back',
+    help: 'Mesos rescinds all offers',
     strike(world) {
       world.mesos.rescindAll();
       return 'all offers are rescinded';
@@ -90,7 +90,7 @@ export const mesosFaults: readonly Fault[] = [
   },
   {
     name: 'stale-answers',
-    help: 'answers to reconciliation are old for a while',
+    help: 'reconciliation results are temporarily stale',
     strike(world, random) {
       const forMs = forAWhile(
         world,
@@ -118,7 +118,7 @@ export const mesosFaults: readonly Fault[] = [
   },
   {
     name: 'break-agent',
-    help: 'no launch on a Mesos agent comes to anything for a while: it fails, or its container has no network',
+    help: 'launches on one agent temporarily fail or have no network',
     strike({ clock, mesos }, random) {
       const agentId = random.pick([...mesos.agents.keys()]);
       const what = random.pick(['launches', 'network'] as const);

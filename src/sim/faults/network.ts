@@ -37,7 +37,7 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: 'cut-daemon',
-    help: 'the daemon is cut off from one part for a while',
+    help: 'the daemon is temporarily partitioned from one component',
     strike(world, random) {
       const { daemonPlace: daemon } = world;
       if (daemon === null) return null;
@@ -69,7 +69,7 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: 'freeze-gateway',
-    help: 'a gateway stands still for a while',
+    help: 'a gateway freezes temporarily',
     strike(world, random) {
       const { place } = random.pick(world.gateways);
       if (world.network.isFrozen(place)) return null;
@@ -85,7 +85,7 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: 'mute-watches',
-    help: 'the member of the infra etcd that gateways watch is cut off: its streams stay open and say nothing',
+    help: "the gateways' watches on the infra etcd stall without closing",
     strike(world, random) {
       if (world.store.isMute) return null;
       const forMs = forAWhile(
@@ -95,7 +95,7 @@ export const networkFaults: readonly Fault[] = [
         () => (world.store.isMute = true),
         () => (world.store.isMute = false),
       );
-      return { did: `watches of the exposure are mute for ${forMs} ms`, forMs };
+      return { did: `watches of the route stall for ${forMs} ms`, forMs };
     },
   },
   {
@@ -111,7 +111,7 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: 'split',
-    help: 'the machines are split into two halves that do not reach each other for a while',
+    help: 'the network is temporarily split in two',
     strike(world, random) {
       // Each half has machines of its own; daemon, master, infra etcd and gateways are on either side.
       const places = [
@@ -139,7 +139,7 @@ export const networkFaults: readonly Fault[] = [
   },
   {
     name: 'cut-any',
-    help: 'any two parts are cut off from each other for a while',
+    help: 'two components are temporarily partitioned',
     strike(world, random) {
       const places = [
         ...world.daemons.places,
