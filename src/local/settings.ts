@@ -210,3 +210,9 @@ function otherRigs(name: string): readonly RigDescription[] {
   const names = new Set(folders.flatMap((folder) => readdirSync(folder)).filter((other) => other !== name && isClusterName(other)));
   return [...names].flatMap((other) => readRig(other) ?? readFormerRig(other) ?? []);
 }
+
+/** Throws if the given pool, or every pool that Regent could choose, overlaps a network in use. */
+export function checkPool(name: string, pool: string | undefined): void {
+  if (pool === undefined) choose(takenNets(name), 60, 16);
+  else refuseClash('--pool', pool, takenNets(name));
+}
