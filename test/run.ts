@@ -1,20 +1,20 @@
 /**
- * Runs the tests: `regent test [suite …]`, all suites without an argument. Type check and lint go before the unit tests;
- * every suite is one or two folders under test/. Closes with the runner's own lines and one line of what passed and how long it took.
+ * Runs the tests: `regent test [suite …]`. A suite is one or two folders under test/; type check and lint belong to `unit`.
+ * The last line lists each step with its result and duration.
  *
  * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 what they name cannot be had.
  */
-import { spawn } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { contractTarget, OptionError, type ContractTarget } from './contract/options.ts';
+import { contractTarget, OptionError } from './contract/options.ts';
+import { runSteps, type ScheduledStep } from './runner/schedule.ts';
 import { simOptions } from './sim/options.ts';
 
 const root = join(import.meta.dirname, '..');
 
-interface Suite {
+interface Suite extends Pick<ScheduledStep, 'mode' | 'after'> {
   readonly folders: readonly string[];
   /** Suites that own the machine's namespaces and engines run one file at a time. */
   readonly concurrency: number;
@@ -29,24 +29,32 @@ interface Suite {
 }
 
 /** Half of their time they wait for timers and for other programs. */
-const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000 };
-const pure = { concurrency: availableParallelism(), timeoutMs: 900_000, isPure: true };
-const onTheMachine = { concurrency: 1, timeoutMs: 20 * 60_000 };
+const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
+const patient = { concurrency: availableParallelism(), timeoutMs: 30 * 60_000, mode: 'background' } as const;
+const pure = { ...patient, isPure: true };
+const onTheMachine = { concurrency: 1, timeoutMs: 20 * 60_000, mode: 'shared' } as const;
+
+const prepareHosts: ScheduledStep = { name: 'host images', args: ['test/runner/prepare-hosts.ts'], mode: 'background' };
 
 /** In the order in which they run: the quick ones first. */
 const suites = new Map<string, Suite>([
   ['unit', { ...quick, folders: ['unit', 'machines'] }],
-  ['scripts', { ...quick, folders: ['scripts'], timeoutMs: 900_000 }],
+  ['scripts', { ...patient, folders: ['scripts'] }],
   ['contract', { ...quick, folders: ['contract'], timeoutMs: 300_000 }],
+  // A timeout counts as a detected mutant, so this suite must not be starved.
+  ['mutants', { ...quick, folders: ['mutants'], timeoutMs: 900_000 }],
   ['model', { ...pure, folders: ['models'] }],
-  ['mutants', { ...pure, folders: ['mutants'] }],
   ['lab', { ...pure, folders: ['labs'] }],
   ['sim', { ...pure, folders: ['sim'], program: 'sim/run-histories.ts' }],
+  ['package', { ...patient, folders: ['package'] }],
   ['rig', { ...onTheMachine, folders: ['rig'] }],
   ['attacks', { ...onTheMachine, folders: ['attacks'], setup: 'attacks/rig.ts' }],
-  ['hosts', { ...onTheMachine, folders: ['hosts'] }],
-  ['browser', { ...onTheMachine, folders: ['browser'] }],
+  ['hosts', { ...onTheMachine, folders: ['hosts'], after: prepareHosts.name }],
+  ['browser', { ...onTheMachine, folders: ['browser'], mode: 'alone' }],
+  ['soak', { ...onTheMachine, folders: ['soak'], mode: 'alone' }],
 ]);
+
+const isSelected = (name: string): boolean => (asked.length === 0 ? name !== 'soak' : asked.includes(name));
 
 function refuse(sentence: string, exitCode = 2): never {
   process.stderr.write(`regent test: ${sentence}\n`);
@@ -81,42 +89,19 @@ function parse() {
   }
 }
 
-interface Outcome {
-  readonly name: string;
-  readonly ok: boolean;
-  readonly tookMs: number;
-}
-
-function run(name: string, program: string, args: string[], env: Readonly<Record<string, string>> = {}): Promise<Outcome> {
-  const start = performance.now();
-  return new Promise((resolve) => {
-    const child = spawn(program, args, { cwd: root, stdio: ['ignore', 'inherit', 'inherit'], env: { ...process.env, ...env } });
-    const done = (ok: boolean): void => resolve({ name, ok, tookMs: performance.now() - start });
-    child.once('error', (error) => {
-      process.stderr.write(`${name}: ${error.message}\n`);
-      done(false);
-    });
-    child.once('close', (code) => done(code === 0));
-  });
-}
-
-/** TypeScript, lint and layout; all are native programs that need a second or two. */
-async function check(): Promise<Outcome[]> {
-  const bin = join(root, 'node_modules/.bin');
-  return [
-    await run('typecheck', process.execPath, [join(bin, 'tsc'), '--noEmit']),
-    await run('typecheck of the page', process.execPath, [join(bin, 'tsc'), '--noEmit', '-p', 'src/inspector/web']),
-    await run('lint', process.execPath, [join(bin, 'oxlint'), '--deny-warnings', 'src', 'packages', 'test', 'bench']),
-    await run('files, exports and packages that nothing uses', process.execPath, [join(bin, 'knip'), '--no-progress']),
-    await run('format', process.execPath, [join(bin, 'oxfmt'), '--check']),
-  ];
-}
+const checks = Object.entries({
+  typecheck: 'tsc --noEmit',
+  'typecheck of the page': 'tsc --noEmit -p src/inspector/web',
+  lint: 'oxlint --deny-warnings src packages test bench',
+  'unused code': 'knip --no-progress',
+  format: 'oxfmt --check',
+}).map(([name, line]): ScheduledStep => ({ name, args: `node_modules/.bin/${line}`.split(' '), mode: 'background' }));
 
 /** The suites that are asked for, those that run together as one. */
 function joined(): Map<string, Suite> {
   const turns: { name: string; suite: Suite }[] = [];
   for (const [name, suite] of suites) {
-    if (asked.length > 0 && !asked.includes(name)) continue;
+    if (!isSelected(name)) continue;
     const before = turns.at(-1);
     if (before?.suite.isPure === true && suite.isPure === true)
       turns.splice(-1, 1, {
@@ -128,37 +113,35 @@ function joined(): Map<string, Suite> {
   return new Map(turns.map(({ name, suite }) => [name, suite]));
 }
 
-async function runSuite(name: string, suite: Suite, target: ContractTarget): Promise<Outcome[]> {
+function stepsOf(name: string, suite: Suite): ScheduledStep[] {
   const all = globSync(
     suite.folders.map((folder) => `test/${folder}/**/*.test.ts`),
     { cwd: root },
   ).toSorted();
   const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : all;
-  const outcomes: Outcome[] = [];
+  const steps: ScheduledStep[] = [];
   // One history is asked for in order to be read.
   if (files.length > 0 && options.seed === undefined) {
-    outcomes.push(
-      await run(
-        name,
-        process.execPath,
-        [
-          // XState's development build says what its production build swallows.
-          '--conditions=development',
-          '--test',
-          '--test-reporter=spec',
-          `--test-concurrency=${suite.concurrency}`,
-          `--test-timeout=${suite.timeoutMs}`,
-          // A test that failed may leave a server that would keep its file's process for ever. With this, Node calls no teardown.
-          ...(suite.setup === undefined ? ['--test-force-exit'] : [`--test-global-setup=${join(root, 'test', suite.setup)}`]),
-          ...files,
-        ],
-        name === 'contract' ? target.env : {},
-      ),
-    );
+    steps.push({
+      ...suite,
+      name,
+      args: [
+        // XState's development build says what its production build swallows.
+        '--conditions=development',
+        '--test',
+        '--test-reporter=spec',
+        `--test-concurrency=${suite.concurrency}`,
+        `--test-timeout=${suite.timeoutMs}`,
+        // A test that failed may leave a server that would keep its file's process for ever. With this, Node calls no teardown.
+        ...(suite.setup === undefined ? ['--test-force-exit'] : [`--test-global-setup=${join(root, 'test', suite.setup)}`]),
+        ...files,
+      ],
+      env: name === 'contract' ? { ...target.env, REGENT_CONTRACT_TOTALS: totals } : {},
+    });
   }
   if (suite.program !== undefined)
-    outcomes.push(await run('histories', process.execPath, [join('test', suite.program), ...forHistories()]));
-  return outcomes;
+    steps.push({ name: 'histories', args: [join('test', suite.program), ...forHistories()], mode: suite.mode });
+  return steps;
 }
 
 /** The options of sim, as they were given. */
@@ -168,25 +151,11 @@ function forHistories(): string[] {
     .concat(trace === true ? ['--trace'] : []);
 }
 
-/** What the contract suites have compared, told once more where it is seen: at the end. */
-async function withTotals(target: ContractTarget, work: (target: ContractTarget) => Promise<Outcome[]>): Promise<Outcome[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'regent-contract-'));
-  const file = join(folder, 'totals');
-  writeFileSync(file, '');
-  try {
-    const done = await work({ ...target, env: { ...target.env, REGENT_CONTRACT_TOTALS: file } });
-    process.stdout.write(readFileSync(file, 'utf8'));
-    return done;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-}
-
 const { values: options, positionals: asked } = parse();
 if (options.help === true) {
   process.stdout.write(`Usage: regent test [suite …]
 
-Type check, lint and the tests: all of them, or the suites that are named.
+Runs the named suites (default: all except soak).
 
 Suites: ${[...suites.keys()].join(', ')}
 
@@ -216,7 +185,7 @@ Examples:
   process.exit(0);
 }
 const unknown = asked.find((name) => !suites.has(name));
-if (unknown !== undefined) refuse(`"${unknown}" is no suite; allowed are ${[...suites.keys()].join(', ')}, or nothing for all.`);
+if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or nothing for all.`);
 
 const { seeds, from, seed, faults, strikes, size, trace } = options;
 if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && asked.length > 0 && !asked.includes('sim'))
@@ -230,13 +199,20 @@ if ((options.mesos ?? options['calico-bin']) !== undefined && !asked.includes('c
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
 const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refusal);
 
-const outcomes: Outcome[] = [];
-if (asked.length === 0 || asked.includes('unit')) outcomes.push(...(await check()));
-for (const [name, suite] of joined()) {
-  outcomes.push(
-    ...(await (name === 'contract' ? withTotals(target, (telling) => runSuite(name, suite, telling)) : runSuite(name, suite, target))),
-  );
-}
+// The contract tests write what they compared into this file, which is printed at the end.
+const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
+const totals = join(scratch, 'totals');
+writeFileSync(totals, '');
+const outcomes = await runSteps(
+  [
+    ...(isSelected('hosts') ? [prepareHosts] : []),
+    ...(isSelected('unit') ? checks : []),
+    ...[...joined()].flatMap(([name, suite]) => stepsOf(name, suite)),
+  ],
+  (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
+);
+process.stdout.write(readFileSync(totals, 'utf8'));
+rmSync(scratch, { recursive: true });
 const line = outcomes.map(({ name, ok, tookMs }) => `${name} ${ok ? 'ok' : 'FAILED'} ${(tookMs / 1000).toFixed(1)} s`).join(', ');
 process.stderr.write(`regent test: ${line === '' ? 'no test file found' : line}\n`);
 process.exitCode = outcomes.length > 0 && outcomes.every(({ ok }) => ok) ? 0 : 1;

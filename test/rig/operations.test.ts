@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
+import { modelPathTests } from './operations/model-paths.ts';
 
 describe('operations', { concurrency: 1 }, () => {
   before(() => startCluster());
@@ -10,4 +11,6 @@ describe('operations', { concurrency: 1 }, () => {
   test('the cluster starts with three containers', async () => {
     assert.equal((await healthy()).containers.length, 3);
   });
+
+  describe('model paths', modelPathTests);
 });

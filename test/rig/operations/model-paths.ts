@@ -3,39 +3,14 @@
  * recorded them, when a follower is killed and when the leadership moves.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { createServer } from 'node:net';
-import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
-import { closing, opening, type Exposure } from '../../src/domain/exposure.ts';
+import { closing, opening, type Exposure } from '../../../src/domain/exposure.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
-import { containerMachine } from '../../src/machines/container.machine.ts';
-import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
+import { containerMachine } from '../../../src/machines/container.machine.ts';
+import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { Run, nameTransitions, type Move } from '#model-tests';
-
-const root = join(import.meta.dirname, '../..');
-const name = `p${process.pid.toString(36)}`;
-
-function regent(...args: string[]): Promise<{ status: number; out: string; err: string }> {
-  return new Promise((resolve) => {
-    const child = spawn(process.execPath, [join(root, 'src/cli/main.ts'), ...args], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
-    let out = '';
-    let err = '';
-    child.stdout.on('data', (chunk) => (out += String(chunk)));
-    child.stderr.on('data', (chunk) => (err += String(chunk)));
-    child.on('close', (status) => resolve({ status: status ?? -1, out, err }));
-  });
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-}
+import { healthy, regent } from './cluster.ts';
 
 /** The transitions of the last moves, on a live machine with held actors. */
 function modelled(machine: AnyStateMachine, input: unknown, lead: readonly Move[], path: readonly Move[]): readonly string[] {
@@ -160,24 +135,17 @@ function goesThrough(path: readonly string[], all: readonly string[]): boolean {
   return place === path.length;
 }
 
-describe('paths of the models on the rig', { concurrency: 1 }, () => {
+export function modelPathTests(): void {
   let inspector: Inspector;
 
   before(async () => {
-    const up = await regent('up', '--name', name, '--listen', `127.0.0.1:${await freePort()}`, '--json', '--quiet');
-    assert.equal(up.status, 0, up.err);
-    const inspect = await regent('inspect', '--name', name, '--json');
-    assert.equal(inspect.status, 0, inspect.err);
-    inspector = new Inspector((JSON.parse(inspect.out) as { url: string }).url);
-  });
-  after(async () => {
-    await regent('down', '--name', name, '--purge', '--quiet');
+    await healthy();
+    inspector = new Inspector((JSON.parse(await regent('inspect', '--json')) as { url: string }).url);
   });
 
   test('a follower that is killed is replaced transition by transition as in the model', async () => {
     const since = await inspector.now();
-    const chaos = await regent('chaos', 'kill-follower', '--name', name, '--json');
-    assert.equal(chaos.status, 0, `${chaos.err}\n${chaos.out}`);
+    await regent('chaos', 'kill-follower', '--json');
     const taken = await inspector.takenSince(since);
     const path = replacement();
     assert.ok(path.length >= 12);
@@ -191,8 +159,7 @@ describe('paths of the models on the rig', { concurrency: 1 }, () => {
 
   test('Jupyter follows a moved leadership transition by transition as in the model', async () => {
     const since = await inspector.now();
-    const chaos = await regent('chaos', 'move-leader', '--name', name, '--json');
-    assert.equal(chaos.status, 0, `${chaos.err}\n${chaos.out}`);
+    await regent('chaos', 'move-leader', '--json');
     const seen = named(gatewayMachine, (await inspector.takenSince(since)).get('gateway') ?? []);
     const path = move();
     assert.ok(path.length >= 7);
@@ -201,4 +168,4 @@ describe('paths of the models on the rig', { concurrency: 1 }, () => {
     assert.equal(lanes.size, 5);
     for (const lane of lanes.values()) assert.ok(goesThrough(lane, seen), `wanted: ${lane.join('; ')}\nseen: ${seen.join('; ')}`);
   });
-});
+}
