@@ -2,6 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { UsageError } from '../domain/errors.ts';
 import { version, withCommandName } from '../installation.ts';
+import { pathOf } from './command-tree.ts';
 import { leave } from './leave.ts';
 import { describeError, errorDocument, exitStatusOf, printable } from './output.ts';
 import { createAct } from './program/action.ts';
@@ -12,6 +13,7 @@ import { addMaintenanceCommands } from './program/maintenance.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
 import { addOwnMesosCommands } from './program/own-mesos.ts';
 import { addRecoveryCommands } from './program/recovery.ts';
+import { addSetupCommands } from './program/setup.ts';
 
 // Other accounts use the folders that root makes for a rig; a secret file has a mode of its own.
 process.umask(0o022);
@@ -30,6 +32,7 @@ export function makeProgram(finish: (status: number) => void): Command {
   addMaintenanceCommands(program, act);
   addRecoveryCommands(program, act);
   addOwnMesosCommands(program, act);
+  addSetupCommands(program, act);
   addLearningCommands(program, act);
   addDevelopmentCommands(program, act);
   program.commandsGroup('Help:').helpCommand('help [command]', 'show help for a command');
@@ -43,11 +46,6 @@ export function makeProgram(finish: (status: number) => void): Command {
     command.showHelpAfterError(`Run \`./${pathOf(command)} --help\` for usage.`);
   }
   return program;
-}
-
-/** `regent rig up` of the command that is reached so. */
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
 export async function main(argv: readonly string[]): Promise<number> {

@@ -1,4 +1,4 @@
-/** What the machine must have, looked at before anything is made. */
+/** Checks of the host, shared by `up` and `doctor`. Each throws a `MachineError` that names the fix. */
 import { accessSync, constants, existsSync, readFileSync, statfsSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
@@ -6,82 +6,94 @@ import { MachineError } from '../domain/errors.ts';
 import { cgroupFolders } from './cgroups.ts';
 import { tryCommand } from './command.ts';
 
-const neededBytes = 1024 ** 3;
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
-const programs = [
-  'ip',
-  'iptables',
-  'nft',
-  'conntrack',
-  'docker',
-  'dockerd',
-  'containerd',
-  'glusterd',
-  'gluster',
-  'glusterfs',
-  'runsvdir',
-  'svlogd',
-  'nsenter',
-  'unshare',
-  'mount',
-];
-const inAVirtualMachine = 'Run it on a machine, or in a virtual machine, of its own.';
+/** The programs that a local cluster runs, and their Debian packages. */
+export const programPackages: Readonly<Record<string, string>> = {
+  ip: 'iproute2',
+  iptables: 'iptables',
+  nft: 'nftables',
+  conntrack: 'conntrack',
+  docker: 'docker.io',
+  dockerd: 'docker.io',
+  containerd: 'containerd',
+  glusterd: 'glusterfs-server',
+  gluster: 'glusterfs-cli',
+  glusterfs: 'glusterfs-client',
+  runsvdir: 'runit',
+  svlogd: 'runit',
+  nsenter: 'util-linux',
+  unshare: 'util-linux',
+  mount: 'mount',
+};
+const inAVirtualMachine = "Use a physical or virtual machine with Debian's standard kernel, not a container.";
 
-/** Quick, because every `up` asks. */
+/** Quick, because every `up` runs it. */
 export async function checkMachine(stateDir: string): Promise<void> {
-  if (process.getuid?.() !== 0) {
-    throw new MachineError('not root: network namespaces, mounts and a Docker engine need it', {
-      next: 'Run it as root, for example with sudo.',
-    });
-  }
-  const { bavail, bsize } = statfsSync(existingParent(stateDir));
-  if (bavail * bsize < neededBytes) {
-    throw new MachineError(`${Math.floor((bavail * bsize) / 1024 ** 2)} MiB are free at ${stateDir}, 1024 MiB are needed`, {
-      next: 'Free some space there.',
-    });
-  }
+  if (process.getuid?.() !== 0)
+    throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
+  checkDisk(stateDir, 1024);
+  checkForwarding();
+  const missing = Object.keys(programPackages).filter((program) => findProgram(program) === undefined);
+  if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
+}
+
+/** Returns the free MiB. The folder need not exist. */
+export function checkDisk(folder: string, neededMib: number): number {
+  const { bavail, bsize } = statfsSync(existingParent(folder));
+  const freeMib = Math.floor((bavail * bsize) / 1024 ** 2);
+  if (freeMib < neededMib)
+    throw new MachineError(`${freeMib} MiB are free at ${folder}, ${neededMib} MiB are needed`, { next: 'Free some space there.' });
+  return freeMib;
+}
+
+export function checkForwarding(): void {
   try {
-    readFileSync(forwardSwitch);
     accessSync(forwardSwitch, constants.W_OK);
   } catch (cause) {
-    throw new MachineError(`IPv4 forwarding cannot be switched on: ${forwardSwitch} is not writable`, { cause, next: inAVirtualMachine });
+    throw new MachineError(`cannot enable IPv4 forwarding: ${forwardSwitch} is not writable`, { cause, next: inAVirtualMachine });
   }
-  const missing = programs.filter((program) => !isOnPath(program));
-  if (missing.length > 0)
-    throw new MachineError(`missing on this machine: ${missing.join(', ')}`, {
-      next: 'Start through ./regent, which installs what is missing.',
+}
+
+/** Checks the kernel before a cluster is created, and loads the file system modules. */
+export async function checkKernel(): Promise<void> {
+  await checkNetworking();
+  for (const type of ['overlay', 'fuse'] as const) await checkFileSystem(type, { dryRun: false });
+  checkCgroups();
+}
+
+/** Tries each feature in a temporary network namespace. Needs root. */
+export async function checkNetworking(): Promise<void> {
+  const trials = {
+    'veth pairs': 'ip link add regent-a type veth peer name regent-b',
+    bridges: 'ip link add regent-c type bridge',
+    'nftables with conntrack and owner matches':
+      "nft 'add table ip regent; add chain ip regent c { type filter hook output priority 0; }; " +
+      "add rule ip regent c ct state new meta skuid 1 reject'",
+  };
+  const script = Object.entries(trials)
+    .map(([feature, trial]) => `${trial} >/dev/null 2>&1 || echo "${feature}"`)
+    .join('\n');
+  const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script], { timeoutMs: 10_000 });
+  if (exitCode !== 0) throw new MachineError(`cannot create a network namespace: ${stderr.trim()}`, { next: inAVirtualMachine });
+  if (stdout !== '') throw new MachineError(`the kernel lacks ${stdout.trim().replaceAll('\n', ', ')}`, { next: inAVirtualMachine });
+}
+
+/** With `dryRun`, a module that could be loaded is enough. */
+export async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly dryRun: boolean }): Promise<void> {
+  if (!hasFileSystem(type)) {
+    const { exitCode } = await tryCommand('modprobe', [...(dryRun ? ['--dry-run'] : []), type]);
+    if (dryRun && exitCode === 0) return;
+    if (!hasFileSystem(type)) throw new MachineError(`the kernel lacks the ${type} file system`, { next: inAVirtualMachine });
+  }
+  if (type === 'fuse' && !existsSync('/dev/fuse'))
+    throw new MachineError('/dev/fuse is missing, so the shared storage cannot be mounted', {
+      next: 'Run: mknod -m 666 /dev/fuse c 10 229',
     });
 }
 
-/** What a rig that is not there yet needs of the kernel: tried in a network namespace that ends with the trial. */
-export async function checkKernel(): Promise<void> {
-  const trials: readonly (readonly [string, string])[] = [
-    ['network namespaces', 'true'],
-    ['pairs of virtual links (veth)', 'ip link add regent-a type veth peer name regent-b'],
-    ['bridges', 'ip link add regent-c type bridge'],
-    [
-      'nftables that match connections and the account that sends',
-      "nft 'add table ip regent; add chain ip regent c { type filter hook output priority 0; }; " +
-        "add rule ip regent c ct state new meta skuid 1 reject'",
-    ],
-  ];
-  const script = trials.map(([what, trial]) => `${trial} >/dev/null 2>&1 || { echo "${what}"; exit 1; }`).join('\n');
-  const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script], { timeoutMs: 10_000 });
-  if (exitCode !== 0)
-    throw new MachineError(`this machine's kernel has no ${stdout.trim() || `network namespaces (${stderr.trim()})`}`, {
-      next: inAVirtualMachine,
-    });
-  for (const [type, module] of [
-    ['overlay', 'overlay'],
-    ['fuse', 'fuse'],
-  ] as const) {
-    if (!hasFileSystem(type)) await tryCommand('modprobe', [module]);
-    if (!hasFileSystem(type)) throw new MachineError(`this machine's kernel has no ${type} file system`, { next: inAVirtualMachine });
-  }
-  if (!existsSync('/dev/fuse'))
-    throw new MachineError('/dev/fuse is missing: the shared storage cannot be mounted', { next: inAVirtualMachine });
+export function checkCgroups(): void {
   if (cgroupFolders('').length === 0)
-    throw new MachineError('no control groups are mounted: a Docker engine needs them', { next: inAVirtualMachine });
+    throw new MachineError('no control groups are mounted, and Docker needs them', { next: 'Run: mount -t cgroup2 none /sys/fs/cgroup' });
 }
 
 /** Ports on the bridge's address, which is not there yet: they are free unless a program listens on all addresses. */
@@ -90,9 +102,9 @@ export async function checkBridgePorts(ports: readonly (readonly [port: number, 
     // This loopback address is in use only where a program listens on all addresses.
     const cause = await listenError('127.99.99.99', port);
     if (cause !== null)
-      throw new MachineError(`port ${port}, which ${what} needs on the rig's bridge, is in use on all addresses of this machine`, {
+      throw new MachineError(`port ${port}, which ${what} needs on the cluster's bridge, is in use on all addresses of this machine`, {
         cause,
-        next: `End what listens there (\`ss -ltnp\` says what it is).`,
+        next: `Stop that program or bind it to one address; \`ss -ltnp sport = ${port}\` shows it.`,
       });
   }
 }
@@ -102,18 +114,18 @@ export async function isPortFree(address: string, port: number): Promise<boolean
 }
 
 /** @throws {MachineError} when something else listens there */
-export async function checkPortFree(address: string, port: number): Promise<void> {
+export async function checkPortFree(address: string, port: number, flag = 'listen'): Promise<void> {
   const cause = await listenError(address, port);
   if (cause === null) return;
   const what =
     cause.code === 'EADDRINUSE'
       ? 'is in use'
       : cause.code === 'EADDRNOTAVAIL'
-        ? 'is no address of this machine'
+        ? 'is not an address of this machine'
         : `cannot be listened on: ${cause.message}`;
-  throw new MachineError(`--listen: ${address}:${port} ${what}`, {
+  throw new MachineError(`--${flag}: ${address}:${port} ${what}`, {
     cause,
-    next: 'Give another --listen ADDRESS:PORT, or end what listens there.',
+    next: `Choose another --${flag} ADDRESS:PORT${cause.code === 'EADDRINUSE' ? ', or stop the program that listens there' : ''}.`,
   });
 }
 
@@ -125,7 +137,7 @@ export function freePort(address: string): Promise<number> {
       reject(
         new MachineError(`--inspect: ${address} cannot be listened on: ${error.message}`, {
           cause: error,
-          next: 'Give another --inspect ADDRESS:PORT, or off.',
+          next: 'Choose another --inspect ADDRESS:PORT, or off.',
         }),
       ),
     );
@@ -151,18 +163,21 @@ function hasFileSystem(type: string): boolean {
     .some((line) => line.trim().split(/\s+/).at(-1) === type);
 }
 
-function isOnPath(program: string): boolean {
-  return `${process.env['PATH'] ?? ''}${delimiter}/usr/sbin${delimiter}/sbin`.split(delimiter).some((folder) => {
-    try {
-      accessSync(join(folder, program), constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+export function findProgram(program: string): string | undefined {
+  return `${process.env['PATH'] ?? ''}${delimiter}/usr/sbin${delimiter}/sbin`
+    .split(delimiter)
+    .map((folder) => join(folder, program))
+    .find((path) => {
+      try {
+        accessSync(path, constants.X_OK);
+        return true;
+      } catch {
+        return false;
+      }
+    });
 }
 
-function existingParent(path: string): string {
+export function existingParent(path: string): string {
   for (let folder = path; ; folder = dirname(folder)) {
     if (existsSync(folder) || folder === '/') return folder;
   }

@@ -4,6 +4,7 @@ import { MachineError, UsageError } from '../../domain/errors.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { startInspector } from '#inspector/server.ts';
 import { builtPage } from '../../inspector/built-page.ts';
+import { commandName } from '../../installation.ts';
 import { faults } from '../../sim/faults.ts';
 import { LiveWorld } from '../demo/live-world.ts';
 import type { Output } from '../output.ts';
@@ -55,7 +56,7 @@ export async function startDemo({ speed, size, seed, port }: DemoOptions): Promi
     token,
     demo,
     ...builtPage(),
-    printer: './regent demo',
+    printer: `${commandName} demo`,
   }).catch((error: unknown) => {
     throw new MachineError(`port ${port} of 127.0.0.1 cannot be listened on`, {
       cause: error,

@@ -6,7 +6,7 @@ import type { Output } from '../output.ts';
 /** What the launcher built or renewed before this. */
 export function image(output: Output): Promise<number> {
   const { tag, path, basePath, exists } = nodeImage();
-  if (!exists) throw new MachineError('the node image is not built yet', { next: 'Start through ./regent, which builds it.' });
+  if (!exists) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
   const made = statSync(basePath).mtime;
   output.out(output.json ? `${JSON.stringify({ tag, path, made })}\n` : `${tag}, ${sayAge(made)}\n${path}\n`);
   return Promise.resolve(0);

@@ -1,11 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Command } from 'commander';
+import { renderCommands } from '../commands-docs.ts';
 import type { Output } from '../output.ts';
 import { docsFolder, renderSettings } from '../settings-docs.ts';
 
-/** Writes what `docs/` says of the settings, or says what differs; the exit status is 1 where something does. */
-export async function settings(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const files = renderSettings();
+/** Writes the generated references in docs/. With --check, it lists the outdated ones and exits with 1 if there are any. */
+export async function settings(program: Command, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
+  const files = new Map([...renderSettings(), ['commands.md', renderCommands(program)]]);
   const differing = [...files].filter(([name, content]) => read(join(docsFolder, name)) !== content).map(([name]) => name);
   if (options['check'] === true) {
     if (output.json) output.out(`${JSON.stringify({ ok: differing.length === 0, differing })}\n`);

@@ -2,6 +2,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { createActor, type AnyActorRef } from 'xstate';
 import { builtPage } from '../../inspector/built-page.ts';
+import { commandName } from '../../installation.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { createFeed, type Feed } from '#inspector/feed.ts';
@@ -38,7 +39,7 @@ export async function startLab(scenario: Scenario, port: number): Promise<LiveLa
     port,
     token,
     ...builtPage(),
-    printer: './regent lab',
+    printer: `${commandName} lab`,
     demo: createDemo(
       {
         title: 'Moves',

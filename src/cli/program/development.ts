@@ -4,11 +4,14 @@ import type { Act } from './action.ts';
 import { common } from './options.ts';
 
 export function addDevelopmentCommands(program: Command, act: Act): void {
-  program.commandsGroup('Develop:');
+  program.commandsGroup('Develop (in a checkout):');
   program
     .command('test')
     .description('run the tests, installing what they need')
-    .argument('[suite...]', 'unit, contract, model, sim, lab, rig, attacks, browser (default: all)')
+    .argument(
+      '[suite...]',
+      'unit, scripts, contract, mutants, model, lab, sim, package, rig, attacks, hosts, browser, soak (default: all but soak)',
+    )
     .addHelpText('after', '\nExample:\n  ./regent test unit')
     .action(() => {
       throw new UsageError('the tests are run by the launcher', { next: 'Run: ./regent test' });
@@ -21,8 +24,8 @@ export function addDevelopmentCommands(program: Command, act: Act): void {
     .action(act(async (_, options, output) => (await import('../commands/statecharts.ts')).statecharts(options, output)));
 
   common(program.command('settings'))
-    .description('generate the settings reference, JSON Schema and example file in docs/')
+    .description('generate the command and settings references, JSON Schema and example file in docs/')
     .option('--check', 'list outdated files without writing them')
     .addHelpText('after', '\nExample:\n  ./regent settings --check')
-    .action(act(async (_, options, output) => (await import('../commands/settings.ts')).settings(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/settings.ts')).settings(program, options, output)));
 }

@@ -26,10 +26,12 @@ export async function fromSource(source: string, program: string, args: string[]
     } catch (cause) {
       // A step of our own that fails would fail again: only downloads are tried again.
       if (String(cause).includes('customize.sh')) throw cause;
+      if (String(cause).includes('No space left on device'))
+        throw new MachineError('cannot build the node image: the disk is full', { cause, next: 'Free some space, or set REGENT_CACHE.' });
       if (attempt < tries) continue;
       throw new MachineError(`${source}: failed ${tries} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
         cause,
-        next: 'Look at the network and the package sources of this machine, then run the same command again; it goes on from here.',
+        next: 'Check the network and the package sources of this machine, then repeat the command.',
       });
     }
   }
@@ -48,7 +50,7 @@ export function run(program: string, args: string[], environment: Record<string,
     child.once('error', reject);
     child.once('close', (code, signal) => {
       if (code === 0) resolve();
-      else reject(new Error(`${basename(program)} ended with ${signal ?? code}: ${output.trim()}`));
+      else reject(new Error(`${basename(program)} exited with ${signal ?? code}: ${output.trim()}`));
     });
   });
 }

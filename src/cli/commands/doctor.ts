@@ -1,0 +1,55 @@
+import { readSetting, readSettings, settingSpecs, type SettingSource } from '../../domain/settings.ts';
+import { version } from '../../installation.ts';
+import { failure, runChecks, type Finding } from '../doctor/check.ts';
+import { deploymentChecks } from '../doctor/deployment.ts';
+import { localClusterChecks } from '../doctor/local-cluster.ts';
+import { table, type Output } from '../output.ts';
+import { sourcesOf } from '../settings-sources.ts';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** Exits with 1 if a check fails. Warnings do not count. */
+export async function doctor(options: Options, output: Output): Promise<number> {
+  const checks = await examine(options, output);
+  const errors = checks.filter(({ status }) => status === 'error').length;
+  if (output.json) output.out(`${JSON.stringify({ ok: errors === 0, version, checks })}\n`);
+  else {
+    const rows = checks
+      .filter(({ status }) => status !== 'ok' || !output.quiet)
+      .flatMap((check) => [[check.status, check.id, check.message], ...(check.status === 'ok' ? [] : [['', '', check.fix]])]);
+    if (rows.length > 0) output.out(`${table(rows)}\n\n`);
+    output.out(`${errors || 'No'} error${errors === 1 ? '' : 's'}.\n`);
+  }
+  return errors === 0 ? 0 : 1;
+}
+
+async function examine(options: Options, output: Output): Promise<readonly Finding[]> {
+  const invalid: Finding[] = [];
+  const report = (cause: unknown): void => void invalid.push({ id: 'settings', ...failure(cause) });
+  try {
+    const sources = sourcesOf(options, process.env);
+    const settings = readSettings(sources.map((source) => withValidValues(source, report)));
+    const isForRun = sources.some(({ values }) => ['infra-etcd', 'key-file', 'network'].some((flag) => values[flag] !== undefined));
+    const findings = await runChecks(isForRun ? deploymentChecks(settings, options) : localClusterChecks(settings, options, output));
+    // That check would only repeat the first invalid value.
+    return [...invalid, ...findings.filter(({ id }) => id !== 'settings' || invalid.length === 0)];
+  } catch (cause) {
+    report(cause);
+    return invalid;
+  }
+}
+
+/** Reports and drops each invalid value, so that it hides no other problem. */
+function withValidValues(source: SettingSource, report: (cause: unknown) => void): SettingSource {
+  const values = { ...source.values };
+  for (const spec of settingSpecs) {
+    const given = values[spec.flag];
+    try {
+      if (given !== undefined) readSetting(spec, given, source.place(spec.flag));
+    } catch (cause) {
+      report(cause);
+      values[spec.flag] = undefined;
+    }
+  }
+  return { ...source, values };
+}

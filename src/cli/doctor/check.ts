@@ -1,0 +1,32 @@
+import { RegentError, wordsOf } from '../../domain/errors.ts';
+
+export type Result =
+  | { readonly status: 'ok'; readonly message: string }
+  | { readonly status: 'warning' | 'error' | 'skipped'; readonly message: string; readonly fix: string };
+
+export type Finding = Result & { readonly id: string };
+
+/** By id. A check changes nothing. It returns `null` if it does not apply, and may throw a `RegentError` whose next step is the fix. */
+export type Checks = Readonly<Record<string, () => Result | null | Promise<Result | null>>>;
+
+export const ok = (message: string): Result => ({ status: 'ok', message });
+export const warning = (message: string, fix: string): Result => ({ status: 'warning', message, fix });
+export const error = (message: string, fix: string): Result => ({ status: 'error', message, fix });
+export const skipped = (message: string, fix: string): Result => ({ status: 'skipped', message, fix });
+
+export function failure(cause: unknown, level = error): Result {
+  return level(
+    wordsOf(cause),
+    (cause instanceof RegentError ? cause.next : undefined) ?? 'Check that file or setting, and its permissions.',
+  );
+}
+
+/** One at a time, because two checks may bind the same port. */
+export async function runChecks(checks: Checks): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  for (const [id, check] of Object.entries(checks)) {
+    const result = await Promise.try(check).catch(failure);
+    if (result !== null) findings.push({ id, ...result });
+  }
+  return findings;
+}

@@ -1,0 +1,83 @@
+/** What `run` needs. Contacts only the Mesos masters and the infra etcd that the settings name, and only reads. */
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import { readKeyFile } from '../../adapters/store/key-file.ts';
+import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { wordsOf } from '../../domain/errors.ts';
+import type { Settings } from '../../domain/settings.ts';
+import { existingParent } from '../../local/preconditions.ts';
+import { resourcesOf } from '../../protocols/calico/resources.ts';
+import { gatherSettings } from '../settings-sources.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from './check.ts';
+import { addressChecks, checkKeyPair, sharedChecks } from './shared.ts';
+
+export function deploymentChecks(settings: Settings, options: Readonly<Record<string, unknown>>): Checks {
+  const { name, infraEtcd, keyFile, mesos, network, image, socket } = settings;
+  let reachable: EtcdServers | undefined;
+  return {
+    settings: () => ok(`valid for the cluster ${gatherSettings(options, process.env).name}`),
+    'required-settings': () => {
+      const missing = Object.entries({ 'infra-etcd': infraEtcd, 'key-file': keyFile, mesos, network, image }).filter(
+        ([, value]) => value === undefined,
+      );
+      return missing.length === 0 ? null : error(`missing: ${missing.map(([flag]) => flag).join(', ')}`, 'Add them to the config file.');
+    },
+    'key-file': () => {
+      if (keyFile === undefined) return null;
+      if (!existsSync(keyFile))
+        return (
+          cannotCreate(keyFile) ??
+          warning(`${keyFile} does not exist`, 'For an existing cluster, copy its key there. A new one creates it.')
+        );
+      readKeyFile(keyFile);
+      return ok(keyFile);
+    },
+    socket: () => (socket === undefined ? null : (cannotCreate(socket) ?? ok(socket))),
+    // The deployment's own daemon or gateway may hold them, or run on another host.
+    ...addressChecks(settings, () => warning),
+    ...sharedChecks(settings),
+    'infra-etcd-cert': () => checkKeyPair('infra-etcd', settings.infraEtcdCert, settings.infraEtcdKey),
+    'infra-etcd': async () => {
+      if (infraEtcd === undefined) return null;
+      const access = accessOf(infraEtcdFrom(infraEtcd, settings));
+      const problems: string[] = [];
+      for (const endpoint of infraEtcd) {
+        const server = { ...access, endpoints: [endpoint] };
+        try {
+          await createEtcdJsonClient(server).get(`/regent/${name}/exposure`);
+          reachable = server;
+        } catch (cause) {
+          problems.push(`${new URL(endpoint).host}: ${wordsOf(cause)}`);
+        }
+      }
+      if (problems.length === 0) return ok('every endpoint answers');
+      return (reachable === undefined ? error : warning)(problems.join('; '), 'Start that etcd, or correct the infra-etcd settings.');
+    },
+    calico: () => {
+      if (settings.networkPolicy === 'off') return null;
+      return reachable === undefined ? skipped('not checked without the infra etcd', 'Fix infra-etcd first.') : checkCalico(reachable);
+    },
+  };
+}
+
+async function checkCalico(etcd: EtcdServers): Promise<Result> {
+  try {
+    const { keys } = await createEtcdJsonClient(etcd).list(resourcesOf('ippools'));
+    return keys.length > 0
+      ? ok(`IP pools: ${keys.length}`)
+      : warning('the infra etcd has no Calico IP pool', "Create one with calicoctl, or set infra-etcd to Calico's datastore.");
+  } catch (cause) {
+    return error(wordsOf(cause), "Grant the daemon's etcd user access to /calico/.");
+  }
+}
+
+function cannotCreate(path: string): Result | null {
+  const folder = existingParent(dirname(path));
+  try {
+    accessSync(`${folder}/.`, constants.W_OK);
+    return null;
+  } catch {
+    return error(`cannot create ${path}: ${folder} is not a writable folder`, "Run as the daemon's user, or choose another path.");
+  }
+}

@@ -1,0 +1,105 @@
+/** What a local cluster needs from its host. */
+import { existsSync, readFileSync, realpathSync, statfsSync, statSync } from 'node:fs';
+import { availableParallelism, machine, totalmem } from 'node:os';
+import { basename } from 'node:path';
+import { memoryByDefault, type Settings } from '../../domain/settings.ts';
+import { rigPaths } from '../../local/description.ts';
+import {
+  checkCgroups,
+  checkDisk,
+  checkFileSystem,
+  checkForwarding,
+  checkNetworking,
+  existingParent,
+  findProgram,
+  programPackages,
+} from '../../local/preconditions.ts';
+import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from './check.ts';
+
+export const isRoot = process.getuid?.() === 0;
+export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');
+
+/** The launcher requires as much. */
+const diskMib = 3072;
+const controlPlaneMib = 1024;
+/** File systems that cannot hold a cluster's state, by their magic number in statfs(2). */
+const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
+
+export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
+  const { state } = rigPaths(name);
+  const disk = (folder: string): Result => ok(`${checkDisk(folder, diskMib)} MiB free at ${folder}`);
+  return {
+    root: () => (isRoot ? ok('running as root') : warning('a local cluster needs root', 'Start it with sudo.')),
+    cpu: () => {
+      if (machine() !== 'x86_64') return error(`the node image does not run on ${machine()}`, 'Use an x86-64 machine.');
+      const cores = availableParallelism();
+      return cores < 2 ? warning('one core causes needless elections', 'Add a second core.') : ok(`x86-64, ${cores} cores`);
+    },
+    memory: () => {
+      const totalMib = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity) / 1024 ** 2);
+      const neededMib = nodes * (mem ?? memoryByDefault(totalMib, nodes)) + controlPlaneMib;
+      const message = `${totalMib} MiB; the cluster may use ${neededMib} MiB`;
+      return neededMib > totalMib ? warning(message, 'Add memory, or lower --mem or --nodes.') : ok(message);
+    },
+    'state-disk': () => {
+      const result = disk(state);
+      const type = unsuitable[statfsSync(existingParent(state)).type];
+      return type === undefined ? result : warning(`${state} is on ${type}`, 'Mount an ext4 or XFS disk there.');
+    },
+    'cache-disk': () => disk(cacheDirectory()),
+    programs: () =>
+      checkPrograms({
+        ...programPackages,
+        mmdebstrap: 'mmdebstrap',
+        python3: 'python3',
+        runc: 'runc',
+        ssh: 'openssh-client',
+        ipset: 'ipset',
+        modprobe: 'kmod',
+        ps: 'procps',
+        ...(masters > 1 && { java: 'default-jre-headless' }),
+      }),
+    docker: () => (isPodman() ? error('the docker command is Podman', 'Run: apt-get remove podman-docker') : null),
+    keyring: () =>
+      existsSync('/usr/share/keyrings/debian-archive-keyring.gpg') || nodeImage().exists
+        ? null
+        : warning("building the node image needs Debian's archive keys", 'Run: apt-get install debian-archive-keyring'),
+    forwarding: () => {
+      if (!isRoot) return needsRoot;
+      checkForwarding();
+      return ok('IPv4 forwarding can be enabled');
+    },
+    networking: async () => {
+      if (!isRoot) return needsRoot;
+      if (['unshare', 'ip', 'nft'].some((program) => findProgram(program) === undefined))
+        return skipped('not checked without unshare, ip and nft', 'Install the missing programs.');
+      await checkNetworking();
+      return ok('namespaces, veth pairs, bridges and nftables work');
+    },
+    overlay: () => checkFileSystem('overlay', { dryRun: true }).then(() => ok('available')),
+    fuse: () => checkFileSystem('fuse', { dryRun: true }).then(() => ok('available')),
+    cgroups: () => {
+      checkCgroups();
+      return ok('mounted');
+    },
+  };
+}
+
+/** @param packages Debian packages by program */
+export function checkPrograms(packages: Readonly<Record<string, string>>): Result {
+  const missing = Object.keys(packages).filter((program) => findProgram(program) === undefined);
+  if (missing.length === 0) return ok('installed');
+  const names = [...new Set(missing.map((program) => packages[program]))].join(' ');
+  const message = `missing: ${missing.join(', ')}`;
+  return findProgram('apt-get') === undefined
+    ? error(message, `Install your distribution's equivalents of these Debian packages: ${names}`)
+    : warning(message, `Regent installs them when it starts as root. Or run: apt-get install ${names}`);
+}
+
+/** Podman provides `docker` as a link or as a short script. */
+function isPodman(): boolean {
+  const docker = findProgram('docker');
+  if (docker === undefined) return false;
+  return basename(realpathSync(docker)).startsWith('podman') || (statSync(docker).size < 65_536 && readFileSync(docker).includes('podman'));
+}

@@ -1,0 +1,49 @@
+/** Whether `up` can start with these settings, and with the ones that the cluster has saved. */
+import { readSettings, requireSafeAddresses, type Settings } from '../../domain/settings.ts';
+import { membersOf } from '../../local/cgroups.ts';
+import { checkBridgePorts } from '../../local/preconditions.ts';
+import { checkPool, masterPorts } from '../../local/settings.ts';
+import { zooKeeperPorts } from '../../local/zookeeper.ts';
+import type { Output } from '../output.ts';
+import { planStart } from '../start-plan.ts';
+import { error, failure, ok, warning, type Checks } from './check.ts';
+import { hostChecks, isRoot, needsRoot } from './host.ts';
+import { addressChecks, sharedChecks } from './shared.ts';
+
+export function localClusterChecks(given: Settings, options: Readonly<Record<string, unknown>>, output: Output): Checks {
+  let settings = given;
+  let isListenFixed = given.listen !== readSettings([]).listen;
+  let result = ok(isRoot ? 'valid' : 'valid; only root can read the saved settings');
+  try {
+    if (isRoot) {
+      const plan = planStart(options, { ...output, quiet: true });
+      settings = plan.settings;
+      isListenFixed = 'listen' in plan.explicit;
+    } else requireSafeAddresses(given);
+  } catch (cause) {
+    result = failure(cause);
+  }
+  const checks = { settings: () => result, ...hostChecks(settings), ...sharedChecks(settings) };
+  if (membersOf(settings.name).length > 0) return { ...checks, cluster: () => ok('running; `./regent status` shows its health') };
+  return {
+    ...checks,
+    // If the default port is taken, `up` picks another.
+    ...addressChecks(settings, (flag) => (flag === 'listen' && !isListenFixed ? warning : error)),
+    ...bridgePortChecks(settings),
+    pool: () => {
+      if (!isRoot) return needsRoot;
+      checkPool(settings.name, settings.pool);
+      return ok(`${settings.pool ?? 'a private network'} is free`);
+    },
+  };
+}
+
+function bridgePortChecks(settings: Settings): Checks {
+  const masters = settings.mesos === undefined ? masterPorts(settings) : [];
+  const users = { 'the infra etcd': [2379, 2380], 'a Mesos master': masters, ZooKeeper: masters.length > 1 ? zooKeeperPorts : [] };
+  return Object.fromEntries(
+    Object.entries(users).flatMap(([user, ports]) =>
+      ports.map((port) => [`port-${port}`, () => checkBridgePorts([[port, user]]).then(() => ok(`free for ${user}`))]),
+    ),
+  );
+}

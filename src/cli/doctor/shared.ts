@@ -1,0 +1,70 @@
+/** Checks that apply to every deployment. */
+import { X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
+import { activeAgents } from '../../adapters/mesos/operator.ts';
+import { readSettingFile } from '../../adapters/setting-files.ts';
+import { wordsOf } from '../../domain/errors.ts';
+import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
+import { checkPortFree } from '../../local/preconditions.ts';
+import { error, failure, ok, warning, type Checks, type Result } from './check.ts';
+
+const renewBeforeMs = 14 * 86_400_000;
+
+export function sharedChecks(settings: Settings): Checks {
+  return {
+    'tls-cert': () => checkKeyPair('tls', settings.tlsCert, settings.tlsKey),
+    mesos: () => checkMesos(settings),
+  };
+}
+
+/** Binds each configured address for a moment. `levelOf` rates one that is not available. */
+export function addressChecks(settings: Settings, levelOf: (flag: string) => typeof error): Checks {
+  const specs = settingSpecs.filter(({ flag }) => flag === 'inspect' || flag.endsWith('listen'));
+  return Object.fromEntries(
+    specs.map(({ key, flag }) => [
+      flag,
+      () => {
+        const text = String(settings[key]);
+        const listen = parseListen(text);
+        return (
+          listen &&
+          checkPortFree(listen.address, listen.port, flag).then(
+            () => ok(`${text} is free`),
+            (cause: unknown) => failure(cause, levelOf(flag)),
+          )
+        );
+      },
+    ]),
+  );
+}
+
+/** Checks the settings `PREFIX-cert` and `PREFIX-key`. */
+export function checkKeyPair(prefix: string, certFile: string | undefined, keyFile: string | undefined): Result | null {
+  if (certFile === undefined || keyFile === undefined) return null;
+  const cert = readSettingFile(certFile, `${prefix}-cert`);
+  const key = readSettingFile(keyFile, `${prefix}-key`);
+  try {
+    createSecureContext({ cert, key });
+    const { validFromDate, validToDate } = new X509Certificate(cert);
+    if (validFromDate.getTime() > Date.now()) return error(`${certFile} is not valid yet`, "Check this host's clock.");
+    const leftMs = validToDate.getTime() - Date.now();
+    const message = `${certFile} ${leftMs < 0 ? 'expired' : 'expires'} on ${validToDate.toISOString().slice(0, 10)}`;
+    return leftMs > renewBeforeMs ? ok(message) : (leftMs < 0 ? error : warning)(message, 'Renew the certificate.');
+  } catch (cause) {
+    return error(`${certFile}: ${wordsOf(cause)}`, `Set ${prefix}-cert and ${prefix}-key to a PEM certificate and its own private key.`);
+  }
+}
+
+async function checkMesos({ mesos, ...settings }: Settings): Promise<Result | null> {
+  if (mesos === undefined) return null;
+  const access = readMesosAccess({ ...settings, mesos });
+  try {
+    const { length } = await activeAgents(access);
+    if (length === 0) return error('Mesos has no active agent', 'Start the Mesos agents.');
+    const message = `active agents: ${length}`;
+    return length < 3 ? warning(message, 'Use three agents or more, so that etcd keeps its quorum when one fails.') : ok(message);
+  } catch (cause) {
+    return error(wordsOf(cause), 'Start the Mesos masters, or correct mesos, mesos-ca, mesos-principal and mesos-secret-file.');
+  }
+}

@@ -1,0 +1,20 @@
+import { Argument, type Command } from 'commander';
+import type { Act } from './action.ts';
+import { common } from './options.ts';
+
+export function addSetupCommands(program: Command, act: Act): void {
+  program.commandsGroup('Set up:');
+  common(program.command('doctor'))
+    .description('check this host without changing it, and name the fix for each problem')
+    .option('--name <NAME>', 'check with the saved settings of this local cluster (default: regent)')
+    .option('--config <FILE>', 'check with the settings in this file, for `up` or for `run`')
+    .addHelpText('after', '\nExample:\n  ./regent doctor --config regent.yaml')
+    .action(act(async (_, options, output) => (await import('../commands/doctor.ts')).doctor(options, output)));
+
+  program
+    .command('completion')
+    .description('print a shell completion script')
+    .addArgument(new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish']))
+    .addHelpText('after', '\nExample:\n  source <(./regent completion bash)')
+    .action(act(async ([shell], _, output) => (await import('../commands/completion.ts')).completion(program, shell, output)));
+}

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import type { Finding } from '../../src/cli/doctor/check.ts';
+import { command, tryCommand } from '../../src/local/command.ts';
+import { rigPaths } from '../../src/local/description.ts';
+import { resourcesOf } from '../../src/protocols/calico/resources.ts';
+import { Cluster } from './mesos/cluster.ts';
+import { listening, OwnEtcd } from './own.ts';
+
+const main = join(import.meta.dirname, '../../src/cli/main.ts');
+const folder = mkdtempSync(join(tmpdir(), 'regent-doctor-'));
+const name = `doctor${process.pid.toString(36)}`;
+/** Occupies a port, and drops every connection. */
+const broken = createServer((socket) => socket.destroy());
+const address = `127.0.0.1:${await listening(broken)}`;
+after(() => {
+  broken.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** Returns one line per finding: status, id, message and fix. */
+async function doctor(config: object, expectedExitCode: number, env = process.env): Promise<string> {
+  const file = join(folder, 'regent.yaml');
+  writeFileSync(file, JSON.stringify({ name, listen: address, ...config }));
+  const { exitCode, stdout, stderr } = await tryCommand(process.execPath, [main, 'doctor', '--json', '--config', file], { env });
+  assert.equal(exitCode, expectedExitCode, stdout + stderr);
+  const { ok, checks } = JSON.parse(stdout) as { ok: boolean; checks: Finding[] };
+  assert.equal(ok, exitCode === 0);
+  return checks.map((check) => `${check.status} ${check.id}: ${check.message} -> ${check.status === 'ok' ? '' : check.fix}`).join('\n');
+}
+
+test('all problems of a host are reported at once, each with its fix, and nothing is created', async () => {
+  const bin = join(folder, 'bin');
+  mkdirSync(bin);
+  writeFileSync(join(bin, 'docker'), '#!/bin/sh\nexec podman "$@"\n', { mode: 0o755 });
+  const report = await doctor({ nodes: 99, cpus: 'many', mem: 1_000_000 }, 1, { ...process.env, PATH: bin });
+  assert.match(report, /error settings: .*nodes/);
+  assert.match(report, /error settings: .*cpus/);
+  assert.match(report, /warning memory: .* -> .*--mem/);
+  assert.match(report, /error programs: .*ssh.* -> .*openssh-client/);
+  assert.match(report, /error docker: .* -> .*podman-docker/);
+  assert.match(report, /error listen: .*in use -> .*--listen/);
+  assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
+});
+
+test('all problems of a run deployment are reported at once', async () => {
+  const [keyFile = '', cert = '', key = ''] = ['open.key', 'cert.pem', 'key.pem'].map((file) => join(folder, file));
+  writeFileSync(keyFile, Buffer.alloc(32), { mode: 0o644 });
+  await command('openssl', ['req', '-x509', '-newkey=ed25519', '-nodes', '-days=2', '-subj=/CN=test', '-out', cert, '-keyout', key]);
+  const url = `http://${address}`;
+  const report = await doctor(
+    { mesos: url, 'infra-etcd': url, 'key-file': keyFile, socket: join(cert, 'socket'), 'tls-cert': cert, 'tls-key': key },
+    1,
+  );
+  assert.match(report, /error required-settings: missing: network, image/);
+  assert.match(report, /error key-file: .* -> .*chmod 600/);
+  assert.match(report, /warning tls-cert: .*expires.* -> Renew/);
+  for (const id of ['mesos', 'infra-etcd', 'socket']) assert.match(report, new RegExp(`error ${id}: .+ -> .+`));
+  assert.doesNotMatch(report, /programs|cgroups/);
+});
+
+test('a working deployment passes, and neither its key file nor an etcd key is written', async (t) => {
+  const etcd = await OwnEtcd.start();
+  t.after(() => etcd.stop());
+  const mesos = await Cluster.start();
+  t.after(() => mesos.end());
+  await etcd.client.put(`${resourcesOf('ippools')}default`, '{}');
+  const original = await etcd.client.list('/');
+  const keyFile = join(folder, 'new.key');
+  const report = await doctor(
+    { mesos: mesos.url, 'infra-etcd': [etcd.url, `http://${address}`], 'key-file': keyFile, network: 'calico', image: 'node' },
+    0,
+  );
+  assert.match(report, /warning mesos: active agents: 1/);
+  assert.ok(report.includes(`warning infra-etcd: ${address}`), report);
+  assert.match(report, /ok calico/);
+  assert.deepEqual(await etcd.client.list('/'), original);
+  assert.equal(existsSync(keyFile), false);
+});
