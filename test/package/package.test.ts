@@ -1,0 +1,100 @@
+/** Regent as npm installs it. test/rig/installed.test.ts runs a cluster from it. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, existsSync, globSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, before, test } from 'node:test';
+import { installationRoot, version } from '../../src/installation.ts';
+import { command, tryCommand, type CommandResult } from '../../src/local/command.ts';
+import { install, temporaryFolder, timeoutMs } from './installation.ts';
+
+const folder = temporaryFolder();
+const home = join(folder, 'my home');
+const isRoot = process.getuid?.() === 0;
+const account = 65534;
+let fromGit: string;
+let fromTarball: string;
+
+/** Arguments for `env` that run the git installation without root, and with its default cache. */
+const asUser = (...args: readonly string[]): string[] => [
+  ...['REGENT_CACHE', 'XDG_CACHE_HOME', 'NODE_COMPILE_CACHE'].map((name) => `--unset=${name}`),
+  '--chdir=/',
+  `HOME=${home}`,
+  ...(isRoot ? ['setpriv', `--reuid=${account}`, `--regid=${account}`, '--clear-groups'] : []),
+  join(fromGit, 'bin/regent'),
+  ...args,
+];
+const regent = (...args: readonly string[]): Promise<CommandResult> => tryCommand('env', asUser(...args), { timeoutMs });
+const packageIn = (prefix: string): string => join(prefix, 'lib/node_modules/regent');
+
+/** The hash of each file, and the names of the executable ones. */
+async function contentOf(root: string, ...entries: readonly string[]): Promise<readonly string[]> {
+  const list = '-name node_modules -prune -o ! -type d ! -name .installed -exec sha256sum {} + -perm -100 -print'.split(' ');
+  return (await command('env', ['--chdir', root, 'find', ...entries, ...list], { timeoutMs })).split('\n').toSorted();
+}
+
+before(async () => {
+  mkdirSync(home);
+  if (isRoot) chownSync(home, account, account);
+  fromGit = await install(folder, 'git');
+  fromTarball = await install(folder, 'tarball', '--ignore-scripts');
+});
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+test('a tarball and a git URL install the same files', async () => {
+  assert.deepEqual(await contentOf(packageIn(fromGit), '.'), await contentOf(packageIn(fromTarball), '.'));
+});
+
+test('development commands are refused before anything is downloaded', async () => {
+  for (const name of ['test', 'settings', 'statecharts']) {
+    const { exitCode, stderr } = await regent(name);
+    assert.equal(exitCode, 2);
+    assert.match(stderr, /needs a git checkout/);
+  }
+  assert.equal(existsSync(join(home, '.cache')), false);
+});
+
+test("demo serves the inspector's page to a user without root", async (t) => {
+  const demo = spawn('env', asUser('demo', '--json', '--quiet'), { stdio: ['ignore', 'pipe', 'inherit'] });
+  const closed = once(demo, 'close');
+  t.after(() => demo.kill('SIGKILL'));
+  const { value: line } = await createInterface(demo.stdout)[Symbol.asyncIterator]().next();
+  const url = new URL((JSON.parse(line ?? assert.fail('demo exited')) as { url: string }).url);
+  const headers = { authorization: `Bearer ${url.searchParams.get('token')}` };
+  const get = async (path: string): Promise<string> => (await fetch(new URL(path, url), { headers })).text();
+  const [, script = ''] = /<script[^>]* src="([^"]+)"/.exec(await get('/')) ?? assert.fail('the page has no script');
+  assert.match(await get(script), /createRoot/);
+  assert.match(await get('/recording'), /container-0/);
+  demo.kill('SIGTERM');
+  assert.deepEqual(await closed, [0, null]);
+});
+
+test("the copy that runs has the checkout's sources, image files and lock file, and no development modules", async () => {
+  assert.equal((await regent('--version')).stdout, `${version}\n`);
+  const [runtime = assert.fail('no copy in the cache')] = globSync(join(home, '.cache/regent/runtime/*'));
+  assert.deepEqual(await contentOf(runtime, 'src', 'image'), await contentOf(installationRoot, 'src', 'image'));
+  assert.deepEqual(
+    readFileSync(join(runtime, 'node_modules/.regent-lock.json')),
+    readFileSync(join(installationRoot, 'package-lock.json')),
+  );
+  assert.equal(existsSync(join(runtime, 'node_modules/oxlint')), false);
+  const commands = globSync('src/cli/commands/*.ts', { cwd: runtime }).flatMap((file) => ['--import', join(runtime, file)]);
+  await command(join(runtime, 'node_modules/.bin/node'), [...commands, '--eval', '0'], { timeoutMs });
+});
+
+test('help and hints say regent, not ./regent', async () => {
+  for (const args of [['--help'], ['image', '--help'], ['up', '--help'], ['demo', '--bad'], ['demo', '--speed=7', '--json']]) {
+    const { stdout, stderr } = await regent(...args);
+    assert.match(stdout + stderr, /regent (up|demo) ?/);
+    assert.doesNotMatch(stdout + stderr, /\.\/regent /);
+  }
+});
+
+test('doctor works without root, and names the checks that it skips', async () => {
+  const { stdout } = await regent('doctor', '--name', `doctor${process.pid.toString(36)}`);
+  assert.match(stdout, /^ok +cpu /m);
+  assert.match(stdout, /^skipped +networking +not checked without root\n +Run this command with sudo/m);
+  assert.doesNotMatch(stdout, /EACCES/);
+});

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { readFileSync, readlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { installationRoot, version, withCommandName } from '../../src/installation.ts';
+
+const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');
+const manifest = (folder: string): Record<string, object> => JSON.parse(read(`${folder}/package.json`)) as Record<string, object>;
+
+test('suggested commands get the installed name, and paths and user input stay', () => {
+  assert.equal(
+    withCommandName('Run `./regent up`.\n  ./regent down && ./regent up', 'regent'),
+    'Run `regent up`.\n  regent down && regent up',
+  );
+  for (const text of ['`./regent.yaml`', 'cannot read ./regent as YAML', '"./regent up" is not allowed', '`../regent up`'])
+    assert.equal(withCommandName(text, 'regent'), text);
+  assert.equal(withCommandName('`./regent up`'), '`./regent up`');
+});
+
+test('the changelog starts with the current version', () => {
+  assert.equal(/^## (\S+)/m.exec(read('CHANGELOG.md'))?.[1], version);
+});
+
+test('a checkout and a package use the same lock file', () => {
+  assert.equal(readlinkSync(join(installationRoot, 'package-lock.json')), 'npm-lock.json');
+});
+
+test('the inspector package is tested with the dependency versions that it declares', () => {
+  const [root, inspector] = ['.', 'packages/inspector']
+    .map(manifest)
+    .map((each) => ({ ...each['dependencies'], ...each['devDependencies'] }));
+  assert.partialDeepStrictEqual(root, inspector);
+});
