@@ -145,6 +145,26 @@ inspect: 127.0.0.1:0
 # (true or false)
 allow-control: false
 
+# restic repository for backups
+# (a folder, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH or s3:HOST/BUCKET, without a password)
+#backup-repository: LOCATION
+
+# the repository's password (mode 0600)
+# (a path)
+#backup-password-file: FILE
+
+# S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)
+# (a path)
+#backup-credentials-file: FILE
+
+# time between scheduled backups, at least a minute
+# (off, or a duration, such as 30m, 6h or 1d)
+backup-interval: 1d
+
+# backups to keep
+# (all, or a count from 1 to 10000, or an age of at least a day, such as 30d)
+backup-keep: 14
+
 # also serve the API on TLS, to clients with a certificate
 # (an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
 #api-listen: ADDRESS:PORT

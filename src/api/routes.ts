@@ -1,6 +1,7 @@
 /** Every route of the API. Each module in routes/ is listed here. */
 import type { AnyRoute } from './route.ts';
+import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
 import { rotateKeys } from './routes/keys.ts';
 
-export const routes: readonly AnyRoute[] = [getDescription, getStatus, sendOrder, tearDown, rotateKeys];
+export const routes: readonly AnyRoute[] = [getDescription, getStatus, sendOrder, tearDown, createBackup, listBackups, rotateKeys];

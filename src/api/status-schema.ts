@@ -1,7 +1,7 @@
-import type { Backup, BackupStatus } from '../domain/backups.ts';
 import type { ElectionTimes } from '../domain/election-times.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
 import type { ClusterStatus, ContainerStatus, Decision } from '../domain/status.ts';
+import { backupStatus } from './routes/backups.ts';
 import * as s from './schema.ts';
 
 const timestamp = s.number('Milliseconds since the epoch');
@@ -39,17 +39,6 @@ const eventSchema = s.raw<Decision>(
   }).json,
 );
 
-const backupStatusSchema = s.object<BackupStatus>({
-  repository: s.nullable(s.string()),
-  intervalMs: s.nullable(s.number()),
-  nextAtMs: s.nullable(timestamp),
-  isRunning: s.boolean(),
-  lastSuccess: s.nullable(
-    s.object<Backup>({ id: s.string(), cluster: s.string(), clusterId: s.string(), atMs: timestamp, bytes: s.integer() }),
-  ),
-  lastFailure: s.nullable(s.object({ atMs: timestamp, code: s.string(), message: s.string() })),
-});
-
 export const statusSchema = s.object<ClusterStatus>({
   name: s.string(),
   size: s.integer('Desired number of containers'),
@@ -76,7 +65,7 @@ export const statusSchema = s.object<ClusterStatus>({
     }),
   ),
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
-  backup: s.optional(backupStatusSchema),
+  backup: s.optional(backupStatus),
   starved: messages('Containers whose etcd waits for CPU'),
   inspector: s.nullable(s.string("The inspector's URL, without the token")),
   memoryBytes: s.integer("The daemon's resident memory"),

@@ -1,9 +1,9 @@
 /** Backups in a repository: which one to restore, which ones expire, and when the next one is due. */
 import { RegentError, UsageError } from './errors.ts';
+import { durationMs } from './settings/units.ts';
 
 /** A complete backup. Times are milliseconds since the epoch. */
 export interface Backup {
-  /** The id of the restic snapshot that holds the files. */
   readonly id: string;
   readonly cluster: string;
   /** Derived from the key file. It distinguishes clusters that have the same name, and survives a restore. */
@@ -26,21 +26,11 @@ export interface BackupStatus {
   readonly nextAtMs: number | null;
   readonly isRunning: boolean;
   readonly lastSuccess: Backup | null;
-  /** The latest failure since this daemon became active; it may be older than `lastSuccess`. */
+  /** May be older than `lastSuccess`. */
   readonly lastFailure: { readonly atMs: number; readonly code: string; readonly message: string } | null;
 }
 
-const unitsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 const retryMs = 5 * 60_000;
-
-export const shortId = ({ id }: Pick<Backup, 'id'>): string => id.slice(0, 8);
-
-/** Converts a duration such as `6h` to milliseconds; `null` for any other text. */
-export function parseDuration(text: string): number | null {
-  const [, count, unit = ''] = /^([1-9]\d{0,4})([a-z])$/.exec(text) ?? [];
-  const unitMs = unitsMs[unit];
-  return unitMs === undefined ? null : Number(count) * unitMs;
-}
 
 /** A success that lies in the future, because a clock was wrong, delays the next backup by one interval at most. */
 export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null): number {
@@ -61,7 +51,7 @@ export const newestFirst = <T extends Backup>(backups: readonly T[]): readonly T
  */
 export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
   const own = newestFirst(earlier).filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id);
-  const keepMs = parseDuration(keep);
+  const keepMs = durationMs(keep);
   if (keepMs !== null) return own.filter(({ atMs }) => atMs < latest.atMs - keepMs);
   return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];
 }
@@ -93,6 +83,6 @@ export function chooseBackup<T extends Backup>(backups: readonly T[], cluster: s
 function describeLatest(backups: readonly Backup[]): string {
   return newestFirst(backups)
     .filter((backup, _, all) => all.find((other) => isSameCluster(backup, other)) === backup)
-    .map((backup) => `${shortId(backup)} (${backup.cluster})`)
+    .map((backup) => `${backup.id} (${backup.cluster})`)
     .join(', ');
 }

@@ -32,6 +32,8 @@ export interface SshConnection {
   ask(socketPath: string, line: string, signal: AbortSignal): Promise<string | null>;
   /** Lines that a command writes until it ends or is stopped. */
   follow(script: string, onLine: (line: string) => void, onEnd: (why: string) => void): { stop(): void };
+  /** Starts a command whose output is binary or unbounded. */
+  exec(script: string): Promise<ClientChannel>;
   onClose(listener: (why: string) => void): void;
   readonly isOpen: boolean;
   close(): void;
@@ -106,6 +108,8 @@ export function connect(options: SshOptions): Promise<SshConnection> {
       run: (script, { stdin, signal: until }) => runOn(client, options.host, script, stdin, until),
       ask: (socketPath, line, until) => askOn(client, options.host, socketPath, line, until),
       follow: (script, onLine, onEnd) => followOn(client, script, onLine, onEnd),
+      exec: (script) =>
+        new Promise((opened, failed) => client.exec(script, (error, channel) => (error === undefined ? opened(channel) : failed(error)))),
       onClose: (listener) => void listeners.push(listener),
       close: () => void client.end(),
     };

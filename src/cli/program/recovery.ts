@@ -1,9 +1,12 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
+import { addBackupCommands } from './backups.ts';
 import { common, withName } from './options.ts';
 
 export function addRecoveryCommands(program: Command, act: Act): void {
   program.commandsGroup('Back up and recover:');
+  addBackupCommands(program, act);
+
   common(withName(program.command('snapshot')))
     .description('save an etcd snapshot to the shared storage')
     .addHelpText('after', '\nExample:\n  ./regent snapshot')

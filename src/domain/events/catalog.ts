@@ -1,4 +1,5 @@
 /** Every event that Regent reports. Programs match the code and the fields, never the message. */
+import { backupEvents } from './backup.ts';
 import { clusterEvents } from './cluster.ts';
 import { containerEvents } from './container.ts';
 import { daemonEvents } from './daemon.ts';
@@ -11,6 +12,7 @@ import { securityEvents } from './security.ts';
 import { snapshotEvents } from './snapshot.ts';
 
 export const catalog = {
+  ...backupEvents,
   ...clusterEvents,
   ...containerEvents,
   ...daemonEvents,

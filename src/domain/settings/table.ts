@@ -3,6 +3,7 @@ import type { Setting } from './spec.ts';
 import { accessSettings } from './topics/access.ts';
 import { apiSettings } from './topics/api.ts';
 import { availabilitySettings } from './topics/availability.ts';
+import { backupSettings } from './topics/backup.ts';
 import { clusterSettings } from './topics/cluster.ts';
 import { infrastructureSettings } from './topics/infrastructure.ts';
 import { monitoringSettings } from './topics/monitoring.ts';
@@ -13,6 +14,7 @@ const table = [
   ...infrastructureSettings,
   ...availabilitySettings,
   ...monitoringSettings,
+  ...backupSettings,
   ...apiSettings,
 ] as const;
 

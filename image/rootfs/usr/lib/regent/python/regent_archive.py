@@ -1,0 +1,77 @@
+"""Archives the share with GNU tar, which opens each entry relative to its folder and follows no symbolic link."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+# `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
+RESTORE_FOLDER = ".regent/restore"
+# Earlier etcd snapshots, unfinished saves, and the files of health checks.
+EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./notebooks/.probe-[0-9]*")
+TAR_OPTIONS = (
+    "--create",
+    "--file=-",
+    "--verbose",
+    "--quoting-style=escape",
+    "--numeric-owner",
+    "--sparse",
+    "--hole-detection=raw",
+    # Unchanged files must yield identical bytes, so that restic deduplicates them.
+    "--sort=name",
+    "--format=posix",
+    "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime",
+    "--warning=no-file-ignored",
+    "--anchored",
+)
+PATH_MAX = 4096
+MAX_WARNINGS = 20
+ESCAPE = re.compile(r"\\(?:[0-7]{3}|.)")
+CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File removed before we read it|File shrank by .*)")
+
+
+def mount_id(path: str) -> list[str]:
+    descriptor = os.open(path, os.O_PATH)
+    try:
+        return re.findall(r"mnt_id:\s*(\d+)", Path(f"/proc/self/fdinfo/{descriptor}").read_text())
+    finally:
+        os.close(descriptor)
+
+
+def enter_share(path: str) -> None:
+    """The working directory stays in this mount, so a later unmount cannot make the share look empty."""
+    os.chdir(path)
+    if mount_id(".") == mount_id(".."):
+        sys.exit("the shared storage is not mounted")
+    if os.path.lexists(RESTORE_FOLDER) and os.lstat(".regent").st_uid == 0:
+        sys.exit("the shared storage is only partly restored")
+
+
+def write_archive(scratch: str) -> list[str]:
+    """Writes the working directory and SCRATCH/.regent to standard output. Returns warnings, or exits if anything is unreadable."""
+    command = ["tar", *TAR_OPTIONS, *(f"--exclude={pattern}" for pattern in EXCLUDED), ".", "--directory", scratch, ".regent"]
+    warnings: list[str] = []
+    error = ""
+    latest = ""
+    environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8"}
+    with subprocess.Popen(command, stderr=subprocess.PIPE, env=environment, encoding="utf-8", errors="replace") as tar:
+        for line in (each.rstrip("\n") for each in tar.stderr or ()):
+            if not line.startswith("tar: "):
+                latest = line
+                # tar archives such a path, but cannot extract it.
+                if len(ESCAPE.sub("?", line).encode()) >= PATH_MAX:
+                    error = f"a path is too long to be restored: {line[:100]}"
+            elif changed := CHANGED.fullmatch(line):
+                # Other names are folders or deleted files, which are not damaged. tar escapes colons in messages only.
+                if changed[1].replace("\\:", ":") == latest.replace("\\:", ":") and len(warnings) < MAX_WARNINGS:
+                    warnings.append(f"{latest[2:200]} changed while it was read, so its copy may be inconsistent")
+            else:
+                error = line.removeprefix("tar: ")
+            if error:
+                tar.kill()
+                sys.exit(error)
+    # Status 1 means that files changed.
+    if tar.returncode not in (0, 1):
+        sys.exit(f"tar exited with status {tar.returncode}")
+    return warnings

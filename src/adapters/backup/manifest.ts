@@ -1,0 +1,62 @@
+/** The manifest of a backup: everything that a restore needs besides the archive of the share. */
+import { RegentError } from '../../domain/errors.ts';
+import { requireKnownFormat } from '../../domain/formats.ts';
+
+type Texts = Readonly<Record<string, string>>;
+
+export interface ClusterState {
+  /** The command that started the cluster. */
+  readonly deployment: 'up' | 'run';
+  /** In base64, like the contents of all files here. */
+  readonly keyFile: string;
+  /** By name, encrypted by restic only. */
+  readonly secrets: Texts;
+  /** By flag. */
+  readonly settings: Texts;
+  /** The files that the settings name, by flag. */
+  readonly settingFiles: Texts;
+  /** The ports that `up` picked, by flag. */
+  readonly addresses: Texts;
+  /** The certificate and CA of `up --tls`, by file name. */
+  readonly tlsFiles: Texts;
+}
+
+export interface Manifest extends ClusterState {
+  readonly format: number;
+  readonly regentVersion: string;
+  /** The location at the time of the backup. */
+  readonly repository: string;
+  readonly archiveSha256: string;
+}
+
+/** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` or `REGENT_BACKUP_DAMAGED` */
+export function parseManifest(json: string, id: string): Manifest {
+  let found: Partial<Record<keyof Manifest, unknown>>;
+  try {
+    found = { ...(JSON.parse(json) as object) };
+  } catch {
+    throw damagedBackup(id, 'its manifest is not JSON');
+  }
+  requireKnownFormat('backup', found.format, `the backup ${id}`);
+  const isValid =
+    (found.deployment === 'up' || found.deployment === 'run') &&
+    [found.keyFile, found.regentVersion, found.repository, found.archiveSha256].every((value) => typeof value === 'string') &&
+    [found.secrets, found.settings, found.settingFiles, found.addresses, found.tlsFiles].every(isTexts);
+  if (!isValid) throw damagedBackup(id, 'its manifest is invalid');
+  return found as Manifest;
+}
+
+export function damagedBackup(id: string, reason: string): RegentError {
+  return new RegentError('REGENT_BACKUP_DAMAGED', `the backup ${id} is damaged: ${reason}`, { next: 'Restore another backup.' });
+}
+
+/** A restore uses the manifest's keys as file names. */
+export const isPlainName = (name: string): boolean => /^\w[\w.-]*$/.test(name);
+
+function isTexts(value: unknown): boolean {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    Object.entries(value).every(([key, text]) => isPlainName(key) && typeof text === 'string')
+  );
+}

@@ -1,0 +1,40 @@
+/** Streams the archive of the share from a container. It has its own SSH connection, so that it delays no failover. */
+import { addAbortListener, once } from 'node:events';
+import { RegentError } from '../../domain/errors.ts';
+import { connect, type SshOptions } from '../ssh/connection.ts';
+
+const program = '/usr/lib/regent/python/regent_backup.py';
+/** Python's exit status if it cannot open the program. */
+const programMissing = 2;
+
+/** @throws {RegentError} `REGENT_BACKUP_INCOMPLETE`, possibly after the last chunk */
+export async function* archiveFromNode(
+  ssh: SshOptions,
+  snapshotKey: string,
+  signal: AbortSignal,
+  warn: (message: string) => void,
+): AsyncGenerator<Buffer> {
+  const connection = await connect(ssh);
+  const listener = addAbortListener(signal, () => connection.close());
+  try {
+    const channel = await connection.exec(`exec /usr/lib/regent/expendable python3 -ISEB ${program}`);
+    let stderr = '';
+    channel.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-65_536)));
+    const ended = Promise.all([once(channel, 'close'), once(channel.stderr, 'end')]);
+    ended.catch(() => undefined);
+    channel.end(`${snapshotKey}\n`);
+    yield* channel.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
+    const [[status]] = (await ended) as [[number | null | undefined], unknown];
+    const lastLine = stderr.trim().split('\n').at(-1) ?? '';
+    if (status === 0) return (JSON.parse(lastLine) as readonly unknown[]).forEach((warning) => warn(String(warning)));
+    if (status === programMissing)
+      throw new RegentError('REGENT_OLDER_CONTAINERS', 'the node image is too old for backups', { next: 'Run `./regent upgrade`.' });
+    const reason = typeof status === 'number' ? lastLine.slice(-300) : 'the container or its backup process stopped';
+    throw new RegentError('REGENT_BACKUP_INCOMPLETE', `cannot read all of the cluster's data: ${reason}`, {
+      next: 'Earlier backups are unchanged. Check `./regent status`, and try again.',
+    });
+  } finally {
+    listener[Symbol.dispose]();
+    connection.close();
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Backups in a restic repository. Each is two snapshots with the same tags: the archive, then the manifest. restic also saves a stream that
+ * ended early, so an archive counts only once its manifest exists.
+ */
+import { createHash, randomBytes } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expiredBackups, isSameCluster, newestFirst, type Backup, type ClusterIdentity } from '../../domain/backups.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { formats } from '../../domain/formats.ts';
+import { isClusterName } from '../../domain/settings.ts';
+import { version } from '../../installation.ts';
+import type { RepositoryAccess } from './access.ts';
+import { damagedBackup, parseManifest, type ClusterState, type Manifest } from './manifest.ts';
+import { restic, type ResticOptions } from './restic.ts';
+
+/** Throws if the archive is incomplete. It may be called again, to start over. */
+export type ArchiveSource = NonNullable<ResticOptions['input']>;
+
+interface Part {
+  readonly snapshotId: string;
+  readonly path: string | undefined;
+  readonly backup: Backup;
+}
+
+interface ResticSnapshot {
+  readonly id: string;
+  readonly paths: readonly string[];
+  readonly tags: readonly string[];
+}
+
+const archivePath = '/files.tar';
+const manifestPath = '/manifest.json';
+const repositoryEntries = ['data', 'index', 'keys', 'locks', 'snapshots', 'lost+found'];
+const timeoutsMs = { open: 60_000, transfer: 15 * 60_000, prune: 6 * 3_600_000 };
+const lockRetriesMs = [0, 3_000, 10_000];
+
+export class BackupRepository {
+  readonly #access: RepositoryAccess;
+  readonly #signal: AbortSignal | undefined;
+  /** From the latest listing. */
+  #parts: readonly Part[] = [];
+
+  constructor(access: RepositoryAccess, signal?: AbortSignal) {
+    this.#access = access;
+    this.#signal = signal;
+  }
+
+  /** The complete backups of all clusters, newest first. Reading takes no lock, so the repository may be read-only. */
+  async list(): Promise<readonly Backup[]> {
+    const json = await text(this.#run(['snapshots', '--no-lock', '--json', '--tag=regent'], timeoutsMs.open));
+    this.#parts = ((JSON.parse(json) ?? []) as readonly ResticSnapshot[]).flatMap(parsePart);
+    return this.#complete();
+  }
+
+  /** Creates the repository if it does not exist. */
+  async save(cluster: ClusterIdentity, archive: ArchiveSource, readState: () => Promise<ClusterState>): Promise<Backup> {
+    await this.list().catch((error: unknown) => (hasCode(error, 'REGENT_NO_REPOSITORY') ? this.#create() : Promise.reject(error)));
+    const backup = { id: randomBytes(6).toString('hex'), ...cluster, atMs: Date.now(), bytes: 0 };
+    const tags = ['regent', `backup=${backup.id}`, `cluster=${backup.cluster}`, `cluster-id=${backup.clusterId}`, `at=${backup.atMs}`];
+    const upload = (path: string, input: ArchiveSource): Promise<void> => {
+      const labels = [`--host=${backup.cluster}`, `--tag=${tags.join()}`];
+      return this.#write(['backup', '--force', '--stdin', `--stdin-filename=${path}`, ...labels], timeoutsMs.transfer, input);
+    };
+
+    let archiveSha256 = '';
+    await upload(archivePath, async function* (signal) {
+      const hash = createHash('sha256');
+      let bytes = 0;
+      for await (const chunk of archive(signal)) {
+        hash.update(chunk);
+        bytes += chunk.length;
+        yield chunk;
+      }
+      backup.bytes = bytes;
+      archiveSha256 = hash.digest('hex');
+    });
+    const repository = this.#access.location;
+    const manifest: Manifest = { format: formats.backup, regentVersion: version, repository, archiveSha256, ...(await readState()) };
+    tags.push(`bytes=${backup.bytes}`);
+    await upload(manifestPath, () => [Buffer.from(JSON.stringify(manifest))]);
+    if (!(await this.list()).some(({ id }) => id === backup.id))
+      throw new RegentError('REGENT_BACKUP_REPOSITORY', `the new backup is missing from ${repository}`);
+    return backup;
+  }
+
+  /** After `save`, deletes that cluster's expired backups and the remains of its failed ones. Returns the ids of the expired ones. */
+  async expire(latest: Backup, keep: string): Promise<readonly string[]> {
+    const complete = this.#complete();
+    const expired = expiredBackups(complete, latest, keep).map(({ id }) => id);
+    const isAbandoned = (backup: Backup): boolean =>
+      isSameCluster(backup, latest) && backup.atMs < latest.atMs && !complete.some(({ id }) => id === backup.id);
+    const unwanted = this.#parts.filter(({ backup }) => expired.includes(backup.id) || isAbandoned(backup));
+    if (unwanted.length > 0) await this.#write(['forget', '--prune', ...unwanted.map(({ snapshotId }) => snapshotId)], timeoutsMs.prune);
+    return expired;
+  }
+
+  /** @param backup from `list` */
+  async readManifest(backup: Backup): Promise<Manifest> {
+    return parseManifest(await text(this.#dump(backup, manifestPath)), backup.id);
+  }
+
+  /** Throws after the last chunk if the checksum differs. */
+  async *readArchive(backup: Backup, { archiveSha256 }: Manifest): AsyncGenerator<Buffer> {
+    const hash = createHash('sha256');
+    for await (const chunk of this.#dump(backup, archivePath)) {
+      hash.update(chunk);
+      yield chunk;
+    }
+    if (hash.digest('hex') !== archiveSha256) throw damagedBackup(backup.id, 'its archive has the wrong checksum');
+  }
+
+  #complete(): readonly Backup[] {
+    const byId = (wanted: string): ReadonlyMap<string, Backup> =>
+      new Map(this.#parts.filter(({ path }) => path === wanted).map(({ backup }) => [backup.id, backup]));
+    const archives = byId(archivePath);
+    return newestFirst([...byId(manifestPath).values()].filter(({ id }) => archives.has(id)));
+  }
+
+  #dump({ id }: Backup, path: string): AsyncGenerator<Buffer> {
+    const part = this.#parts.find((each) => each.backup.id === id && each.path === path);
+    if (part === undefined) throw damagedBackup(id, `${path} is missing`);
+    return this.#run(['dump', '--no-lock', '--quiet', part.snapshotId, path], timeoutsMs.transfer);
+  }
+
+  async #create(): Promise<void> {
+    const { location } = this.#access;
+    const entries = location.startsWith('/') ? await readdir(location).catch(() => []) : [];
+    if (entries.some((entry) => !repositoryEntries.includes(entry)))
+      throw new UsageError(`${location} is neither empty nor a backup repository`, { next: 'Choose a new or empty folder.' });
+    await text(this.#run(['init'], timeoutsMs.open));
+  }
+
+  async #write(args: readonly string[], idleTimeoutMs: number, input?: ArchiveSource): Promise<void> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        await text(this.#run([...args, '--quiet'], idleTimeoutMs, input));
+        return;
+      } catch (error) {
+        if (!hasCode(error, 'REGENT_BACKUP_LOCKED') || attempt === lockRetriesMs.length) throw error;
+      }
+      await delay(lockRetriesMs[attempt], undefined, { signal: this.#signal });
+      // This removes stale locks only.
+      await text(this.#run(['unlock'], timeoutsMs.open));
+    }
+  }
+
+  #run(args: readonly string[], idleTimeoutMs: number, input?: ArchiveSource): AsyncGenerator<Buffer> {
+    return restic(this.#access, args, { signal: this.#signal, idleTimeoutMs, ...(input !== undefined && { input }) });
+  }
+}
+
+const hasCode = (error: unknown, code: string): boolean => error instanceof RegentError && error.code === code;
+
+/** Snapshots of other programs are ignored, and so never deleted. */
+function parsePart({ id: snapshotId, paths: [path], tags }: ResticSnapshot): readonly Part[] {
+  const tag = (name: string): string => tags.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';
+  const backup = {
+    id: tag('backup'),
+    cluster: tag('cluster'),
+    clusterId: tag('cluster-id'),
+    atMs: Number(tag('at')),
+    bytes: Number(tag('bytes')),
+  };
+  const isOurs = /^[0-9a-f]+$/.test(backup.id) && isClusterName(backup.cluster) && (path === archivePath || path === manifestPath);
+  return isOurs && backup.atMs > 0 ? [{ snapshotId, path, backup }] : [];
+}

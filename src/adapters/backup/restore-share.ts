@@ -1,0 +1,108 @@
+/**
+ * Restores an archive into an empty share. Every step can be interrupted and repeated.
+ *
+ * GNU tar never writes through a link that it extracts, but it does follow one that already exists. So it always starts in a new folder that
+ * only root can reach, and the entries are moved into place once the archive is verified.
+ */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+
+const run = promisify(execFile);
+const ownFolder = '.regent';
+/** While it exists, the share is not backed up: regent_archive.py. */
+const stagingOf = (share: string): string => join(share, ownFolder, 'restore');
+
+/** @throws {RegentError} `REGENT_CLUSTER_EXISTS` if the share has data, other than from an unfinished restore of that backup */
+export function requireEmptyShare(share: string, backupId: string): void {
+  if (statSync(share, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new UsageError(`the share ${share} is not a folder`, { next: 'Mount the shared file system there.' });
+  const own = lstatSync(join(share, ownFolder), { throwIfNoEntry: false });
+  if (own !== undefined && !(own.isDirectory() && own.uid === process.getuid?.())) throw occupied(join(share, ownFolder));
+  if (existsSync(join(stagingOf(share), backupId))) return;
+  for (const name of [...entriesOf(share), Buffer.from(`${ownFolder}/snapshots`)]) requireVacant(inside(share, name));
+}
+
+/**
+ * Call `finishShareRestore` once the rest of the cluster is restored too.
+ *
+ * @param bricks local folders that store the share: syncing a GlusterFS mount does not flush them
+ */
+export async function restoreShare(
+  share: string,
+  backupId: string,
+  archive: () => AsyncIterable<Buffer>,
+  bricks: readonly string[] = [],
+): Promise<void> {
+  requireEmptyShare(share, backupId);
+  const verified = join(stagingOf(share), backupId);
+  if (!existsSync(verified)) {
+    const incoming = join(stagingOf(share), 'incoming');
+    await remove(incoming);
+    mkdirSync(incoming, { recursive: true, mode: 0o700 });
+    await extract(archive(), incoming);
+    await run('sync', ['--file-system', incoming, ...bricks]);
+    renameSync(incoming, verified);
+  }
+  if (!lstatSync(join(verified, ownFolder)).isDirectory())
+    throw new RegentError('REGENT_BACKUP_DAMAGED', 'the archive has no etcd snapshot');
+  moveEntries(verified, share);
+  moveEntries(join(verified, ownFolder), join(share, ownFolder));
+  const { uid, gid, mode } = lstatSync(verified);
+  chownSync(share, uid, gid);
+  chmodSync(share, mode);
+  await run('sync', ['--file-system', share, ...bricks]);
+}
+
+export const finishShareRestore = (share: string): Promise<void> => remove(stagingOf(share));
+
+async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<void> {
+  // With --ignore-zeros, tar reads its input to the end, where the checksum is verified.
+  const options = ['--extract', '--file=-', '--numeric-owner', '--same-permissions', '--ignore-zeros', '--warning=none'];
+  const tar = spawn('tar', options, { cwd: folder, stdio: ['pipe', 'ignore', 'pipe'], env: { PATH: process.env['PATH'] } });
+  const [failure, stderr] = await Promise.all([
+    pipeline(archive, tar.stdin).catch((error: unknown) => error),
+    text(tar.stderr),
+    once(tar, 'close'),
+  ]);
+  if (failure instanceof RegentError) throw failure;
+  if (failure !== undefined || tar.exitCode !== 0)
+    throw new RegentError('REGENT_RESTORE_FAILED', `cannot write the files to the share: ${stderr.split('\n', 1).join().slice(-300)}`, {
+      cause: failure,
+      next: 'Check its free space, and repeat the command.',
+    });
+}
+
+function moveEntries(from: string, to: string): void {
+  for (const name of entriesOf(from)) {
+    const target = inside(to, name);
+    requireVacant(target);
+    if (existsSync(target)) rmdirSync(target);
+    renameSync(inside(from, name), target);
+  }
+}
+
+/** File names need not be UTF-8. */
+const entriesOf = (folder: string): readonly Buffer[] => readdirSync(folder, 'buffer').filter((name) => name.toString() !== ownFolder);
+const inside = (folder: string, name: Buffer): Buffer => Buffer.concat([Buffer.from(`${folder}/`), name]);
+
+function requireVacant(path: Buffer): void {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found !== undefined && !(found.isDirectory() && readdirSync(path).length === 0)) throw occupied(path.toString());
+}
+
+function occupied(path: string): RegentError {
+  return new RegentError('REGENT_CLUSTER_EXISTS', `the share already has data: "${path}"`, {
+    next: 'A restore overwrites nothing. Move the data away, or use an empty share.',
+  });
+}
+
+/** Unlike Node's, this removal handles paths of any length. */
+async function remove(folder: string): Promise<void> {
+  await run('rm', ['-rf', '--one-file-system', '--', folder]);
+}

@@ -1,0 +1,56 @@
+/** Copies a cluster's secrets out of the infra etcd and back. */
+import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { storeFailure } from '../store/failure.ts';
+import { readKeyFile } from '../store/key-file.ts';
+import { openSecret, sealSecret } from '../store/secrets.ts';
+import { formatKey, requireStoreFormat } from '../store/store-format.ts';
+
+export interface SecretStore {
+  readonly servers: EtcdServers;
+  readonly clusterName: string;
+  readonly keyFile: string;
+}
+
+type Secrets = Readonly<Record<string, string>>;
+
+export async function exportSecrets(store: SecretStore): Promise<Secrets> {
+  return decrypt(store, await listKeys(store));
+}
+
+/**
+ * Adds the missing secrets. Those that survived stay, so that a token that was revoked after the backup does not return.
+ *
+ * @throws {RegentError} `REGENT_CLUSTER_EXISTS` if a daemon is active; `REGENT_KEY_FILE` if another cluster has that name
+ */
+export async function importSecrets(store: SecretStore, secrets: Secrets): Promise<void> {
+  const { servers, clusterName, keyFile } = store;
+  const existing = decrypt(store, await listKeys(store));
+  const key = readKeyFile(keyFile);
+  const puts = Object.entries(secrets)
+    .filter(([name]) => !Object.hasOwn(existing, name))
+    .map(([name, secret]) => ({ put: `/regent/${clusterName}/secrets/${name}`, value: sealSecret(key, secret, { clusterName, name }) }));
+  const absent = [`/regent/${clusterName}/daemon`, ...puts.map(({ put }) => put)].map((path) => ({ key: path, absent: true as const }));
+  const isWritten = await createEtcdJsonClient(servers)
+    .transaction(absent, puts)
+    .catch((error: unknown) => Promise.reject(storeFailure(servers, error)));
+  if (!isWritten)
+    throw new RegentError('REGENT_CLUSTER_EXISTS', `a daemon of the cluster ${clusterName} is running`, {
+      next: 'Stop the cluster, or restore under another name with --from and --name.',
+    });
+}
+
+async function listKeys({ servers, clusterName }: SecretStore): Promise<readonly KeyValue[]> {
+  const { keys } = await createEtcdJsonClient(servers)
+    .list(`/regent/${clusterName}/`)
+    .catch((error: unknown) => Promise.reject(storeFailure(servers, error)));
+  requireStoreFormat(keys.find(({ key }) => key === formatKey(clusterName)));
+  return keys;
+}
+
+function decrypt({ clusterName, keyFile }: SecretStore, keys: readonly KeyValue[]): Secrets {
+  const prefix = `/regent/${clusterName}/secrets/`;
+  const sealing = readKeyFile(keyFile);
+  const stored = keys.filter(({ key }) => key.startsWith(prefix)).map(({ key, value }) => ({ name: key.slice(prefix.length), value }));
+  return Object.fromEntries(stored.map(({ name, value }) => [name, openSecret(sealing, value, { clusterName, name })]));
+}

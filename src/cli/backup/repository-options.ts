@@ -1,0 +1,32 @@
+/** Reads --repository and its credentials. */
+import { homedir } from 'node:os';
+import { resolve } from 'node:path';
+import { checkAccess, parseVariables, s3Variables, type RepositoryAccess } from '../../adapters/backup/access.ts';
+import { readSettingFile } from '../../adapters/setting-files.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { pathOrUrl } from '../../domain/settings/values.ts';
+
+/** A shell does not expand the tilde in `--option=~/path`. */
+export const absolutePath = (path: string): string => resolve(path.replace(/^~(?=\/|$)/, homedir));
+
+/** `undefined` without --repository. */
+export function givenRepository(options: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
+  const { repository, passwordFile, credentialsFile } = options as Readonly<Record<string, string | undefined>>;
+  if (repository === undefined) {
+    if ((passwordFile ?? credentialsFile) !== undefined) throw new UsageError('--password-file and --credentials-file need --repository');
+    return undefined;
+  }
+  const file = passwordFile ?? environment['RESTIC_PASSWORD_FILE'];
+  const password = file === undefined ? environment['RESTIC_PASSWORD'] : readSettingFile(absolutePath(file), '--password-file');
+  if (password === undefined)
+    throw new UsageError('--repository needs a password', { next: 'Pass --password-file FILE, or set RESTIC_PASSWORD.' });
+  const inherited = (repository.startsWith('s3:') ? s3Variables : []).filter((name) => environment[name] !== undefined);
+  return checkAccess({
+    location: repository !== '' && pathOrUrl().isPath?.(repository) === true ? absolutePath(repository) : repository,
+    password: password.trim(),
+    variables:
+      credentialsFile === undefined
+        ? Object.fromEntries(inherited.map((name) => [name, environment[name] ?? '']))
+        : parseVariables(readSettingFile(absolutePath(credentialsFile), '--credentials-file')),
+  });
+}

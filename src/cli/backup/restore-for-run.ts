@@ -1,0 +1,62 @@
+/** Restores a backup for `regent run`: the share, the secrets in the infra etcd, and a folder with the configuration. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { finishShareRestore, requireEmptyShare } from '../../adapters/backup/restore-share.ts';
+import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { readSettings, settingSpecs } from '../../domain/settings.ts';
+import type { Output } from '../output.ts';
+import { sourcesOf } from '../settings-sources.ts';
+import { describeBackup } from './format.ts';
+import { hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything */
+export async function restoreForRun(job: RestoreJob, share: string, folder: string, options: Options, output: Output): Promise<void> {
+  const { name, backup, manifest } = job;
+  requireEmptyShare(share, backup.id);
+  if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');
+  const { values, files } = relocateSettings(job, folder, output);
+  const document = override({ ...values, name, 'key-file': join(folder, 'key') }, options);
+  const settings = readSettings([{ place: (flag) => `the restored setting ${flag}`, values: document }]);
+  const { infraEtcd, keyFile } = settings;
+  if (infraEtcd === undefined || keyFile === undefined)
+    throw new UsageError('the restored settings need infra-etcd and key-file', { next: "Pass your site's settings with --config FILE." });
+
+  const config = join(folder, 'regent.yaml');
+  const yaml = Buffer.from(stringify(document));
+  files.set(keyFile, Buffer.from(manifest.keyFile, 'base64'));
+  for (const [path, content] of [...files, [config, yaml] as const])
+    if (existsSync(path) && !hasContent(path, content))
+      throw new RegentError('REGENT_CLUSTER_EXISTS', `${path} already exists with other content`, {
+        next: 'A restore overwrites nothing. Move the file away, or use another --config-dir.',
+      });
+  for (const [path, content] of files) if (!existsSync(path)) writePrivateFile(path, content);
+  await importSecrets({ servers: infraEtcdFrom(infraEtcd, settings), clusterName: name, keyFile }, manifest.secrets);
+  await restoreFiles(job, share, output);
+  // The configuration comes last, so that no daemon starts with it too early.
+  writePrivateFile(config, yaml);
+  await finishShareRestore(share);
+  if (output.json) output.out(`${JSON.stringify({ name, backup, config })}\n`);
+  else output.out(`Restored ${describeBackup(backup)}. Start the daemon and the gateway with --config ${config}.\n`);
+}
+
+function override(restored: Readonly<Record<string, string>>, options: Options): Readonly<Record<string, string>> {
+  const sources = sourcesOf(options, process.env);
+  const flags = settingSpecs.map(({ flag }) => flag);
+  const unset = typeof options['unset'] === 'string' ? options['unset'].split(',') : [];
+  const unknown = unset.find((flag) => !flags.includes(flag));
+  if (unknown !== undefined) throw new UsageError(`--unset: unknown setting "${unknown}"`);
+  const isDropped = (flag: string): boolean =>
+    flag !== 'name' && flag !== 'key-file' && (options['reset'] === true || unset.includes(flag));
+  return Object.fromEntries(
+    flags.flatMap((flag) => {
+      const value =
+        sources.findLast(({ values }) => values[flag] !== undefined)?.values[flag] ?? (isDropped(flag) ? undefined : restored[flag]);
+      return value === undefined ? [] : [[flag, value]];
+    }),
+  );
+}

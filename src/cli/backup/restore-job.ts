@@ -1,0 +1,87 @@
+/** The steps of a restore that do not depend on the kind of deployment. */
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { RepositoryAccess } from '../../adapters/backup/access.ts';
+import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
+import type { Manifest } from '../../adapters/backup/manifest.ts';
+import type { BackupRepository } from '../../adapters/backup/repository.ts';
+import { restoreShare } from '../../adapters/backup/restore-share.ts';
+import type { Backup } from '../../domain/backups.ts';
+import { Progress, type Output } from '../output.ts';
+import { formatSize } from './format.ts';
+
+export interface RestoreJob {
+  /** Of the restored cluster. */
+  readonly name: string;
+  readonly access: RepositoryAccess;
+  readonly repository: BackupRepository;
+  readonly backup: Backup;
+  readonly manifest: Manifest;
+}
+
+export interface RestoredSettings {
+  readonly values: Record<string, string>;
+  /** The files to write, by path. */
+  readonly files: Map<string, Buffer>;
+}
+
+/**
+ * Adapts the backup's settings to this machine, and writes nothing. A named file keeps its path if it is there unchanged; otherwise its copy
+ * goes into `folder`. If the backup came from the configured repository, that setting follows the location and credentials used now.
+ */
+export function relocateSettings(
+  { manifest, access }: Pick<RestoreJob, 'manifest' | 'access'>,
+  folder: string,
+  output: Output,
+): RestoredSettings {
+  const values = { ...manifest.settings };
+  const contents = new Map(Object.entries(manifest.settingFiles).map(([flag, base64]) => [flag, Buffer.from(base64, 'base64')]));
+  if (values['backup-repository'] === manifest.repository) {
+    values['backup-repository'] = access.location;
+    contents.set('backup-password-file', Buffer.from(`${access.password}\n`));
+    const lines = Object.entries(access.variables).map(([name, value]) =>
+      value.includes("'") ? `${name}="${value}"\n` : `${name}='${value}'\n`,
+    );
+    if (lines.length > 0 || 'backup-credentials-file' in values) contents.set('backup-credentials-file', Buffer.from(lines.join('')));
+  }
+  const files = new Map<string, Buffer>();
+  for (const flag of fileFlags) {
+    const [path, content] = [values[flag], contents.get(flag)];
+    // Files under /run and in the state folders of other clusters do not last.
+    if (content === undefined || (path !== undefined && !/^\/(run|var\/lib\/regent)\//.test(path) && hasContent(path, content))) continue;
+    values[flag] = join(folder, flag);
+    files.set(join(folder, flag), content);
+    if (!output.quiet && !output.json) output.err(`regent: ${flag} is now ${join(folder, flag)}\n`);
+  }
+  return { values, files };
+}
+
+export const hasContent = (path: string, content: Buffer): boolean => isFile(path) && readFileSync(path).equals(content);
+
+/** Replaces the file atomically. */
+export function writePrivateFile(path: string, content: Buffer | string): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
+  renameSync(`${path}.new`, path);
+}
+
+export function restoreFiles(
+  { repository, backup, manifest }: RestoreJob,
+  share: string,
+  output: Output,
+  bricks?: readonly string[],
+): Promise<void> {
+  const progress = new Progress(output);
+  async function* archive(): AsyncGenerator<Buffer> {
+    let bytes = 0;
+    let shownPercent = 0;
+    for await (const chunk of repository.readArchive(backup, manifest)) {
+      bytes += chunk.length;
+      const percent = Math.floor((100 * bytes) / backup.bytes);
+      if (percent > shownPercent) progress.detail(`${percent} % of ${formatSize(backup.bytes)}`);
+      shownPercent = percent;
+      yield chunk;
+    }
+  }
+  return progress.phase('files and etcd snapshot', () => restoreShare(share, backup.id, archive, bricks));
+}

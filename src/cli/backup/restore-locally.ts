@@ -1,0 +1,121 @@
+/** Restores a backup as a local cluster. No daemon starts until the files, the etcd snapshot and the secrets are in place. */
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { finishShareRestore } from '../../adapters/backup/restore-share.ts';
+import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { hint, nameHints } from '../../domain/hint.ts';
+import { parseInspect } from '../../domain/settings.ts';
+import { agentFolders } from '../../local/agent-mounts.ts';
+import { brickOf, bricksOf } from '../../local/bricks.ts';
+import { readRig, rigPaths, type RigDescription } from '../../local/description.ts';
+import { withLock } from '../../local/lock.ts';
+import { isPortFree } from '../../local/preconditions.ts';
+import { savedSpecs, writeSavedSettings, type SettingValues } from '../../local/saved-settings.ts';
+import { labUrl } from '../addresses.ts';
+import { keyPath } from '../cluster-files.ts';
+import { mergeSettings } from '../merge-settings.ts';
+import type { Output } from '../output.ts';
+import { sourcesOf } from '../settings-sources.ts';
+import { startCluster } from '../start-cluster.ts';
+import { describeBackup } from './format.ts';
+import { relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
+import { readRestoreRecord, restoreRecordPath, type RestoreRecord } from './restore-record.ts';
+import { unfinishedRestore } from './start-checks.ts';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** The settings of `run` that describe the site's own Mesos, network and storage. */
+const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
+
+/** @throws {RegentError} `REGENT_CLUSTER_EXISTS` or `REGENT_RESTORE_UNFINISHED`, before anything is changed */
+export async function restoreLocally(job: RestoreJob, options: Options, output: Output): Promise<void> {
+  try {
+    await withLock(`the restore of ${job.name}`, 0, () => restoreAndStart(job, options, output));
+  } catch (error) {
+    // The name may come from the backup, and a hint without it would address another cluster.
+    if (error instanceof RegentError && error.next !== undefined) Object.assign(error, { next: nameHints(error.next, job.name) });
+    throw error;
+  }
+}
+
+async function restoreAndStart(job: RestoreJob, options: Options, output: Output): Promise<void> {
+  const { name, backup } = job;
+  const step = nextStep(job);
+  if (step === 'data') await writeStateFolder(job, options, output);
+  else output.err('regent: an earlier attempt has restored the data; starting the cluster\n');
+  const beforeDaemon = (rig: RigDescription): Promise<void> => restoreData(job, rig, step, output);
+  const { settings, status, token } = await startCluster(options, output, { beforeDaemon });
+  rmSync(restoreRecordPath(name), { force: true });
+  if (status.etcdRestore?.snapshot === null)
+    throw new RegentError('REGENT_BACKUP_DAMAGED', `the files are restored, but etcd is empty: ${status.etcdRestore.skipped.join('; ')}`);
+  const jupyterUrl = `${labUrl(settings)}?token=${token}`;
+  if (output.json) output.out(`${JSON.stringify({ name, backup, jupyterUrl, token })}\n`);
+  else output.out(`\nRestored ${describeBackup(backup)}.\n\nJupyter    ${jupyterUrl}\n\nCheck it with ${hint('verify', name)}.\n`);
+}
+
+function nextStep({ name, backup }: RestoreJob): RestoreRecord['step'] {
+  const record = readRestoreRecord(name);
+  if (record?.backupId === backup.id) return record.step;
+  if (record !== null && record.step !== 'start') throw unfinishedRestore(name, record.backupId);
+  const { state } = rigPaths(name);
+  if (readRig(name) === null && !(existsSync(state) && hasFiles(state, `${restoreRecordPath(name)}.new`))) return 'data';
+  throw new RegentError('REGENT_CLUSTER_EXISTS', `the cluster ${name} already has data on this machine`, {
+    next: `Restore beside it with --from ${backup.cluster} --name NEW, or delete it first with ${hint('down --purge', name)}.`,
+  });
+}
+
+/** A purge leaves empty folders if disks are mounted on them. */
+function hasFiles(folder: string, ignored: string): boolean {
+  return readdirSync(folder, { withFileTypes: true }).some((entry) => {
+    const path = join(folder, entry.name);
+    return entry.isDirectory() ? hasFiles(path, ignored) : path !== ignored;
+  });
+}
+
+function recordStep({ name, backup }: RestoreJob, step: RestoreRecord['step']): void {
+  writePrivateFile(restoreRecordPath(name), JSON.stringify({ backupId: backup.id, step } satisfies RestoreRecord));
+}
+
+async function writeStateFolder(job: RestoreJob, options: Options, output: Output): Promise<void> {
+  const { name, manifest } = job;
+  const paths = rigPaths(name);
+  const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
+  const settings = await usableHere(values, job, output);
+  // Rejects invalid options while nothing is written yet.
+  mergeSettings(sourcesOf(options, process.env), options, { saved: settings, running: {} });
+  files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));
+  for (const [file, base64] of Object.entries(manifest.tlsFiles)) files.set(join(paths.state, 'tls', file), Buffer.from(base64, 'base64'));
+  mkdirSync(dirname(paths.state), { recursive: true });
+  recordStep(job, 'data');
+  for (const [path, content] of files) writePrivateFile(path, content);
+  writeSavedSettings(paths, { settings, addresses: manifest.addresses, imageInputs: {} });
+}
+
+async function usableHere(values: SettingValues, { manifest }: RestoreJob, output: Output): Promise<SettingValues> {
+  const usable: Record<string, string> = {};
+  for (const { flag, placeholder } of savedSpecs) {
+    const value = values[flag];
+    if (value === undefined || (manifest.deployment === 'run' && siteFlags.test(flag))) continue;
+    const address = placeholder === 'ADDRESS:PORT' ? parseInspect(value)?.address : undefined;
+    const isMissing =
+      address === undefined ? ['image', 'calico-bin'].includes(flag) && !existsSync(value) : !(await isPortFree(address, 0));
+    if (isMissing) output.err(`regent: warning: dropping the setting ${flag}, because this machine does not have ${value}\n`);
+    else usable[flag] = value;
+  }
+  return usable;
+}
+
+async function restoreData(job: RestoreJob, rig: RigDescription, step: RestoreRecord['step'], output: Output): Promise<void> {
+  const [agent] = rig.agents;
+  if (step === 'start' || agent === undefined) return;
+  const { share } = agentFolders(rig, agent);
+  if (step === 'data') {
+    await importSecrets({ servers: rig.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
+    const bricks = bricksOf(rig).map((each) => brickOf(rig, each));
+    await restoreFiles(job, share, output, bricks);
+    recordStep(job, 'cleanup');
+  }
+  await finishShareRestore(share);
+  recordStep(job, 'start');
+}

@@ -1,0 +1,41 @@
+import type { RepositoryAccess } from '../../adapters/backup/access.ts';
+import { BackupRepository } from '../../adapters/backup/repository.ts';
+import { createBackup, listBackups } from '../../api/routes/backups.ts';
+import { describeBackup, formatSize, formatTime } from '../backup/format.ts';
+import { givenRepository } from '../backup/repository-options.ts';
+import { findCluster } from '../find-cluster.ts';
+import { Progress, table, type Output } from '../output.ts';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** Longer than the daemon waits for the repository. */
+const listTimeoutMs = 90_000;
+
+export async function backup([action]: readonly string[], options: Options, output: Output): Promise<number> {
+  await (action === 'list' ? list : create)(givenRepository(options, process.env), options, output);
+  return 0;
+}
+
+async function create(repository: RepositoryAccess | undefined, options: Options, output: Output): Promise<void> {
+  const { api } = await findCluster(options);
+  const progress = new Progress(output);
+  await progress.phase('backup', () =>
+    api.stream(createBackup, repository === undefined ? {} : { repository }, ({ bytes, backup: saved }) => {
+      if (saved === undefined) return progress.detail(`${formatSize(bytes)} read`);
+      progress.end();
+      for (const warning of saved.warnings) output.err(`regent: warning: ${warning}\n`);
+      output.out(output.json ? `${JSON.stringify(saved)}\n` : `Saved ${describeBackup(saved)}.\n`);
+    }),
+  );
+}
+
+/** A given repository is read directly, because its cluster may be gone. */
+async function list(repository: RepositoryAccess | undefined, options: Options, output: Output): Promise<void> {
+  const { backups } =
+    repository === undefined
+      ? await (await findCluster(options)).api.call(listBackups, undefined, { timeoutMs: listTimeoutMs })
+      : { backups: await new BackupRepository(repository).list() };
+  const rows = backups.map(({ id, cluster, clusterId, atMs, bytes }) => [id, formatTime(atMs), formatSize(bytes), cluster, clusterId]);
+  if (output.json) output.out(`${JSON.stringify({ backups })}\n`);
+  else output.out(rows.length === 0 ? 'No backups.\n' : `${table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID'], ...rows])}\n`);
+}

@@ -1,0 +1,45 @@
+import { configuredAccess } from '../../adapters/backup/access.ts';
+import { BackupRepository } from '../../adapters/backup/repository.ts';
+import { chooseBackup } from '../../domain/backups.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { describeBackup } from '../backup/format.ts';
+import { absolutePath, givenRepository } from '../backup/repository-options.ts';
+import { restoreForRun } from '../backup/restore-for-run.ts';
+import { restoreLocally } from '../backup/restore-locally.ts';
+import { readRestoreRecord } from '../backup/restore-record.ts';
+import { requireRoot } from '../cluster-files.ts';
+import { sayWhenInterrupted } from '../interrupted.ts';
+import { namedOutput } from '../named-output.ts';
+import type { Output } from '../output.ts';
+import { sourcesOf } from '../settings-sources.ts';
+
+export async function restore([wanted]: readonly string[], options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
+  const { from, share, configDir } = options as Readonly<Record<string, string | undefined>>;
+  if ((share === undefined) !== (configDir === undefined) || share === '' || configDir === '')
+    throw new UsageError('--share and --config-dir each need a folder', {
+      next: 'Give both to restore for `run`, or neither for a local cluster.',
+    });
+  const sources = sourcesOf(options, process.env);
+  const given = readSettings(sources);
+  const givenName = sources.some(({ values }) => values['name'] !== undefined) ? given.name : undefined;
+  const access = givenRepository(options, process.env) ?? configuredAccess(given);
+  requireRoot();
+
+  const repository = new BackupRepository(access);
+  const backups = await repository.list();
+  const isById = wanted !== undefined && wanted !== 'latest';
+  const chosen = chooseBackup(backups, from ?? (isById ? undefined : givenName), wanted);
+  const name = givenName ?? chosen.cluster;
+  // An interrupted restore keeps its backup, even if a newer one has appeared.
+  const resumedId = isById || share !== undefined ? undefined : readRestoreRecord(name)?.backupId;
+  const backup = backups.find(({ id, cluster }) => id === resumedId && cluster === chosen.cluster) ?? chosen;
+  const job = { name, access, repository, backup, manifest: await repository.readManifest(backup) };
+
+  if (!output.quiet && !output.json) output.err(`regent: restoring ${describeBackup(backup)}\n`);
+  sayWhenInterrupted(output.err, 'Repeat the command to continue.');
+  if (share !== undefined && configDir !== undefined)
+    await restoreForRun(job, absolutePath(share), absolutePath(configDir), options, output);
+  else await restoreLocally(job, { ...options, name }, await namedOutput(output, { name }, process.env));
+  return 0;
+}

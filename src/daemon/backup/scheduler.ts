@@ -1,0 +1,120 @@
+/** Runs scheduled and requested backups one at a time, and records their results. */
+import { nextBackupMs, type Backup, type BackupResult, type BackupStatus } from '../../domain/backups.ts';
+import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
+import { Queues } from '../../domain/queues.ts';
+
+export type BackupHistory = Pick<BackupStatus, 'lastSuccess' | 'lastFailure'>;
+export type BackupJob = (signal: AbortSignal) => Promise<BackupResult>;
+
+export interface SchedulerOptions extends Pick<BackupStatus, 'repository' | 'intervalMs'> {
+  readonly scheduledJob: BackupJob;
+  /** This cluster's latest backup in the configured repository. */
+  readonly findLatest: (signal: AbortSignal) => Promise<Backup | null>;
+  readonly loadHistory: () => Promise<BackupHistory>;
+  readonly saveHistory: (history: BackupHistory) => Promise<void>;
+  readonly isHealthy: () => boolean;
+  readonly report: ReportEvent;
+}
+
+/** A backup that is due waits for a start or a repair to finish, but a degraded cluster is still backed up. */
+const healthWaitMs = 180_000;
+const healthCheckMs = 2_000;
+/** Timers overflow after 24 days, and stand still while the host is suspended. */
+const longestTimerMs = 3_600_000;
+
+export class BackupScheduler {
+  readonly #options: SchedulerOptions;
+  readonly #queue = new Queues();
+  readonly #stopping = new AbortController();
+  #history: BackupHistory = { lastSuccess: null, lastFailure: null };
+  #isActive = false;
+  #isRunning = false;
+  #nextAtMs: number | null = null;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+  }
+
+  status(): BackupStatus {
+    const { repository, intervalMs } = this.#options;
+    return { repository, intervalMs, nextAtMs: this.#nextAtMs, isRunning: this.#isRunning, ...this.#history };
+  }
+
+  /** Call it when this daemon becomes active. The repository decides what is due; if it is unreachable, a backup reports that. */
+  start(): Promise<void> {
+    const { loadHistory, findLatest, repository } = this.#options;
+    this.#isActive = true;
+    return this.#queue.add('', async () => {
+      this.#history = await loadHistory().catch(() => this.#history);
+      const latest = repository === null ? null : await findLatest(this.#stopping.signal).catch(() => null);
+      if (latest !== null && latest.atMs > (this.#history.lastSuccess?.atMs ?? 0))
+        this.#history = { ...this.#history, lastSuccess: latest };
+      this.#plan(latest);
+    });
+  }
+
+  /** @throws {RegentError} `REGENT_NOT_NOW` on a daemon that is not active, or the job's error */
+  async request(repository: string, job: BackupJob, signal: AbortSignal): Promise<BackupResult> {
+    if (!this.#isActive) throw new RegentError('REGENT_NOT_NOW', 'this daemon is not the active one', { next: 'Run `./regent status`.' });
+    return this.#queue.add('', () => this.#run(repository, job, AbortSignal.any([signal, this.#stopping.signal]), false));
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort(new RegentError('REGENT_BACKUP_INCOMPLETE', 'the daemon stopped during the backup', { next: 'Try again.' }));
+    clearTimeout(this.#timer);
+    await this.#queue.ended();
+  }
+
+  #plan(last: Backup | 'failed' | null): void {
+    if (this.#options.intervalMs === null) return;
+    this.#nextAtMs = nextBackupMs(this.#options.intervalMs, Date.now(), last);
+    this.#wakeIn(this.#nextAtMs - Date.now());
+  }
+
+  #wakeIn(delayMs: number): void {
+    clearTimeout(this.#timer);
+    if (this.#stopping.signal.aborted) return;
+    this.#timer = setTimeout(() => void this.#queue.add('', () => this.#runIfDue()), Math.max(0, Math.min(delayMs, longestTimerMs)));
+  }
+
+  async #runIfDue(): Promise<void> {
+    const { repository, scheduledJob, isHealthy } = this.#options;
+    if (repository === null || this.#nextAtMs === null) return;
+    const overdueMs = Date.now() - this.#nextAtMs;
+    if (overdueMs < 0) return this.#wakeIn(-overdueMs);
+    if (overdueMs < healthWaitMs && !isHealthy()) return this.#wakeIn(healthCheckMs);
+    await this.#run(repository, scheduledJob, this.#stopping.signal, true).catch(() => this.#plan('failed'));
+  }
+
+  async #run(repository: string, job: BackupJob, signal: AbortSignal, isScheduled: boolean): Promise<BackupResult> {
+    const { report } = this.#options;
+    signal.throwIfAborted();
+    this.#isRunning = true;
+    report(createEvent('backup.started', { repository, isScheduled }));
+    try {
+      const { warnings, ...backup } = await job(signal);
+      report(createEvent('backup.completed', { repository, id: backup.id, bytes: backup.bytes }));
+      if (warnings.length > 0) report(createEvent('backup.warning', { id: backup.id, reasons: warnings }));
+      if (repository === this.#options.repository) this.#plan(backup);
+      await this.#record({ lastSuccess: backup });
+      return { ...backup, warnings };
+    } catch (error) {
+      if (signal.aborted) report(createEvent('backup.cancelled', { repository }));
+      signal.throwIfAborted();
+      report(createEvent('backup.failed', { repository, reason: wordsOf(error) }));
+      const code = error instanceof RegentError ? error.code : 'REGENT_UNEXPECTED';
+      await this.#record({ lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
+      throw error;
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #record(change: Partial<BackupHistory>): Promise<void> {
+    this.#history = { ...this.#history, ...change };
+    // The history only informs the status, so an unavailable store does not fail the backup.
+    await this.#options.saveHistory(this.#history).catch(() => undefined);
+  }
+}

@@ -1,0 +1,79 @@
+/** One backup of the daemon's cluster. The daemon relays the files from a container, which never sees the repository's credentials. */
+import type { AnyMachineSnapshot } from 'xstate';
+import type { RepositoryAccess } from '../../adapters/backup/access.ts';
+import { clusterIdOf, readHostFiles } from '../../adapters/backup/host-files.ts';
+import type { ClusterState } from '../../adapters/backup/manifest.ts';
+import { archiveFromNode } from '../../adapters/backup/node-archive.ts';
+import { BackupRepository, type ArchiveSource } from '../../adapters/backup/repository.ts';
+import { exportSecrets } from '../../adapters/backup/stored-secrets.ts';
+import type { SshOptions } from '../../adapters/ssh/connection.ts';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import { snapshotKey } from '../../adapters/store/key-file.ts';
+import { isSameCluster, type Backup, type BackupResult, type ClusterIdentity } from '../../domain/backups.ts';
+import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import type { ContainerContext } from '../../machines/container/context.ts';
+import type { DaemonContext } from '../context.ts';
+import { historySecret } from './history.ts';
+
+const identityOf = ({ settings }: DaemonContext): ClusterIdentity => ({ cluster: settings.name, clusterId: clusterIdOf(settings.keyFile) });
+
+export const listRepository = (access: RepositoryAccess, signal: AbortSignal): Promise<readonly Backup[]> =>
+  new BackupRepository(access, signal).list();
+
+export async function findLatest(daemon: DaemonContext, access: RepositoryAccess, signal: AbortSignal): Promise<Backup | null> {
+  const identity = identityOf(daemon);
+  return (await listRepository(access, signal)).find((backup) => isSameCluster(backup, identity)) ?? null;
+}
+
+/** Backups expire in the configured repository only. */
+export async function takeBackup(
+  daemon: DaemonContext,
+  access: RepositoryAccess,
+  signal: AbortSignal,
+  onProgress: (bytes: number) => void = () => undefined,
+): Promise<BackupResult> {
+  const { settings } = daemon;
+  const warnings = new Set<string>();
+  const warn = (message: string): void => void warnings.add(message);
+  const archive: ArchiveSource = async function* (stopping) {
+    let bytes = 0;
+    for await (const chunk of archiveFromNode(chooseSource(daemon), snapshotKey(settings.keyFile), stopping, warn)) {
+      onProgress((bytes += chunk.length));
+      yield chunk;
+    }
+  };
+  const repository = new BackupRepository(access, signal);
+  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn));
+  try {
+    const ids = await repository.expire(backup, access.location === settings.backupRepository ? String(settings.backupKeep) : 'all');
+    if (ids.length > 0) daemon.emit(createEvent('backup.expired', { ids }));
+  } catch (error) {
+    warn(`cannot delete old backups: ${wordsOf(error)}`);
+  }
+  return { ...backup, warnings: [...warnings] };
+}
+
+async function readState(daemon: DaemonContext, warn: (message: string) => void): Promise<ClusterState> {
+  const { settings } = daemon;
+  const servers = infraEtcdFrom(settings.infraEtcd, settings);
+  const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
+  return {
+    ...readHostFiles({ ...settings, nodes: daemon.status().size }, warn),
+    secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret)),
+  };
+}
+
+/** Prefers a follower, to spare the kernels. The choice is random, so that one broken container cannot fail every retry. */
+function chooseSource(daemon: DaemonContext): SshOptions {
+  const { containers } = daemon.status();
+  const followers = containers.filter(({ etcdMember }) => etcdMember === 'follower');
+  const chosen = followers[Math.floor(Math.random() * followers.length)] ?? containers.find(({ etcdMember }) => etcdMember === 'leader');
+  const fingerprint = Object.values(daemon.actor.getSnapshot().children)
+    .map((child) => (child?.getSnapshot() as AnyMachineSnapshot | undefined)?.context as Partial<ContainerContext> | undefined)
+    .find((context) => context?.address === chosen?.address && context?.containerId === chosen?.containerId)?.hostKeyFingerprint;
+  if (chosen?.address == null || fingerprint == null)
+    throw new RegentError('REGENT_NOT_NOW', 'no container is ready to be backed up', { next: 'Run `./regent status`.' });
+  const privateKeys = daemon.authority.daemonKeys.map(({ privateKey }) => privateKey);
+  return { host: chosen.address, port: 22, username: 'root', privateKeys, fingerprint };
+}

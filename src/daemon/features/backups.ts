@@ -1,0 +1,40 @@
+import { checkAccess, configuredAccess, requirePasswordFile } from '../../adapters/backup/access.ts';
+import { createBackup, listBackups } from '../../api/routes/backups.ts';
+import { durationMs } from '../../domain/settings/units.ts';
+import { isOperational } from '../../domain/status.ts';
+import { historyIn } from '../backup/history.ts';
+import { BackupScheduler, type BackupJob } from '../backup/scheduler.ts';
+import type { Feature } from '../context.ts';
+
+const progressEveryMs = 1_000;
+
+/** A daemon that takes no backups never loads this code. */
+const load = () => import('../backup/take-backup.ts');
+
+export const backups: Feature = (daemon) => {
+  const { settings, api } = daemon;
+  if (settings.backupRepository !== undefined) requirePasswordFile(settings);
+  const scheduler = new BackupScheduler({
+    repository: settings.backupRepository ?? null,
+    intervalMs: settings.backupRepository === undefined ? null : durationMs(settings.backupInterval),
+    scheduledJob: async (signal) => (await load()).takeBackup(daemon, configuredAccess(settings), signal),
+    findLatest: async (signal) => (await load()).findLatest(daemon, configuredAccess(settings), signal),
+    ...historyIn(daemon.store),
+    isHealthy: () => isOperational(daemon.status()),
+    report: (event) => daemon.emit(event),
+  });
+  daemon.extendStatus(() => ({ backup: scheduler.status() }));
+  daemon.onActive(() => void scheduler.start());
+  daemon.onStop(() => scheduler.stop());
+
+  api.handle(listBackups, async (_, { signal }) => ({ backups: await (await load()).listRepository(configuredAccess(settings), signal) }));
+
+  api.stream(createBackup, async ({ repository }, { signal, send }) => {
+    const access = repository === undefined ? configuredAccess(settings) : checkAccess(repository);
+    let bytes = 0;
+    const job: BackupJob = async (stopping) => (await load()).takeBackup(daemon, access, stopping, (read) => (bytes = read));
+    const progress = setInterval(() => send({ bytes }), progressEveryMs);
+    const backup = await scheduler.request(access.location, job, signal).finally(() => clearInterval(progress));
+    send({ bytes, backup });
+  });
+};

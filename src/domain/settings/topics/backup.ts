@@ -1,0 +1,32 @@
+import { locationForms, parseLocation } from '../../backup-location.ts';
+import { setting, topic, type ValueKind } from '../spec.ts';
+import { duration, orWord, path, pathOrUrl, wholeNumber, withAliases } from '../values.ts';
+
+const dayMs = 86_400_000;
+const commands = ['up', 'run'] as const;
+
+const location: ValueKind<string> = {
+  ...pathOrUrl(),
+  allowed: locationForms,
+  read: (text) => (text !== '' && (pathOrUrl().isPath?.(text) === true || parseLocation(text) !== null) ? text : null),
+};
+
+const interval = withAliases(orWord('off', duration(60_000, 366 * dayMs)), { hourly: '1h', daily: '1d', weekly: '1w' });
+
+const count = wholeNumber(1, 10_000);
+// At least a day, so that `6m`, meant as months, is refused.
+const age = duration(dayMs, 36_600 * dayMs);
+const retention = orWord<'all', number | string>('all', {
+  placeholder: 'N|DURATION',
+  allowed: 'a count from 1 to 10000, or an age of at least a day, such as 30d',
+  read: (text) => count.read(text) ?? age.read(text),
+  schema: { anyOf: [count.schema, age.schema] },
+});
+
+export const backupSettings = topic('Backup:', [
+  setting('backupRepository', location, { help: 'restic repository for backups', commands }),
+  setting('backupPasswordFile', path(), { help: "the repository's password (mode 0600)", commands }),
+  setting('backupCredentialsFile', path(), { help: 'S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)', commands }),
+  setting('backupInterval', interval, { help: 'time between scheduled backups, at least a minute', fallback: '1d', commands }),
+  setting('backupKeep', retention, { help: 'backups to keep', fallback: 14, commands }),
+]);
