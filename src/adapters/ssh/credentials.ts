@@ -26,6 +26,8 @@ export interface NodeFile {
 export interface Credentials {
   /** Installs all files. `followUp` is a command that runs afterwards, in the same session. */
   install(node: Node, signal: AbortSignal, followUp?: string): Promise<void>;
+  /** Installs all files, after any work that is under way for the container. */
+  reinstall(node: Node, signal: AbortSignal): Promise<void>;
   /** Reinstalls files that are due or were modified; resolves to whether any was modified. Does nothing before the first installation. */
   repair(node: Node, signal: AbortSignal): Promise<boolean>;
   /** Installs what a new name, a new authority or the certificates' age requires. Does nothing before the first installation. */
@@ -94,6 +96,7 @@ export function createCredentials(
 
   return {
     install,
+    reinstall: (node, signal) => queues.add(nodeKey(node), () => install(node, signal)),
 
     repair: (node, signal) =>
       queues.add(nodeKey(node), async () => {

@@ -4,13 +4,18 @@ import type { Node } from '../../ports/node-shell.ts';
 import type { NodeFile } from './credentials.ts';
 
 export interface JupyterOptions {
-  /** Token of Jupyter's REST API and pages. */
+  /** Token of Jupyter's REST API and pages. Read at each use, because it can be rotated. */
   readonly jupyterToken: string;
+  /** A deposed daemon's token may be revoked, so it must not install it. Default: active. */
+  readonly isActive?: () => boolean;
   /** The same in all containers, so that a browser's session survives a failover. */
   readonly cookieSecret: string;
   /** Other origins whose pages may use Jupyter. Default: none. */
   readonly allowedOrigins?: readonly string[];
 }
+
+/** Served by regent_standby.py. */
+export const controlSocket = '/run/regent/jupyter/control';
 
 export const jupyterFiles = {
   cookieSecret: '/etc/regent/jupyter_cookie_secret',

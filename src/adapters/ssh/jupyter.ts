@@ -1,19 +1,16 @@
 /** Starts, stops and probes a container's Jupyter. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { request } from 'undici';
-import { jupyterPort } from '../../domain/exposure.ts';
 import { lastWords, type Death } from '../../domain/last-words.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import type { Credentials } from './credentials.ts';
-import type { JupyterOptions } from './jupyter-config.ts';
+import { controlSocket } from './jupyter-config.ts';
+import type { LoginCheck } from './jupyter-token.ts';
 import { lastLine, printable } from './output.ts';
 import type { ConnectionPool } from './pool.ts';
 import { script } from './scripts.ts';
 
 type JupyterCommands = Pick<NodeShell, 'startJupyter' | 'stopJupyter' | 'lookAtJupyter' | 'explainJupyter'>;
 
-/** Served by regent_standby.py. */
-const controlSocket = '/run/regent/jupyter/control';
 /** A loaded Jupyter replies within milliseconds; one that is still loading does not. */
 const controlTimeoutMs = 500;
 const pollEveryMs = 25;
@@ -41,14 +38,14 @@ export async function stopJupyter(pool: ConnectionPool, node: Node, signal: Abor
   if (reply !== 'ended') await pool.run(node, 'stopping Jupyter', script('stop-jupyter'), signal);
 }
 
-export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, options: JupyterOptions): JupyterCommands {
+export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, checkLogin: LoginCheck): JupyterCommands {
   return {
     async startJupyter(node, signal) {
       let startedMs = Number.NEGATIVE_INFINITY;
       for (;;) {
         const reply = await control(pool, node, 'serve', signal);
         if (reply !== null && reply !== '') {
-          const status = await httpStatus(node.address, options.jupyterToken);
+          const status = await checkLogin(node, signal);
           if (status === 200) return;
           // A Jupyter that loaded a corrupt configuration never recovers.
           if ((await credentials.repair(node, signal)) || status !== null || reply !== 'serving') await stopJupyter(pool, node, signal);
@@ -66,7 +63,7 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
     stopJupyter: (node, signal) => stopJupyter(pool, node, signal),
 
     async lookAtJupyter(node, signal) {
-      if ((await httpStatus(node.address, options.jupyterToken)) === 200) return 'answers';
+      if ((await checkLogin(node, signal)) === 200) return 'answers';
       if ((await jupyterMode(pool, node, signal)) === 'warm') return 'down';
       const status = await pool.run(node, 'checking Jupyter', script('jupyter-service', 'status'), signal);
       return status.startsWith('down:') ? 'down' : 'silent';
@@ -81,22 +78,6 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
       return { isStorage: false, words: printable(lastWords(log.join('\n'), parseDeath(exit)), 400) };
     },
   };
-}
-
-/** `null` if there is no response. Avoids /api/status, which queries the kernels and fails while one starts or exits. */
-async function httpStatus(address: string, token: string): Promise<number | null> {
-  try {
-    const { statusCode, body } = await request(`http://${address}:${jupyterPort}/api/me`, {
-      headers: { authorization: `token ${token}` },
-      headersTimeout: 2_000,
-      bodyTimeout: 2_000,
-      signal: AbortSignal.timeout(2_500),
-    });
-    await body.dump();
-    return statusCode;
-  } catch {
-    return null;
-  }
 }
 
 function parseDeath(line: string): Death | null {

@@ -4,6 +4,7 @@ import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { etcdMemberCommands } from './etcd-member.ts';
 import { healthCommands, type HealthOptions } from './health.ts';
 import { jupyterConfigFiles, type JupyterOptions } from './jupyter-config.ts';
+import { tokenCommands, type TokenCommands } from './jupyter-token.ts';
 import { jupyterCommands, jupyterMode } from './jupyter.ts';
 import { ConnectionPool } from './pool.ts';
 import { watchReports } from './reports.ts';
@@ -14,14 +15,16 @@ export interface NodeShellOptions extends TrustOptions, CredentialOptions, Jupyt
   readonly port?: number;
 }
 
-export function createNodeShell(options: NodeShellOptions): NodeShell {
+export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands {
   const pool = new ConnectionPool(options.authority, options.port);
   const trust = createTrust(options);
   const credentials = createCredentials(pool, trust, options, (node) => jupyterConfigFiles(node, options));
+  const { checkLogin, ...tokens } = tokenCommands(pool, credentials, options);
 
   return {
     ...etcdMemberCommands(pool, options.snapshotKey),
-    ...jupyterCommands(pool, credentials, options),
+    ...jupyterCommands(pool, credentials, checkLogin),
+    ...tokens,
     ...healthCommands(pool, credentials, options),
 
     async provision(node, { expectedFingerprint, keepsJupyter }, signal) {
@@ -34,6 +37,8 @@ export function createNodeShell(options: NodeShellOptions): NodeShell {
     async renewCertificates(node, fingerprint, signal) {
       await pool.pin(node, fingerprint, signal);
       await credentials.renewCertificates(node, signal);
+      // During a pause, nothing else would complete an interrupted token rotation.
+      await checkLogin(node, signal);
     },
 
     async writeHosts(node, table, signal) {

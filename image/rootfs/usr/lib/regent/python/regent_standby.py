@@ -5,6 +5,7 @@ address as well, which takes milliseconds. Only the daemon asks, over SSH; a Jup
 One line a connection, answered with one line as soon as everything is built, however early it came:
   look   "warm", or "serving"
   serve  "serving", once the service address is open; else why it is not
+  reload "reloaded", once the token in the configuration file is the only valid one
   end    "ended": it ends with that word, and everything that it started ended before
 """
 
@@ -14,6 +15,7 @@ import re
 import select
 import socket
 import sys
+from contextlib import suppress
 
 import regent_sessions
 
@@ -65,13 +67,14 @@ def main():
     from jupyter_client import localinterfaces
     from jupyter_server import serverapp
     from jupyterlab.labapp import LabApp
-    from tornado.httpserver import HTTPServer
     from tornado.iostream import IOStream
     from tornado.netutil import bind_sockets
 
     import regent_atomic
     import regent_lab_state
+    import regent_login
     import regent_provisioner
+    import regent_readiness
     import regent_remount
     from regent_open_page import OpenPage
 
@@ -79,12 +82,14 @@ def main():
         _is_serving = False
 
         def init_httpserver(self):
-            self._http_server = HTTPServer(
+            self._http_server = regent_login.TrackingServer(
                 self.web_app, xheaders=self.trust_xheaders, max_body_size=self.max_body_size, max_buffer_size=self.max_buffer_size
             )
             self.io_loop.add_callback(self._stand_by)
 
         async def _stand_by(self):
+            regent_login.bind_cookies_to_token(self)
+            regent_readiness.install(self)
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
                 await self._ask_itself(path)
             self._page = OpenPage(self)
@@ -102,7 +107,9 @@ def main():
             reader, writer = await asyncio.open_connection(sock=ours)
             token = self.identity_provider.token
             writer.write(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: token {token}\r\nConnection: close\r\n\r\n".encode())
-            await reader.read()
+            # A token rotation closes this connection too.
+            with suppress(ConnectionError):
+                await reader.read()
             writer.close()
 
         async def _obey(self, reader, writer):
@@ -110,7 +117,10 @@ def main():
             asker = writer.get_extra_info("socket").fileno()
             if order == "end":
                 end(asker)
+            if order == "reload":
+                writer.write(b"reloaded\n" if regent_login.reload_token(self, self._http_server) else b"invalid configuration\n")
             if order == "serve" and is_awaited(asker):
+                regent_login.reload_token(self, self._http_server)
                 await self._page.reopen()
                 if is_awaited(asker):
                     writer.write(f"{self._serve()}\n".encode())

@@ -1,0 +1,70 @@
+/** Gives a running Jupyter the current token. */
+import { request } from 'undici';
+import { RegentError } from '../../domain/errors.ts';
+import { jupyterPort } from '../../domain/exposure.ts';
+import type { Node } from '../../ports/node-shell.ts';
+import type { Credentials } from './credentials.ts';
+import { controlSocket, type JupyterOptions } from './jupyter-config.ts';
+import type { ConnectionPool } from './pool.ts';
+
+/** Neither needs a `provision` by this daemon. */
+export interface TokenCommands {
+  /** False for the Jupyter of an earlier release. */
+  canReloadToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<boolean>;
+  /** Resolves once Jupyter has dropped any other token with its logins and connections, or if it is not running. */
+  applyToken(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
+}
+
+/** The HTTP status of a request with the current token; `null` if there is no response. Corrects a Jupyter that has another token. */
+export type LoginCheck = (node: Node, signal: AbortSignal) => Promise<number | null>;
+
+export function tokenCommands(
+  pool: ConnectionPool,
+  credentials: Credentials,
+  options: JupyterOptions,
+): TokenCommands & { readonly checkLogin: LoginCheck } {
+  const reload = async (node: Node, signal: AbortSignal): Promise<string | null> =>
+    (await pool.connection(node, signal)).ask(controlSocket, 'reload', signal);
+
+  /** Resolves to whether Jupyter confirmed. */
+  async function push(node: Node, signal: AbortSignal): Promise<boolean> {
+    if (options.isActive?.() === false) return false;
+    await credentials.reinstall(node, signal);
+    const reply = await reload(node, signal);
+    // A Jupyter whose control socket was deleted still serves.
+    return reply === 'reloaded' || (reply === null && (await httpStatus(node.address, options.jupyterToken)) !== 403);
+  }
+
+  return {
+    async canReloadToken(node, fingerprint, signal) {
+      await pool.pin(node, fingerprint, signal);
+      return (await reload(node, signal)) !== '';
+    },
+
+    async applyToken(node, fingerprint, signal) {
+      await pool.pin(node, fingerprint, signal);
+      if (!(await push(node, signal))) throw new RegentError('REGENT_NODE_FAILED', `Jupyter in ${node.taskId} did not load the token`);
+    },
+
+    async checkLogin(node, signal) {
+      const status = await httpStatus(node.address, options.jupyterToken);
+      return status === 403 && (await push(node, signal)) ? httpStatus(node.address, options.jupyterToken) : status;
+    },
+  };
+}
+
+/** `null` if there is no response. Avoids /api/status, which queries the kernels and fails while one starts or exits. */
+async function httpStatus(address: string, token: string): Promise<number | null> {
+  try {
+    const { statusCode, body } = await request(`http://${address}:${jupyterPort}/api/me`, {
+      headers: { authorization: `token ${token}` },
+      headersTimeout: 2_000,
+      bodyTimeout: 2_000,
+      signal: AbortSignal.timeout(2_500),
+    });
+    await body.dump();
+    return statusCode;
+  } catch {
+    return null;
+  }
+}
