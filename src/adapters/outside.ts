@@ -14,12 +14,15 @@ export class Outside {
   /**
    * @param listen `address:port`
    * @param certFile the certificate that the gateway has, where it speaks TLS: this one is trusted and no other, whatever names are in it
+   * @param options `rejectUnauthorized: false` suits a long-lived client that sends no secret, because the certificate is renewed
    */
-  constructor(listen: string, certFile?: string) {
+  constructor(listen: string, certFile?: string, { rejectUnauthorized = true } = {}) {
     this.url = `${certFile === undefined ? 'http' : 'https'}://${listen}`;
     this.socketUrl = this.url.replace('http', 'ws');
     const tls =
-      certFile === undefined ? null : { ca: readFileSync(certFile), allowPartialTrustChain: true, checkServerIdentity: () => undefined };
+      certFile === undefined
+        ? null
+        : { ca: readFileSync(certFile), rejectUnauthorized, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
     this.socketOptions = tls === null ? {} : { agent: new SocketAgent(tls) };
     this.#agent = new Agent(tls === null ? {} : { connect: tls });
   }

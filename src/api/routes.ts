@@ -2,6 +2,18 @@
 import type { AnyRoute } from './route.ts';
 import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
-import { rotateKeys } from './routes/keys.ts';
+import { rotateKeys, rotateTokens } from './routes/keys.ts';
+import { getMetrics, getReadiness } from './routes/monitoring.ts';
 
-export const routes: readonly AnyRoute[] = [getDescription, getStatus, sendOrder, tearDown, createBackup, listBackups, rotateKeys];
+export const routes: readonly AnyRoute[] = [
+  getDescription,
+  getStatus,
+  sendOrder,
+  tearDown,
+  createBackup,
+  listBackups,
+  rotateKeys,
+  rotateTokens,
+  getMetrics,
+  getReadiness,
+];

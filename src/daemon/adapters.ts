@@ -1,5 +1,4 @@
 /** Opens the daemon's connections to the infra etcd, Mesos and the containers, and loads its secrets. */
-import { randomBytes } from 'node:crypto';
 import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
 import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
@@ -11,20 +10,13 @@ import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { DaemonSettings } from './settings.ts';
+import { openTokens, type Secrets, type Tokens } from './tokens.ts';
 
 /** Mesos removes a framework, and its containers, that stays disconnected for longer. */
 const failoverTimeoutSeconds = 7 * 24 * 3600;
 
 /** With a standby, an early expiry costs little and a frozen daemon should be replaced soon. etcd grants no shorter lease. */
 const shortLeaseSeconds = 2;
-
-export interface Secrets {
-  jupyterToken: string;
-  cookieSecret: string;
-  inspectorToken: string;
-  /** `null` without `allow-control`. */
-  controlToken: string | null;
-}
 
 export interface Adapters {
   readonly store: ReturnType<typeof createClusterStore>;
@@ -34,7 +26,9 @@ export interface Adapters {
   /** The SSH certificate authorities. */
   readonly authority: Authority;
   readonly etcdAuthority: EtcdAuthority;
+  /** Changes with each rotation. */
   readonly secrets: Secrets;
+  readonly tokens: Tokens;
 }
 
 export async function openAdapters(settings: DaemonSettings, names: () => NameTable): Promise<Adapters> {
@@ -45,23 +39,22 @@ export async function openAdapters(settings: DaemonSettings, names: () => NameTa
     keyFile,
     ...(settings.standbys > 0 && { leaseTtlSeconds: shortLeaseSeconds }),
   });
-  const random = (): Promise<string> => Promise.resolve(randomBytes(32).toString('hex'));
-  const [authority, etcdAuthority, jupyterToken, cookieSecret, inspectorToken, controlToken] = await Promise.all([
+  const [authority, etcdAuthority, tokens] = await Promise.all([
     openAuthority(clusterName, store),
     openEtcdAuthority(clusterName, store),
-    store.secret('jupyter-token', random),
-    store.secret('jupyter-cookie', random),
-    store.secret('inspector-token', random),
-    settings.allowControl ? store.secret('control-token', random) : null,
+    openTokens(store, settings.allowControl),
   ]);
-  const secrets = { jupyterToken, cookieSecret, inspectorToken, controlToken };
+  const secrets = tokens.current;
   const shell = createNodeShell({
     clusterName,
     names,
     authority,
     etcdAuthority,
-    jupyterToken,
-    cookieSecret,
+    get jupyterToken() {
+      return secrets.jupyterToken;
+    },
+    cookieSecret: secrets.cookieSecret,
+    isActive: () => store.isInCharge(),
     snapshotKey: snapshotKey(keyFile),
     allowedOrigins: settings.allowOrigin ?? [],
     standby: settings.standby,
@@ -77,5 +70,5 @@ export async function openAdapters(settings: DaemonSettings, names: () => NameTa
       capabilities: [{ type: 'MULTI_ROLE' }, { type: 'PARTITION_AWARE' }, { type: 'RESERVATION_REFINEMENT' }],
     },
   });
-  return { store, shell, etcd: createEtcdCluster(etcdAuthority), scheduler, authority, etcdAuthority, secrets };
+  return { store, shell, etcd: createEtcdCluster(etcdAuthority), scheduler, authority, etcdAuthority, secrets, tokens };
 }

@@ -19,20 +19,22 @@ interface Hooks {
 }
 
 export function createClusterActor(settings: DaemonSettings, adapters: Adapters, hooks: Hooks): ClusterActor {
-  const { store, scheduler, etcd, shell, authority } = adapters;
+  const { store, scheduler, etcd, shell, authority, tokens } = adapters;
+  let isAnnounced = false;
   const need = { cpusMillis: Math.round(settings.cpus * 1000), memMillis: (settings.mem ?? memoryOnForeignMesosMib) * 1000 };
   const machine = composeCluster(
     {
       store: {
         ...store,
-        takeCharge: async (options) => {
-          await store.takeCharge(options);
-          hooks.onActive();
-        },
         load: async () => {
-          // The previous active daemon may have rotated the keys.
+          // The previous active daemon may have rotated the keys or the tokens.
           await authority.reload();
-          return store.load();
+          await tokens.reload();
+          // Only now, so that no listener opens with a revoked token.
+          if (!isAnnounced) hooks.onActive();
+          isAnnounced = true;
+          // The store restores the secrets that it last loaded, which would undo a concurrent rotation.
+          return tokens.exclusively(() => store.load());
         },
       },
       scheduler,

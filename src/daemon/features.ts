@@ -5,9 +5,12 @@ import { clusterRoutes } from './features/cluster-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
 import { keyRotation } from './features/key-rotation.ts';
+import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
+import { tlsRenewal } from './features/tls-renewal.ts';
+import { tokenRotation } from './features/token-rotation.ts';
 
-export const features: readonly Feature[] = [clusterRoutes, keyRotation, backups, gatewayProbe];
+export const features: readonly Feature[] = [clusterRoutes, keyRotation, backups, tokenRotation, tlsRenewal, monitoring, gatewayProbe];
 
 /** These start last, so that no client finds a route missing. */
 export const listeners: readonly Feature[] = [inspectorListener, socketListener];

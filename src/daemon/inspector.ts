@@ -13,6 +13,7 @@ import { createClusterFacts } from '../inspector/cluster-facts.ts';
 import type { ClusterFacts } from '../inspector/facts.ts';
 import { createGateways } from '../inspector/gateways.ts';
 import { eventSchemas } from '../machines/event-schemas.ts';
+import { TlsFiles } from '../serving/tls-files.ts';
 import type { Adapters } from './adapters.ts';
 import type { ClusterActor } from './cluster-logic.ts';
 import type { DaemonSettings } from './settings.ts';
@@ -20,12 +21,17 @@ import type { DaemonSettings } from './settings.ts';
 export interface Inspection {
   readonly inspector: ReturnType<typeof attachInspector>;
   readonly gateways: ReturnType<typeof createGateways>;
+  /** The inspector's certificate; `null` without TLS. */
+  readonly tls: TlsFiles | null;
   readonly facts: () => ClusterFacts;
 }
 
 export function createInspection(settings: DaemonSettings, adapters: Adapters, log: Logger, actor: () => ClusterActor): Inspection {
   const { authority, etcdAuthority } = adapters;
   const { jupyterToken, cookieSecret, inspectorToken, controlToken } = adapters.secrets;
+  const { tlsCert, tlsKey } = settings;
+  // A bad certificate must not keep a restarted daemon from repairing the cluster.
+  const tls = tlsCert === undefined || tlsKey === undefined ? null : new TlsFiles(tlsCert, tlsKey, { allowInvalid: true });
   const run = randomUUID();
   const gateways = createGateways(clock, () => inspector.factsChanged());
   const factsOf = createClusterFacts({
@@ -47,11 +53,10 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     rewrite: (text) => nameHints(text, settings.name),
     hostNames: settings.hostNames ?? [],
     ...(settings.standbys > 0 && settings.socket !== defaultSocketPath(settings.name) && { path: inspectorPath(settings.socket) }),
-    ...(settings.tlsCert !== undefined &&
-      settings.tlsKey !== undefined && { tls: { cert: readFileSync(settings.tlsCert), key: readFileSync(settings.tlsKey) } }),
+    ...(tls !== null && { tls: tls.pair }),
     routine: ['leaderWatch'],
     facts,
     onTrouble: (message, error) => log.warn({ err: error }, message),
   });
-  return { inspector, gateways, facts };
+  return { inspector, gateways, tls, facts };
 }

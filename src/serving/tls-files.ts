@@ -26,10 +26,16 @@ export class TlsFiles {
   readonly #paths: readonly [cert: string, key: string];
   #current: LoadedPair;
 
-  /** @throws if the files are unreadable or do not belong together */
-  constructor(certFile: string, keyFile: string) {
+  /** @throws if the files are unreadable, or invalid without `allowInvalid`; an invalid pair counts as expired */
+  constructor(certFile: string, keyFile: string, { allowInvalid = false } = {}) {
     this.#paths = [certFile, keyFile];
-    this.#current = load(this.#read());
+    const pair = this.#read();
+    try {
+      this.#current = load(pair);
+    } catch (error) {
+      if (!allowInvalid) throw error;
+      this.#current = { pair, startsMs: 0, expiresMs: 0 };
+    }
   }
 
   get pair(): TlsPair {

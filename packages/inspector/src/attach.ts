@@ -107,6 +107,7 @@ export function attachInspector({
         host,
         port,
         ...reached,
+        ...(tls !== undefined && { tls }),
         token,
         ...(control !== null && { control: { token: control.token, controls: await controlsFor(control.schemas) } }),
       });

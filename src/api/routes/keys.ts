@@ -1,4 +1,4 @@
-import { streamRoute } from '../route.ts';
+import { route, streamRoute } from '../route.ts';
 import * as s from '../schema.ts';
 
 export const rotateKeys = streamRoute({
@@ -7,4 +7,12 @@ export const rotateKeys = streamRoute({
   path: '/v1/rotate',
   summary: 'Rotate all SSH keys; an interrupted rotation continues with the next request',
   line: s.object({ sentence: s.string('A completed step') }),
+});
+
+export const rotateTokens = route({
+  id: 'rotateTokens',
+  method: 'POST',
+  path: '/v1/rotate-tokens',
+  summary: 'Replace the tokens of Jupyter and the inspector, and revoke all logins; completes even if the client disconnects',
+  response: s.object({ token: s.string("Jupyter's new token"), jupyterUrl: s.string(), inspectorUrl: s.nullable(s.string()) }),
 });

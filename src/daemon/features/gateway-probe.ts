@@ -3,5 +3,9 @@ import type { Feature } from '../context.ts';
 
 /** Probes the gateway as a client would, for the inspector. */
 export const gatewayProbe: Feature = ({ settings, gateways, onStop }) => {
-  onStop(lookOutside(new Outside(settings.listen, settings.tlsCert), (why) => gateways.seen(settings.listen, why)));
+  onStop(
+    lookOutside(new Outside(settings.listen, settings.tlsCert, { rejectUnauthorized: false }), (why) =>
+      gateways.seen(settings.listen, why),
+    ),
+  );
 };

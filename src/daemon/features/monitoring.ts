@@ -1,0 +1,33 @@
+/** Metrics and readiness. Neither does any work until it is requested. */
+import { probeGateway } from '../../adapters/readiness.ts';
+import { getMetrics, getReadiness } from '../../api/routes/monitoring.ts';
+import { metricsPorts } from '../../domain/metrics-ports.ts';
+import { unready } from '../../domain/readiness.ts';
+import { serveMetrics } from '../../serving/metrics-server.ts';
+import { sharedResult } from '../../serving/shared-result.ts';
+import type { Feature } from '../context.ts';
+import { startCounters } from '../metrics/counters.ts';
+
+const scrapeMaxAgeMs = 1_000;
+
+export const monitoring: Feature = (daemon) => {
+  const { settings, api, log } = daemon;
+  api.handle(getReadiness, async () => {
+    const readiness = await probeGateway(settings);
+    // The gateway sees only the consequence.
+    return !readiness.ready && daemon.status().state.includes('membership.quorumLost') ? unready('quorum_lost') : readiness;
+  });
+
+  const counters = startCounters(daemon);
+  let collect: (() => Promise<string>) | undefined;
+  const scrape = sharedResult(async () => {
+    collect ??= (await import('../metrics/collect.ts')).createCollector(daemon, counters);
+    return collect();
+  }, scrapeMaxAgeMs);
+  api.handle(getMetrics, scrape);
+
+  const ports = metricsPorts(settings.metrics, settings.standbys);
+  if (ports === null) return;
+  const onListenError = (reason: string): void => log.warn({ reason }, 'cannot serve metrics, retrying');
+  daemon.onStop(serveMetrics({ address: ports.address, ports: ports.daemons, scrape, onListenError }));
+};

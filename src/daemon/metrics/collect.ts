@@ -1,0 +1,111 @@
+/** The daemon's Prometheus metrics. Loaded at the first scrape. */
+import { EtcdClients } from '../../adapters/etcd/clients.ts';
+import { measureMember } from '../../adapters/etcd/measure.ts';
+import { healBacklog } from '../../adapters/heal-backlog.ts';
+import { etcdLimits } from '../../domain/etcd-limits.ts';
+import { catalog, eventCodes } from '../../domain/events/catalog.ts';
+import { isSubscribed } from '../../domain/status.ts';
+import { version } from '../../installation.ts';
+import { Scrape } from '../../serving/metrics-registry.ts';
+import { sharedResult } from '../../serving/shared-result.ts';
+import type { DaemonContext } from '../context.ts';
+import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
+import type { Counters } from './counters.ts';
+
+/** Below Prometheus' default scrape timeout, so that a hanging disk does not hide the other metrics. */
+const collectorTimeoutMs = 4_000;
+
+/** A standby reports only on itself and on the bricks of its host. */
+export function createCollector(daemon: DaemonContext, counters: Counters): () => Promise<string> {
+  const readNodes = storedNodesReader(daemon.settings);
+  const clients = new EtcdClients(daemon.etcdAuthority);
+  // Sharing a pending read keeps a hanging disk from filling Node's thread pool.
+  const bricks = (daemon.settings.storageBricks ?? []).map((brick) => ({ brick, read: sharedResult(() => healBacklog(brick), 0) }));
+
+  const attempt = <T>(collector: string, work: Promise<T>): Promise<T | null> =>
+    new Promise<T>((resolve, reject) => {
+      const timer = setTimeout(() => reject(new Error('timed out')), collectorTimeoutMs);
+      void work.then(resolve, reject).finally(() => clearTimeout(timer));
+    }).catch((error: unknown) => {
+      daemon.log.warn({ err: error, collector }, 'cannot collect metrics');
+      return null;
+    });
+
+  return async () => {
+    const isActive = daemon.store.isInCharge();
+    const [nodes, backlogs] = await Promise.all([
+      isActive ? attempt('etcd', readNodes()) : null,
+      Promise.all(bricks.map(async ({ brick, read }) => ({ brick, entries: await attempt('storage', read()) }))),
+    ]);
+    const scrape = new Scrape(daemon.settings.name);
+    scrape.gauge('regent_build_info', "Regent's version.", [[{ version }, 1]]);
+    scrape.gauge('regent_daemon_active', 'Whether this daemon holds the lease.', isActive);
+    scrape.gauge(
+      'regent_certificate_expiry_timestamp_seconds',
+      'Expiry of the TLS certificate in use.',
+      daemon.tls && daemon.tls.expiresMs / 1000,
+    );
+    scrape.counter('regent_failovers_total', 'Moves of Jupyter to another container, including planned ones.', counters.failovers);
+    scrape.counter(
+      'regent_events_total',
+      'Events by code.',
+      eventCodes.map((code) => [{ code, severity: catalog[code].severity }, counters.events.get(code) ?? 0]),
+    );
+    scrape.gauge(
+      'regent_storage_heal_pending_entries',
+      'Files and directories that a GlusterFS brick still has to copy to other replicas.',
+      backlogs.flatMap(({ brick, entries }) => (entries === null ? [] : [[{ brick }, entries]])),
+    );
+    scrape.gauge('regent_collector_success', 'Whether a group of metrics could be collected.', [
+      [{ collector: 'etcd' }, !isActive || nodes !== null],
+      [{ collector: 'storage' }, backlogs.every(({ entries }) => entries !== null)],
+    ]);
+    if (isActive) addCluster(scrape, daemon);
+    if (nodes !== null) await addEtcd(scrape, clients, nodes);
+    return scrape.text();
+  };
+}
+
+function addCluster(scrape: Scrape, daemon: DaemonContext): void {
+  const { whole, state, size, snapshots, backup } = daemon.status();
+  const { quotaMib } = etcdLimits(daemon.actor.getSnapshot().context.need.memMillis / 1000, daemon.settings.etcdQuota);
+  scrape.gauge('regent_cluster_healthy', 'Whether nothing is left to repair.', whole);
+  scrape.gauge('regent_cluster_paused', 'Whether repair and failover are suspended.', state.startsWith('paused'));
+  scrape.gauge('regent_cluster_size', 'The desired number of containers.', size);
+  scrape.gauge('regent_mesos_subscribed', 'Whether the daemon is subscribed to a Mesos master.', isSubscribed(state));
+  scrape.gauge('regent_etcd_quota_bytes', 'The size above which etcd refuses puts.', quotaMib * 1024 ** 2);
+  scrape.gauge(
+    'regent_etcd_snapshot_timestamp_seconds',
+    'Time of the newest etcd snapshot.',
+    snapshots[0] && Date.parse(snapshots[0].takenAt) / 1000,
+  );
+  scrape.gauge('regent_backup_interval_seconds', 'Interval of scheduled backups.', backup?.intervalMs && backup.intervalMs / 1000);
+  scrape.gauge(
+    'regent_backup_last_success_timestamp_seconds',
+    'Time of the last backup; 0 if there is none.',
+    (backup?.lastSuccess?.atMs ?? 0) / 1000,
+  );
+}
+
+async function addEtcd(scrape: Scrape, clients: EtcdClients, nodes: readonly StoredNode[]): Promise<void> {
+  const measured = await Promise.all(nodes.map(async (node) => ({ node, member: await measureMember(clients, node) })));
+  clients.close();
+  // A replaced container and its successor share a slot for a moment.
+  const members = [...new Map(measured.flatMap(({ node, member }) => (member === null ? [] : [[String(node.slot), member] as const])))];
+  scrape.gauge(
+    'regent_etcd_has_quorum',
+    'Whether etcd completes a linearizable read.',
+    measured.some(({ member }) => member?.hasQuorum),
+  );
+  scrape.gauge('regent_etcd_members_responding', 'etcd members that report their status.', members.length);
+  scrape.gauge(
+    'regent_etcd_used_bytes',
+    "A member's database without free pages.",
+    members.map(([slot, { usedBytes }]) => [{ slot }, usedBytes]),
+  );
+  scrape.gauge(
+    'regent_etcd_file_bytes',
+    "A member's database file.",
+    members.map(([slot, { fileBytes }]) => [{ slot }, fileBytes]),
+  );
+}

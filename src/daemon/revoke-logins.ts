@@ -1,0 +1,55 @@
+/**
+ * Rotates the tokens, and waits until the routed Jupyter has dropped the old one. The write to the store is the commit point: afterwards
+ * every daemon corrects a Jupyter that rejects the stored token, before it opens a route and at each health check.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { TokenCommands } from '../adapters/ssh/jupyter-token.ts';
+import { RegentError, wordsOf } from '../domain/errors.ts';
+import type { StoredNode } from './stored-nodes.ts';
+import type { Tokens } from './tokens.ts';
+
+export interface RevocationOptions {
+  readonly tokens: Pick<Tokens, 'rotate'>;
+  readonly shell: TokenCommands;
+  readonly readNodes: () => Promise<readonly StoredNode[]>;
+  readonly timeoutMs?: number;
+}
+
+const attemptMs = 5_000;
+const retryMs = 250;
+
+/** @throws {RegentError} `REGENT_OLDER_CONTAINERS` before any change; `REGENT_ROTATION_PENDING` after the commit */
+export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_000 }: RevocationOptions): Promise<void> {
+  const routed = (await readNodes()).find(({ isRouted }) => isRouted);
+  // An unresponsive container must not prevent the rotation.
+  if (routed !== undefined && !(await shell.canReloadToken(routed, routed.fingerprint, AbortSignal.timeout(attemptMs)).catch(() => true)))
+    throw new RegentError('REGENT_OLDER_CONTAINERS', 'cannot rotate the token: the node image is from an earlier release', {
+      next: 'Nothing was changed. Move the cluster to the current image, then repeat the command.',
+    });
+  await tokens.rotate();
+
+  const deadlineMs = performance.now() + timeoutMs;
+  const updated = new Set<string>();
+  const update = async (node: StoredNode): Promise<void> => {
+    try {
+      await shell.applyToken(node, node.fingerprint, AbortSignal.timeout(attemptMs));
+      updated.add(node.taskId);
+    } catch (error) {
+      // Any other Jupyter is corrected before it gets a route.
+      if (node.isRouted) throw error;
+    }
+  };
+  for (;;) {
+    try {
+      await Promise.all((await readNodes()).filter(({ taskId }) => !updated.has(taskId)).map(update));
+      return;
+    } catch (cause) {
+      if (performance.now() >= deadlineMs)
+        throw new RegentError('REGENT_ROTATION_PENDING', `the new token is stored, but Jupyter has not confirmed it: ${wordsOf(cause)}`, {
+          cause,
+          next: 'The old token may work until the daemon reaches Jupyter. Check `./regent status`, then repeat the command.',
+        });
+      await delay(retryMs);
+    }
+  }
+}
