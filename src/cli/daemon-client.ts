@@ -33,45 +33,6 @@ export async function giveOrder(socketPath: string, order: Order): Promise<void>
   if (!isTaken) throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next });
 }
 
-/**
- * Has the daemon renew its keys; `tell` is given a sentence after each step.
- *
- * @throws {RegentError} what the daemon said, or `REGENT_NO_DAEMON` where none answers or it ended meanwhile
- */
-export function rotate(socketPath: string, tell: (sentence: string) => void): Promise<void> {
-  const goOn = `Run ${hint('rotate', clusterOf(socketPath))} again: it goes on where it stopped.`;
-  return new Promise((resolve, reject) => {
-    const silent = (): void => reject(new RegentError('REGENT_NO_DAEMON', 'the daemon did not answer to the end', { next: goOn }));
-    const take = ({ sentence, done, error }: RotationLine): void => {
-      if (sentence !== undefined) tell(sentence);
-      if (done === true) resolve();
-      if (error !== undefined) reject(new RegentError(error.code, error.message, error.next === undefined ? {} : { next: error.next }));
-    };
-    const outgoing = request({ socketPath, method: 'POST', path: '/v1/rotate' }, (response) => {
-      if (response.statusCode === 404) reject(upgradeRequired(clusterOf(socketPath)));
-      let rest = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        const lines = (rest + chunk).split('\n');
-        rest = lines.pop() ?? '';
-        for (const line of lines) take(JSON.parse(line) as RotationLine);
-      });
-      // Both do nothing after an answer.
-      response.on('error', silent);
-      response.on('close', silent);
-    });
-    outgoing.on('error', silent);
-    outgoing.end();
-  });
-}
-
-/** One of them a line. */
-interface RotationLine {
-  readonly sentence?: string;
-  readonly done?: boolean;
-  readonly error?: { readonly code: `REGENT_${string}`; readonly message: string; readonly next?: string };
-}
-
 interface Answer {
   readonly status: number | undefined;
   readonly body: string;

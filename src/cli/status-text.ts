@@ -1,9 +1,8 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
+import { shortId } from '../domain/backups.ts';
 import { sayDecision } from '../domain/decisions.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
-import type { PartState } from '../local/part-states.ts';
-import { isDaemon } from '../local/services.ts';
 import { daysSince } from './commands/image.ts';
 import { table } from './output.ts';
 
@@ -19,8 +18,8 @@ export interface StatusReport {
   readonly url: string;
   readonly processes: readonly { readonly role: string; readonly pid: number | null }[];
   /** The embedded Mesos masters and ZooKeeper servers, with the roles that they report. */
-  readonly masters: readonly PartState[];
-  readonly zookeeper: readonly PartState[];
+  readonly masters: readonly Role[];
+  readonly zookeeper: readonly Role[];
   /** Build date of the node image; `null` if Docker does not report it. */
   readonly imageMade: Date | null;
   /** Problems of the host, which the daemon may not have noticed. */
@@ -35,8 +34,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
     // All other waits follow from a lost quorum.
     ...(status.state.includes('membership.quorumLost') && !verbose ? [quorumAdvice(status.name)] : status.waitingFor),
-    ...status.distrusted,
-    ...status.starved,
+    ...warningsOf(status),
   ];
   const [snapshot] = status.snapshots;
   const { heartbeatMs, electionMs, because } = status.electionTimes;
@@ -53,6 +51,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [containerTable(status, verbose)],
     [
       `Snapshot  ${snapshot === undefined ? 'none yet' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
+      ...backupLine(status),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
       ...(verbose ? [`Election  timeout ${electionMs} ms, heartbeat ${heartbeatMs} ms (${because})`] : []),
     ],
@@ -67,11 +66,24 @@ const quorumAdvice = (name: string): string =>
   `etcd has lost its quorum. If the missing containers cannot come back, run ${hint('recover', name)}: ` +
   'etcd writes that the survivors had not received are lost, and files are kept.';
 
+function warningsOf({ distrusted, starved, backup }: ClusterStatus): readonly string[] {
+  const failure = backup?.lastFailure;
+  const isBackupFailing = failure != null && failure.atMs > (backup?.lastSuccess?.atMs ?? 0);
+  return [...distrusted, ...starved, ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : [])];
+}
+
+function backupLine({ backup }: ClusterStatus): readonly string[] {
+  const last = backup?.lastSuccess;
+  if (last != null) return [`Backup    ${shortId(last)}, taken at ${new Date(last.atMs).toISOString()}`];
+  return backup?.repository == null ? [] : ['Backup    none yet'];
+}
+
 function healthOf({ status, processes, problems }: StatusReport): string {
   if (processes.some(({ role, pid }) => role === 'gateway' && pid === null)) return 'unavailable';
+  if (status.state.includes('membership.quorumLost')) return 'unavailable';
   if (status.state.startsWith('paused')) return 'paused';
   if (!status.whole) return status.exposure.container === null ? 'unavailable' : 'degraded';
-  return problems.length + status.distrusted.length + status.starved.length === 0 ? 'healthy' : 'serving, with problems';
+  return problems.length + warningsOf(status).length === 0 ? 'healthy' : 'serving, with problems';
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {
@@ -106,7 +118,7 @@ interface Role {
 
 function daemonRoles(processes: StatusReport['processes'], activePid: number): readonly Role[] {
   return processes
-    .filter(({ role }) => isDaemon(role))
+    .filter(({ role }) => role.startsWith('daemon'))
     .map(({ role, pid }) => ({ role, state: pid === null ? 'stopped' : pid === activePid ? 'active' : 'standby' }));
 }
 

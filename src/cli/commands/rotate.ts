@@ -1,24 +1,40 @@
-import { readCluster, socketPath } from '../cluster-files.ts';
-import { rotate as askDaemon } from '../daemon-client.ts';
-import { hint } from '../../domain/hint.ts';
+import { rotateKeys, rotateTokens } from '../../api/routes/keys.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { findCluster, type Cluster } from '../find-cluster.ts';
 import { sayWhenInterrupted } from '../interrupted.ts';
 import type { Output } from '../output.ts';
 
-/** What stays, because it is known to people or to programs that would have to be stopped. */
-const kept = 'Unchanged: the tokens of Jupyter and of the inspector, the key of login cookies, and the key file.';
+/** Longer than the daemon waits for Jupyter. */
+const tokenTimeoutMs = 90_000;
 
 export async function rotate(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const name = String(options['name']);
-  readCluster(name);
-  sayWhenInterrupted(output.err, `${hint('rotate', name)} goes on from here.`);
+  const cluster = await findCluster(options);
+  const [run, next] =
+    options['token'] === true
+      ? [replaceTokens, 'The old token may still be valid. Run `./regent rotate --token` again.']
+      : [replaceKeys, 'Run `./regent rotate` again to continue.'];
+  sayWhenInterrupted(output.err, next);
+  await run(cluster, output).catch((error: unknown) => {
+    throw error instanceof RegentError && error.code === 'REGENT_NO_DAEMON' ? new RegentError(error.code, error.message, { next }) : error;
+  });
+  return 0;
+}
+
+async function replaceKeys({ name, api }: Cluster, output: Output): Promise<void> {
   const startedMs = performance.now();
   const steps: string[] = [];
-  await askDaemon(socketPath(name), (sentence) => {
+  await api.stream(rotateKeys, undefined, ({ sentence }) => {
     steps.push(sentence);
     if (!output.quiet) output.err(`  ✓ ${sentence}\n`);
   });
   const tookMs = Math.round(performance.now() - startedMs);
   if (output.json) output.out(`${JSON.stringify({ name, steps, tookMs })}\n`);
-  else output.out(`The keys that containers and the daemon log in with are new. ${kept}\n`);
-  return 0;
+  else output.out('Rotated the SSH keys. To replace the tokens too, run `./regent rotate --token`.\n');
+}
+
+async function replaceTokens({ name, api }: Cluster, output: Output): Promise<void> {
+  const result = await api.call(rotateTokens, undefined, { timeoutMs: tokenTimeoutMs });
+  if (output.json) return output.out(`${JSON.stringify({ name, ...result })}\n`);
+  output.out(`Revoked the old tokens and all logins. Kernels and terminals keep running.\n\nJupyter    ${result.jupyterUrl}\n`);
+  if (result.inspectorUrl !== null) output.out(`Inspector  ${result.inspectorUrl}\n`);
 }

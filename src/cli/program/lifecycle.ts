@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withName, withSettings } from './options.ts';
+import { common, withCluster, withName, withSettings } from './options.ts';
 import { addServiceCommand } from './service.ts';
 
 export function addLifecycleCommands(program: Command, act: Act): void {
@@ -10,8 +10,9 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent up --nodes 3 --listen 127.0.0.1:8888')
     .action(act(async (_, options, output) => (await import('../commands/up.ts')).up(options, output)));
 
-  common(withName(program.command('status')))
+  common(withCluster(program.command('status')))
     .description('show health, URL, leader, containers and recent events')
+    .option('--check', 'only check whether users can work; exit with 1 if not')
     .option('--verbose', 'also show raw state paths, task ids and election timing')
     .option('--watch', 'refresh on every change until interrupted')
     .addHelpText('after', '\nExample:\n  ./regent status --json')

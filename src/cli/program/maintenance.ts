@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withName } from './options.ts';
+import { common, withCluster, withName } from './options.ts';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
@@ -37,8 +37,9 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent rebalance')
     .action(act(async (_, options, output) => (await import('../commands/orders.ts')).rebalance(options, output)));
 
-  common(withName(program.command('rotate')))
-    .description('rotate all SSH keys without downtime')
+  common(withCluster(program.command('rotate')))
+    .description('rotate all SSH keys, or the tokens, without downtime')
+    .option('--token', 'replace the tokens of Jupyter and the inspector instead, and revoke all logins')
     .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
     .action(act(async (_, options, output) => (await import('../commands/rotate.ts')).rotate(options, output)));
 

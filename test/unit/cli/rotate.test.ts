@@ -1,58 +1,46 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { RegentError } from '../../../src/domain/errors.ts';
-import { rotate } from '../../../src/cli/daemon-client.ts';
+import { tryCommand, type CommandResult } from '../../../src/local/command.ts';
 
-/** What `rotate` tells, and how it ends, with a daemon that answers so. */
-async function rotated(answer: (response: ServerResponse) => void): Promise<{ readonly told: readonly string[]; readonly end: unknown }> {
-  const folder = mkdtempSync(join(tmpdir(), 'regent-rotate-'));
-  mkdirSync(join(folder, 'ops'));
-  const server = createServer((_, response) => answer(response)).listen(join(folder, 'ops/socket'));
-  await once(server, 'listening');
-  const told: string[] = [];
-  try {
-    const end = await rotate(join(folder, 'ops/socket'), (sentence) => told.push(sentence)).then(
-      () => 'done',
-      ({ code, message, next }: RegentError) => ({ code, message, next }),
-    );
-    return { told, end };
-  } finally {
-    server.close();
-    rmSync(folder, { recursive: true });
-  }
-}
-
+const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 const line = (value: object): string => `${JSON.stringify(value)}\n`;
 
-test('each step is told as it happens, and the end', async () => {
-  const { told, end } = await rotated((response) =>
-    response.end(line({ sentence: 'one' }) + line({ sentence: 'two' }) + line({ done: true })),
-  );
-  assert.deepEqual({ told, end }, { told: ['one', 'two'], end: 'done' });
+/** Runs `rotate` against a daemon that responds in this way. */
+async function rotate(respond: (response: ServerResponse) => unknown, ...flags: readonly string[]): Promise<CommandResult> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-rotate-'));
+  const socket = join(folder.path, 'socket');
+  await using server = createServer(({ url }, response) => {
+    if (url === '/v1/status') response.end(line({ name: 'ops', decisions: [] }));
+    else respond(response);
+  });
+  await once(server.listen(socket), 'listening');
+  return await tryCommand(process.execPath, [main, 'rotate', '--socket', socket, ...flags]);
+}
+
+test('each step is reported', async () => {
+  const { exitCode, stderr } = await rotate((response) => response.end([{ sentence: 'one' }, { sentence: 'two' }, { done: true }].map(line).join('')));
+  assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: '  ✓ one\n  ✓ two\n' });
 });
 
-test("the daemon's refusal is told with what to do", async () => {
-  const error = { code: 'REGENT_RENEWAL_STOPPED', message: 'a container is away', next: 'Run it again.' };
-  const { end } = await rotated((response) => response.end(line({ error })));
-  assert.deepEqual(end, error);
+test("the daemon's error is shown with its next step", async () => {
+  const error = { code: 'REGENT_RENEWAL_STOPPED', message: 'a container is unreachable', next: 'Try later.' };
+  const { exitCode, stderr } = await rotate((response) => response.end(line({ error })));
+  assert.equal(exitCode, 1);
+  assert.match(stderr, /a container is unreachable[^]*Try later/);
 });
 
-test('a daemon that ends in the middle is no success', async () => {
-  for (const leave of [
-    (response: ServerResponse): void => void response.end(line({ sentence: 'one' })),
-    (response: ServerResponse): void => void response.write(line({ sentence: 'one' }), () => response.destroy()),
-    (response: ServerResponse): void => void response.destroy(),
-  ]) {
-    const { end } = await rotated(leave);
-    assert.deepEqual(end, {
-      code: 'REGENT_NO_DAEMON',
-      message: 'the daemon did not answer to the end',
-      next: 'Run `./regent rotate --name ops` again: it goes on where it stopped.',
-    });
+test('a daemon that exits during a rotation fails the command', async () => {
+  for (const [{ exitCode, stderr }, advice] of [
+    [await rotate((response) => response.end(line({ sentence: 'one' }))), /again to continue/],
+    [await rotate((response) => response.write(line({ sentence: 'one' }), () => response.destroy())), /again to continue/],
+    [await rotate((response) => response.destroy(), '--token'), /old token may still be valid/],
+  ] as const) {
+    assert.equal(exitCode, 1);
+    assert.match(stderr, advice);
   }
 });

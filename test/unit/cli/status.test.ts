@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/cli/commands/status.ts';
+import { problemsOf } from '../../../src/cli/local-cluster/host-status.ts';
 import { statusText, type StatusReport } from '../../../src/cli/status-text.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
 
@@ -47,6 +47,19 @@ test('status opens with health, URL and leader', () => {
   assert.match(text({ whole: false, state: 'paused.holding' }), /ops: paused/);
   assert.match(text({ whole: false, leader: null, exposure: { epoch: 2, container: null } }), /ops: unavailable\n.*\nLeader +none/);
   assert.match(text({}, { processes: [{ role: 'gateway', pid: null }] }), /ops: unavailable/);
+});
+
+test('a lost quorum is unavailable even before the route is closed', () => {
+  assert.match(text({ whole: false, state: 'serving.membership.quorumLost' }), /ops: unavailable/);
+});
+
+test('a failed backup is a problem until a later one succeeds', () => {
+  const lastFailure = { atMs: 5_000, code: 'REGENT_BACKUP', message: 'disk full' };
+  const backup = { repository: '/backups', intervalMs: null, nextAtMs: null, isRunning: false, lastSuccess: null, lastFailure };
+  assert.match(text({ backup }), /with problems[^]*the last backup failed: disk full[^]*Backup +none yet/);
+  const lastSuccess = { id: 'abcdef0123', atMs: 9_000, bytes: 1, cluster: 'ops', clusterId: 'id' };
+  assert.match(text({ backup: { ...backup, lastSuccess } }), /ops: healthy[^]*Backup +abcdef01, taken at 1970-01-01T00:00:09/);
+  assert.doesNotMatch(text({}), /Backup/);
 });
 
 test('raw state paths appear only with --verbose', () => {

@@ -1,0 +1,42 @@
+/** `status --check`: exits with 1 if users cannot work. */
+import { probeGateway } from '../../adapters/readiness.ts';
+import { getReadiness } from '../../api/routes/monitoring.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { readinessTimeoutMs, type Readiness } from '../../domain/readiness.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { readCluster } from '../cluster-files.ts';
+import { selectCluster, type Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import type { Output } from '../output.ts';
+import { sourcesOf } from '../settings-sources.ts';
+
+export async function statusCheck(options: Options, output: Output): Promise<number> {
+  if (options['watch'] === true) throw new UsageError('--check cannot be combined with --watch');
+  const readiness = await askDaemon(options).catch((error: unknown) => {
+    // Users can work without a daemon, and with one of an earlier release.
+    const lacksDaemon = error instanceof RegentError && ['REGENT_NO_DAEMON', 'REGENT_OLDER_CONTAINERS'].includes(error.code);
+    const gateway = lacksDaemon ? configuredGateway(options) : null;
+    if (gateway === null) throw error;
+    return probeGateway(gateway);
+  });
+  if (output.json) output.out(`${JSON.stringify(readiness)}\n`);
+  else if (!readiness.ready) output.out(`not ready: ${readiness.message}. Run \`./regent status\` for details.\n`);
+  else if (!output.quiet) output.out('ready\n');
+  return readiness.ready ? 0 : 1;
+}
+
+async function askDaemon(options: Options): Promise<Readiness> {
+  const { api } = await findCluster(options);
+  return api.call(getReadiness, undefined, { timeoutMs: readinessTimeoutMs + 4_000 });
+}
+
+/** `null` if only the daemon knows the gateway's address. */
+function configuredGateway(options: Options): Parameters<typeof probeGateway>[0] | null {
+  const selection = selectCluster(options, process.env);
+  if (selection.kind === 'local') {
+    const { settings } = readCluster(selection.name);
+    return { listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'] };
+  }
+  const { config } = options;
+  return selection.kind === 'socket' && config !== undefined ? readSettings(sourcesOf({ config }, process.env)) : null;
+}

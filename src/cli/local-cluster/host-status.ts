@@ -1,0 +1,102 @@
+/** The status of a local cluster: the daemon's view, and what only its host can see. */
+import { statfsSync } from 'node:fs';
+import { createDockerEngine } from '../../adapters/docker/engine.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { createEtcdJsonClient } from '../../clients/etcd-json.ts';
+import type { RigDescription } from '../../local/description.ts';
+import { partStates } from '../../local/part-states.ts';
+import { daemonServices, serviceNames, servicePid } from '../../local/services.ts';
+import { storageProblems } from '../../local/storage-health.ts';
+import { servicesFolder } from '../../local/up.ts';
+import { readCluster, socketPath } from '../cluster-files.ts';
+import { readStatus } from '../daemon-client.ts';
+import { enginePings } from '../engine-pings.ts';
+import { labUrl } from '../addresses.ts';
+import type { Problem, StatusReport } from '../status-text.ts';
+import { hint } from '../../domain/hint.ts';
+import { daysSince, oldAfterDays } from '../commands/image.ts';
+
+/** Below this the shared storage refuses writes, and etcd and Docker are about to fail. */
+const littleSpaceMib = 2_048;
+
+export async function localStatus(name: string): Promise<StatusReport> {
+  const { rig, settings } = readCluster(name);
+  const services = servicesFolder(rig);
+  const status = await readStatus(socketPath(name));
+  if (status === null) throw await explainNoDaemon(rig, services);
+  const processes = serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) }));
+  const [isDockerUp, masters, zookeeper, imageMade, warnings] = await Promise.all([
+    enginePings(rig.dockerHost, pingMs),
+    partStates(rig, 'master'),
+    partStates(rig, 'zookeeper'),
+    createDockerEngine(rig.dockerHost, pingMs)
+      .imageMade(rig.image)
+      .catch(() => null),
+    storageProblems(rig),
+  ]);
+  return {
+    status,
+    url: labUrl({ listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'], hostNames: settings['host-names']?.split(',') }),
+    processes,
+    masters,
+    zookeeper,
+    imageMade,
+    problems: [
+      ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade),
+      ...(isDockerUp ? [] : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }]),
+      ...warnings.map((message) => ({ message })),
+    ],
+  };
+}
+
+export function problemsOf(
+  processes: StatusReport['processes'],
+  disk: { readonly path: string; readonly freeMib: number },
+  imageMade: Date | null = null,
+): readonly Problem[] {
+  const dead = processes.filter(({ pid }) => pid === null).map(({ role }) => role);
+  return [
+    ...(dead.length === 0
+      ? []
+      : [{ message: `not running: ${dead.join(', ')}`, fix: `Check \`./regent logs ${dead[0]}\`, then run \`./regent up\`.` }]),
+    ...(disk.freeMib >= littleSpaceMib
+      ? []
+      : [
+          {
+            message: `only ${disk.freeMib} MiB are free on the disk of ${disk.path}`,
+            fix: `Free up space: the shared storage needs ${littleSpaceMib} MiB.`,
+          },
+        ]),
+    ...(imageMade === null || daysSince(imageMade) < oldAfterDays
+      ? []
+      : [{ message: `the node image is ${daysSince(imageMade)} days old: \`./regent image --renew\` installs Debian's updates` }]),
+  ];
+}
+
+async function explainNoDaemon({ name, infraEtcd }: RigDescription, services: string): Promise<RegentError> {
+  const etcd = createEtcdJsonClient(infraEtcd, pingMs);
+  if (
+    !(await etcd.get('/regent').then(
+      () => true,
+      () => false,
+    ))
+  ) {
+    return new RegentError('REGENT_NO_DAEMON', `the daemon and the infra etcd of ${name} are not responding`, {
+      next: `Check ${hint('logs infra-etcd', name)}.`,
+    });
+  }
+  if (daemonServices(services).every((daemon) => servicePid(services, daemon) === null))
+    return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is not running`, {
+      next: `Run ${hint('up', name)} to start it, or check ${hint('logs daemon', name)}.`,
+    });
+  return new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is running but not responding`, {
+    next: `It may be starting or frozen. Try again, or check ${hint('logs daemon', name)}.`,
+  });
+}
+
+const pingMs = 2_000;
+
+function freeMibOf(path: string): number {
+  const { bavail, bsize } = statfsSync(path);
+  return Math.floor((bavail * bsize) / 1_048_576);
+}
