@@ -7,6 +7,7 @@ import { publicKeyOf } from '../protocols/signed-json.ts';
 import { serveMetrics } from '../serving/metrics-server.ts';
 import { TlsFiles } from '../serving/tls-files.ts';
 import { ExposureFollower } from './exposure-follower.ts';
+import { listenForHandover, prepareRetirement } from './handover.ts';
 import { findLocalCluster } from './local-cluster.ts';
 import { Proxy } from './proxy.ts';
 import { startRelay } from './relay.ts';
@@ -170,9 +171,9 @@ proxy.server.on('error', (error) => {
   process.stderr.write(`the gateway cannot listen at ${listen}: ${error.message}\n`);
   process.exit(3);
 });
-proxy.server.listen({ port, host: address, backlog }, () => {
+listenForHandover(proxy.server, { port, host: address, backlog }, process.env['GATEWAY_HANDOVER_FILE'], () => {
   log('listening', { listen });
-  if (signer === undefined) log(`this cluster does not sign its routes; upgrade it with ${hint('down', name)} and ${hint('up', name)}`);
+  if (signer === undefined) log(`this cluster does not sign its routes; run ${hint('upgrade', name)}`);
   follower.start();
 });
 if (relay !== null) startRelay({ ...relay, path: relayPath, log });
@@ -184,6 +185,8 @@ if (metrics !== null)
     onListenError: (error) => log('cannot serve metrics; retrying', { error }),
   });
 
+const retire = prepareRetirement(proxy.server);
+process.on('SIGUSR2', () => void retire().then(() => process.kill(process.pid, 'SIGTERM')));
 process.on('SIGTERM', () => {
   proxy.server.close();
   void follower.stop().then(() => process.exit(0));

@@ -54,7 +54,8 @@ export function problemsOf(
   disk: { readonly path: string; readonly freeMib: number },
   imageMade: Date | null = null,
 ): readonly Problem[] {
-  const dead = processes.filter(({ pid }) => pid === null).map(({ role }) => role);
+  // The spare gateway runs only during an upgrade.
+  const dead = processes.filter(({ role, pid }) => pid === null && role !== 'gateway-spare').map(({ role }) => role);
   return [
     ...(dead.length === 0
       ? []

@@ -23,7 +23,9 @@ async function rotate(respond: (response: ServerResponse) => unknown, ...flags: 
 }
 
 test('each step is reported', async () => {
-  const { exitCode, stderr } = await rotate((response) => response.end([{ sentence: 'one' }, { sentence: 'two' }, { done: true }].map(line).join('')));
+  const { exitCode, stderr } = await rotate((response) =>
+    response.end([{ sentence: 'one' }, { sentence: 'two' }, { done: true }].map(line).join('')),
+  );
   assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: '  ✓ one\n  ✓ two\n' });
 });
 
