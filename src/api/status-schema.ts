@@ -70,4 +70,5 @@ export const statusSchema = s.object<ClusterStatus>({
   inspector: s.nullable(s.string("The inspector's URL, without the token")),
   memoryBytes: s.integer("The daemon's resident memory"),
   pid: s.integer(),
+  version: s.optional(s.string("The daemon's version of Regent")),
 });

@@ -38,6 +38,6 @@ function configuredTimes(name: string): ClusterStatus['electionTimes'] {
 /** The error of a command that the running cluster is too old for. */
 export function upgradeRequired(name: string): RegentError {
   return new RegentError('REGENT_OLDER_CONTAINERS', `the cluster ${name} runs an earlier release, which does not support this command`, {
-    next: `Upgrade it with ${hint('down', name)}, then ${hint('up', name)}. Files, etcd keys and tokens are kept.`,
+    next: `Run ${hint('upgrade', name)}. Files, etcd keys and tokens are kept.`,
   });
 }

@@ -4,6 +4,7 @@ import { electionTimes } from '../domain/election-times.ts';
 import { starvedSentence } from '../domain/starvation.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { waitsOf } from '../inspector/waits.ts';
+import { version } from '../installation.ts';
 import type { DaemonContext } from './context.ts';
 import { labUrl } from './lab-url.ts';
 
@@ -42,6 +43,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     inspector: daemon.inspector.address(),
     memoryBytes: process.memoryUsage.rss(),
     pid: process.pid,
+    version,
     snapshots: snapshot.context.snapshots,
     isSnapshotting: (snapshot.children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
     isOnlyEtcdFull: facts.isOnlyEtcdFull ?? false,

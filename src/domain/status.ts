@@ -42,6 +42,8 @@ export interface ClusterStatus {
   readonly inspector: string | null;
   readonly memoryBytes: number;
   readonly pid: number;
+  /** The daemon's version of Regent. Absent in earlier releases. */
+  readonly version?: string;
 }
 
 export interface ContainerStatus {

@@ -1,0 +1,20 @@
+import type { ClusterStatus } from '../domain/status.ts';
+import { version as packageVersion } from '../installation.ts';
+
+export interface VersionReport {
+  /** What the cluster runs; `null` for a release that did not report it. For a local cluster, both versions end in a content hash. */
+  readonly version: string | null;
+  readonly commandVersion: string;
+  readonly text: string;
+}
+
+export async function versionReport(name: string, isLocal: boolean, status: ClusterStatus): Promise<VersionReport> {
+  const { version, commandVersion, upgradingTo } = isLocal
+    ? (await import('./local-cluster/versions.ts')).localVersions(name)
+    : { version: status.version ?? null, commandVersion: packageVersion, upgradingTo: null };
+  const shown = version ?? 'an earlier release';
+  if (upgradingTo !== null)
+    return { version, commandVersion, text: `${shown}, upgrading to ${upgradingTo} (if that was interrupted, run \`./regent upgrade\`)` };
+  const note = version === commandVersion ? '' : ` (this command is ${commandVersion}; \`./regent upgrade\` switches to it)`;
+  return { version, commandVersion, text: shown + note };
+}
