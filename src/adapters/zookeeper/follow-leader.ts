@@ -1,20 +1,8 @@
 /** Follows, in ZooKeeper, which Mesos master leads. */
-import { createConnection, type Socket } from 'node:net';
+import { ZooKeeperSession, type Answer } from '../../clients/zookeeper.ts';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { masterNodes } from '../../protocols/mesos/leading-master.ts';
-import {
-  closeRequest,
-  connectRequest,
-  digestRequest,
-  errors,
-  FrameDecoder,
-  FrameReader,
-  greetsWithinMs,
-  pathRequest,
-  pingRequest,
-  xids,
-  ZooKeeperWireError,
-} from '../../protocols/zookeeper/wire.ts';
+import { errors, greetsWithinMs, pathRequest, ZooKeeperWireError } from '../../protocols/zookeeper/wire.ts';
 
 export interface FollowOptions {
   /** `host:port`, tried in turn. */
@@ -47,7 +35,7 @@ export async function followLeader(options: FollowOptions, onLeader: (data: stri
     if (outcome.wasOpen) break;
   }
   throw new RegentError('REGENT_ZOOKEEPER', `ZooKeeper cannot be asked for the leading master: ${failures.join('; ')}`, {
-    next: 'Look whether those servers run and can be reached from here.',
+    next: 'Check that these servers are running and reachable from this host.',
   });
 }
 
@@ -62,45 +50,28 @@ function followOn(
   onLeader: (data: string | null) => void,
 ): Promise<Outcome> {
   return new Promise((resolve, reject) => {
-    const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(server) ?? [];
-    const socket: Socket = createConnection({ host, port: Number(port) });
-    const frames = new FrameDecoder();
-    let isConnected = false;
-    let hasEnded = false;
     let wasOpen = false;
-    let xid = 0;
     let looks = 0;
-    let silence: NodeJS.Timeout | undefined;
-    let pings: NodeJS.Timeout | undefined;
-    const answers = new Map<number, (error: number, body: FrameReader) => void>();
 
     const end = (why: string): void => {
-      if (hasEnded) return;
-      hasEnded = true;
-      clearTimeout(silence);
-      clearInterval(pings);
       signal.removeEventListener('abort', stop);
-      if (isConnected && socket.writable) socket.end(closeRequest((xid += 1)));
-      // A server that does not close its side is not waited for.
-      setTimeout(() => socket.destroy(), 100).unref();
-      answers.clear();
+      session.abandon();
       resolve({ why, wasOpen });
     };
     const stop = (): void => end('stopped');
-    const awaitAnswer = (ms: number): void => {
-      clearTimeout(silence);
-      silence = setTimeout(() => end(`nothing was heard for ${ms} ms`), ms);
-    };
-    const ask = (
-      operation: 'exists' | 'getData' | 'getChildren',
-      of: string,
-      watch: boolean,
-      answer: (error: number, body: FrameReader) => void,
-    ): void => {
-      xid += 1;
-      answers.set(xid, answer);
-      socket.write(pathRequest(xid, operation, of, watch));
-    };
+    const ask = (operation: 'exists' | 'getData' | 'getChildren', node: string, watch: boolean, answer: Answer): void =>
+      session.ask(
+        (xid) => pathRequest(xid, operation, node, watch),
+        (code, body) => {
+          try {
+            answer(code, body);
+          } catch (error) {
+            // The listener's own error is passed on unchanged.
+            if (!(error instanceof ZooKeeperWireError)) reject(error as Error);
+            end(wordsOf(error));
+          }
+        },
+      );
     const refused = (error: number): void =>
       end(error === errors.noAuth || error === errors.authFailed ? `it does not let us read ${path}` : `error ${error}`);
 
@@ -144,44 +115,12 @@ function followOn(
         onLeader(null);
       });
 
-    const receive = (body: FrameReader): void => {
-      if (!isConnected) {
-        body.int();
-        const sessionMs = body.int();
-        if (sessionMs <= 0) return end('it gave no session');
-        isConnected = true;
-        pings = setInterval(() => socket.write(pingRequest()), sessionMs / 3);
-        awaitAnswer(sessionMs);
-        if (credentials !== undefined) socket.write(digestRequest(credentials));
-        return look();
-      }
-      const id = body.int();
-      body.long();
-      const error = body.int();
-      if (id === xids.watch) return look();
-      if (id === xids.auth && error !== 0) return refused(errors.authFailed);
-      if (id < 0) return;
-      const answer = answers.get(id);
-      answers.delete(id);
-      answer?.(error, body);
-    };
-
+    const session = new ZooKeeperSession(
+      { servers: [server], path, ...(credentials !== undefined && { credentials }) },
+      timeoutMs,
+      { open: look, changed: look, lost: end, disconnected: end },
+      greetsWithinMs(timeoutMs, servers.length),
+    );
     signal.addEventListener('abort', stop, { once: true });
-    if (signal.aborted) return stop();
-    awaitAnswer(greetsWithinMs(timeoutMs, servers.length));
-    socket.on('connect', () => socket.write(connectRequest(timeoutMs)));
-    socket.on('data', (chunk: Buffer) => {
-      silence?.refresh();
-      try {
-        for (const body of frames.push(chunk)) if (!hasEnded) receive(new FrameReader(body));
-      } catch (error) {
-        socket.destroy();
-        // What the listener throws is not ZooKeeper's fault.
-        if (!(error instanceof ZooKeeperWireError)) reject(error as Error);
-        end(wordsOf(error));
-      }
-    });
-    socket.on('error', (error) => end(error.message));
-    socket.on('close', () => end('it closed the connection'));
   });
 }

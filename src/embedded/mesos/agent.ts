@@ -12,7 +12,7 @@ import { readOwn } from './credentials.ts';
 import { Election } from './election.ts';
 import { readFlags } from './flags.ts';
 import { log, maxBodyBytes, sendEmpty, sendJson, sendText, serve } from './http.ts';
-import { parseZooKeeper } from './zookeeper.ts';
+import { parseZooKeeper } from '../../clients/zookeeper.ts';
 
 const flags = readFlags(
   process.argv.slice(2),

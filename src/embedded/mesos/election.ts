@@ -2,7 +2,7 @@
 import type { Message } from '../../protocols/mesos/codec.ts';
 import { leadingNode, masterUrl } from '../../protocols/mesos/leading-master.ts';
 import { createRequest, errors, pathRequest, setDataRequest, type FrameReader } from '../../protocols/zookeeper/wire.ts';
-import { ZooKeeperSession, type ZooKeeperPlace } from './zookeeper.ts';
+import { ZooKeeperSession, type ZooKeeperPlace } from '../../clients/zookeeper.ts';
 
 /** Where the leading master keeps what the next one must know; the real ones keep the members of their replicated log there. */
 const stateNode = 'log_replicas';

@@ -24,7 +24,7 @@ import { mesosVersion } from './master/operator-view.ts';
 import { endpointOf } from './master/route.ts';
 import { answerScheduler } from './master/scheduler-api.ts';
 import { frameworks, metrics, roles, slaves, state, tasks } from './master/state-view.ts';
-import { parseZooKeeper } from './zookeeper.ts';
+import { parseZooKeeper } from '../../clients/zookeeper.ts';
 
 const given = readFlags(
   process.argv.slice(2),

@@ -1,6 +1,4 @@
-/**
- * A session with ZooKeeper, for masters that stand for election and agents that follow: kept over lost connections while servers keep it.
- */
+/** A ZooKeeper session. It reconnects for as long as the servers keep it alive. */
 import { createConnection, type Socket } from 'node:net';
 import {
   closeRequest,
@@ -13,9 +11,11 @@ import {
   xids,
   ZooKeeperWireError,
   type SessionKey,
-} from '../../protocols/zookeeper/wire.ts';
+} from '../protocols/zookeeper/wire.ts';
 
 const pauseMs = 250;
+/** Time for the close request of an abandoned session to be sent. */
+const flushMs = 100;
 /** So long a session that is to end looks for a server that hears of it. */
 const endsWithinMs = 6_000;
 /** A server that says nothing for so long may never confirm the end: it was starting when it took the connection, or it hangs. */
@@ -35,7 +35,7 @@ export function parseZooKeeper(url: string): ZooKeeperPlace {
   const [, credentials, hosts = '', path = ''] = /^zk:\/\/(?:([^@/]+)@)?([^@/]+)((?:\/[^/]+)+)\/?$/.exec(url) ?? [];
   const servers = hosts.split(',');
   if (!servers.every((server) => /^.+:\d+$/.test(server)))
-    throw new Error(`not an address of ZooKeeper: ${url} (zk://host:port,host:port/path is one)`);
+    throw new Error(`invalid ZooKeeper URL: ${url} (expected zk://host:port,host:port/path)`);
   return { servers, path, ...(credentials === undefined ? {} : { credentials }) };
 }
 
@@ -46,6 +46,8 @@ export interface SessionListener {
   changed(): void;
   /** The session is over, and what went with it. Nothing is told afterwards. */
   lost(why: string): void;
+  /** A connection failed or closed. The session reconnects unless the listener ends it. */
+  disconnected?(why: string): void;
 }
 
 export type Answer = (error: number, body: FrameReader) => void;
@@ -54,6 +56,7 @@ export class ZooKeeperSession {
   readonly #place: ZooKeeperPlace;
   readonly #listener: SessionListener;
   readonly #wantedMs: number;
+  readonly #handshakeMs: number;
   #key: SessionKey | undefined;
   #sessionMs = 0;
   /** Ends the session here, at the latest when the servers do. */
@@ -68,7 +71,13 @@ export class ZooKeeperSession {
   #ended: (() => void) | undefined;
 
   /** @param timeoutMs how long the session is to outlive its connection */
-  constructor(place: ZooKeeperPlace, timeoutMs: number, listener: SessionListener) {
+  constructor(
+    place: ZooKeeperPlace,
+    timeoutMs: number,
+    listener: SessionListener,
+    handshakeMs = greetsWithinMs(timeoutMs, place.servers.length),
+  ) {
+    this.#handshakeMs = handshakeMs;
     this.#place = place;
     this.#wantedMs = timeoutMs;
     this.#listener = listener;
@@ -105,6 +114,15 @@ export class ZooKeeperSession {
     });
   }
 
+  /** Ends a session that has no ephemeral nodes, without waiting for confirmation. */
+  abandon(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    clearTimeout(this.#expiry);
+    if (this.#isConnected) this.#sayEnd();
+    setTimeout(() => this.#socket?.destroy(), this.#isConnected ? flushMs : 0).unref();
+  }
+
   /** Whether there is nothing more to do for it. */
   get #isDone(): boolean {
     return this.#isOver && this.#ended === undefined;
@@ -122,7 +140,7 @@ export class ZooKeeperSession {
   #heardSince(askedMs: number): void {
     clearTimeout(this.#expiry);
     const leftMs = askedMs + this.#sessionMs - performance.now();
-    this.#expiry = setTimeout(() => this.#lose(`no server of ZooKeeper answered for ${this.#sessionMs} ms`), leftMs);
+    this.#expiry = setTimeout(() => this.#lose(`no ZooKeeper server responded for ${this.#sessionMs} ms`), leftMs);
   }
 
   #lose(why: string): void {
@@ -142,6 +160,7 @@ export class ZooKeeperSession {
     let pings: NodeJS.Timeout | undefined;
     /** When the connection was asked for, or the latest ping was sent. */
     let askedMs = 0;
+    let failure = 'the server closed the connection';
     this.#socket = socket;
     this.#isConnected = false;
     this.#answers = new Map();
@@ -170,13 +189,13 @@ export class ZooKeeperSession {
       const error = body.int();
       if (xid === xids.ping) return this.#heardSince(askedMs);
       if (xid === xids.watch) return this.#listener.changed();
-      if (xid === xids.auth && error !== 0) return this.#lose('ZooKeeper does not know these credentials');
+      if (xid === xids.auth && error !== 0) return this.#lose('ZooKeeper rejected the credentials');
       const answer = this.#answers.get(xid);
       this.#answers.delete(xid);
       answer?.(error, body);
     };
-    socket.setTimeout(this.#ended === undefined ? greetsWithinMs(this.#wantedMs, servers.length) : confirmsWithinMs);
-    socket.on('timeout', () => socket.destroy());
+    socket.setTimeout(this.#ended === undefined ? this.#handshakeMs : confirmsWithinMs);
+    socket.on('timeout', () => socket.destroy(new Error(`no response within ${Math.round(socket.timeout ?? 0)} ms`)));
     socket.on('connect', () => {
       askedMs = performance.now();
       socket.write(connectRequest(this.#wantedMs, this.#key));
@@ -187,13 +206,14 @@ export class ZooKeeperSession {
       } catch (error) {
         // What is not the protocol comes from a server that is none.
         if (!(error instanceof ZooKeeperWireError)) throw error;
-        socket.destroy();
+        socket.destroy(error);
       }
     });
-    socket.on('error', () => undefined);
+    socket.on('error', (error) => (failure = error.message));
     socket.on('close', () => {
       clearInterval(pings);
       this.#isConnected = false;
+      if (!this.#isOver) this.#listener.disconnected?.(failure);
       if (this.#isDone) return;
       setTimeout(() => this.#connect(), Math.min(pauseMs, this.#wantedMs / 10));
     });
