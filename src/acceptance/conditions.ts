@@ -1,4 +1,5 @@
 /** The acceptance conditions C1–C9, each a program that looks at the world and counts its probes. */
+import { isWithin } from '../ipv4.ts';
 import { RegentError, wordsOf } from '../domain/errors.ts';
 import { settledLeader } from '../domain/leadership.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';
@@ -322,11 +323,4 @@ function lastLine(text: string, beginning: string): string {
 function messageOf(error: unknown): string {
   const isWorded = error instanceof RegentError || !(error instanceof Error) || error.cause === undefined;
   return isWorded ? wordsOf(error) : `${wordsOf(error)}: ${wordsOf(error.cause)}`;
-}
-
-function isWithin(address: string, cidr: string): boolean {
-  const number = (dotted: string): number => dotted.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-  const [base = '', bits = '32'] = cidr.split('/');
-  const size = 2 ** (32 - Number(bits));
-  return Math.floor(number(address) / size) === Math.floor(number(base) / size);
 }

@@ -1,11 +1,8 @@
-/** IPv4 networks as numbers, and the choice of one that nothing else uses. */
+/** Chooses an IPv4 network that nothing else uses. */
+import { UsageError } from '../domain/errors.ts';
+import { formatAddress, overlaps, parseNetwork, type Network as Net } from '../ipv4.ts';
 
-export interface Net {
-  /** First address, as an unsigned 32-bit number. */
-  readonly base: number;
-  /** Length of the prefix. */
-  readonly bits: number;
-}
+export { formatAddress, overlaps };
 
 /** A network in use, and its user, in words that fit after "which is". */
 export interface TakenNet extends Net {
@@ -13,23 +10,13 @@ export interface TakenNet extends Net {
 }
 
 export function parseNet(cidr: string): Net {
-  const [address = '', bits = '32'] = cidr.split('/');
-  const value = address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-  const size = 2 ** (32 - Number(bits));
-  return { base: Math.floor(value / size) * size, bits: Number(bits) };
+  const network = parseNetwork(cidr);
+  if (network === null) throw new UsageError(`"${cidr}" is not an IPv4 network`);
+  return network;
 }
 
 export function formatNet({ base, bits }: Net): string {
   return `${formatAddress(base)}/${bits}`;
-}
-
-export function formatAddress(value: number): string {
-  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
-}
-
-export function overlaps(a: Net, b: Net): boolean {
-  const size = 2 ** (32 - Math.min(a.bits, b.bits));
-  return Math.floor(a.base / size) === Math.floor(b.base / size);
 }
 
 /**

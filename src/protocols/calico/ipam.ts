@@ -2,6 +2,9 @@
  * Calico's IPAM blocks as pure arithmetic: which ordinal is free, what a block looks like after an assignment or a release
  * (values as Calico 3.31 writes them). Sequence numbers are 64-bit integers and stay `bigint`.
  */
+import { formatAddress as toAddress, isWithin, toNumber } from '../../ipv4.ts';
+
+export { isWithin, toAddress, toNumber };
 
 export interface Attribute {
   readonly handle_id: string;
@@ -102,14 +105,6 @@ export function release(block: Block, handleId: string): { block: Block; release
   };
 }
 
-export function toNumber(address: string): number {
-  return address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-}
-
-export function toAddress(value: number): string {
-  return [16_777_216, 65_536, 256, 1].map((unit) => Math.floor(value / unit) % 256).join('.');
-}
-
 function blockSize(cidr: string): number {
   return 2 ** (32 - Number(cidr.split('/')[1] ?? '32'));
 }
@@ -129,12 +124,6 @@ export function routesTo(block: Block): readonly { readonly destination: string;
     return node === undefined || node === owner ? [] : [{ destination: addressOf(block.cidr, ordinal), node }];
   });
   return owner === undefined ? borrowed : [{ destination: block.cidr, node: owner }, ...borrowed];
-}
-
-export function isWithin(address: string, cidr: string): boolean {
-  const base = toNumber(cidr.split('/')[0] ?? '');
-  const value = toNumber(address);
-  return value >= base && value < base + blockSize(cidr);
 }
 
 /** Whether two networks share an address; both may be written with any of their addresses. */

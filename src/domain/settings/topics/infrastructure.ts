@@ -1,4 +1,4 @@
-import { isPool } from '../../ipv4.ts';
+import { formatAddress, isWithin, parseNetwork } from '../../../ipv4.ts';
 import { httpUrls, mesosMasters } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
 import { anyText, listOf, matching, offAliases, oneOf, path, withAliases } from '../values.ts';
@@ -12,6 +12,16 @@ const distinctRoles: typeof roles = {
   ...roles,
   read: (text) => (new Set(text.split(',')).size === text.split(',').length ? roles.read(text) : null),
 };
+
+/** "This network", loopback, and multicast with the reserved range above it (RFC 6890). */
+const notForHosts = ['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'];
+
+function isPool(text: string): boolean {
+  const network = parseNetwork(text);
+  if (network === null || network.bits < 8 || network.bits > 26) return false;
+  const address = formatAddress(network.base);
+  return text === `${address}/${network.bits}` && !notForHosts.some((range) => isWithin(address, range));
+}
 
 export const infrastructureSettings = topic('Mesos, Calico and storage:', [
   setting('pool', matching(/^\d{1,3}(\.\d{1,3}){3}\/\d{1,2}$/, isPool), {

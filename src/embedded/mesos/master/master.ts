@@ -1,5 +1,6 @@
 /** The master without its HTTP: its records, and the parts that change them. */
 import { randomUUID } from 'node:crypto';
+import { toNumber } from '../../../ipv4.ts';
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { seconds } from '../clock.ts';
 import { Agents } from './agents.ts';
@@ -39,7 +40,8 @@ export class Master {
   constructor({ ip, port, allocationIntervalMs, agentLostAfterMs, saveAgents }: MasterOptions) {
     this.info = {
       id: this.id,
-      ip: ip.split('.').reduce((number, part, k) => number + Number(part) * 256 ** k, 0),
+      // Mesos reports the address with its bytes reversed.
+      ip: toNumber(ip.split('.').reverse().join('.')),
       port,
       pid: `master@${ip}:${port}`,
       hostname: ip,
