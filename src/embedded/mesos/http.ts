@@ -1,5 +1,6 @@
 /** What master and agent have in common as HTTP servers. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createLogger } from '../../logger.ts';
 
 /** Longest request body that is read. */
 export const maxBodyBytes = 16 * 1024 * 1024;
@@ -93,7 +94,8 @@ export function sendEmpty(response: ServerResponse, status: number, headers: Rec
   response.end();
 }
 
-/** One line of JSON a log entry, on standard output. */
+const logger = createLogger();
+
 export function log(event: string, detail: Readonly<Record<string, unknown>> = {}): void {
-  process.stdout.write(`${JSON.stringify({ time: new Date().toISOString(), event, ...detail })}\n`);
+  logger.info(detail, event);
 }

@@ -1,14 +1,13 @@
-/** Felix's log: one line an event on standard error, from the severity set by FELIX_LOGSEVERITYSCREEN on. */
+/** Felix's log, on standard error. */
+import { createLogger } from '../../../logger.ts';
 
-const severities = ['debug', 'info', 'warning', 'error', 'fatal', 'none'] as const;
-export type Severity = Exclude<(typeof severities)[number], 'none'>;
-export type Log = (severity: Severity, sentence: string) => void;
+/** pino's level for each of Calico's severities. */
+const levels = { debug: 'debug', info: 'info', warning: 'warn', error: 'error', fatal: 'fatal', none: 'silent' } as const;
 
-/** @param threshold as Felix spells it (`Warning`); an unknown word counts as `Info` */
-export function createLog(threshold: string, write: (line: string) => void = (line) => void process.stderr.write(line)): Log {
-  const wanted = severities.findIndex((severity) => severity === threshold.toLowerCase());
-  const least = wanted < 0 ? 1 : wanted;
-  return (severity, sentence) => {
-    if (severities.indexOf(severity) >= least) write(`${new Date().toISOString()} [${severity.toUpperCase()}] felix: ${sentence}\n`);
-  };
+export type Log = (severity: Exclude<keyof typeof levels, 'none'>, message: string) => void;
+
+/** @param threshold the value of FELIX_LOGSEVERITYSCREEN, such as `Warning`; an unknown value means `Info` */
+export function createLog(threshold: string): Log {
+  const logger = createLogger(new Map(Object.entries(levels)).get(threshold.toLowerCase()), process.stderr);
+  return (severity, message) => logger[levels[severity]](message);
 }
