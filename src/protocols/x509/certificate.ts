@@ -1,15 +1,18 @@
 /**
- * X.509 certificates as bytes (RFC 5280; DER: ITU-T X.690). Made here, as those of SSH are, so that an authority's private key is in no
- * file and no other program's memory. Keys are of the curve P-256 (RFC 5480), signatures ECDSA with SHA-256 (RFC 5758).
+ * Issues X.509 certificates (RFC 5280) in this process, so that a CA's private key is never in a file. Keys are P-256, and signatures ECDSA
+ * with SHA-256. The encoder is the schema layer of `@peculiar/x509`, which is synchronous and needs half the memory of the whole library.
  */
-import { createHash, sign, type KeyObject } from 'node:crypto';
-import { isIPv4 } from 'node:net';
+import { createHash, sign, X509Certificate, type KeyObject } from 'node:crypto';
+import { createRequire } from 'node:module';
+import type * as Asn1 from '@peculiar/asn1-schema';
+import type * as X509 from '@peculiar/asn1-x509';
+import { isIpv4 } from '../../ipv4.ts';
 
 export interface CertificateContent {
   /** The common name; an authority's must not be another's. */
   readonly subject: string;
   readonly publicKey: KeyObject;
-  /** 16 bytes of chance. */
+  /** 16 random bytes. */
   readonly serial: Buffer;
   /** As `toISOString` writes it; whole seconds count. */
   readonly validAfter: string;
@@ -26,82 +29,68 @@ export interface Issuer {
   readonly privateKey: KeyObject;
 }
 
-const tags = { boolean: 1, integer: 2, bits: 3, octets: 4, text: 12, utcTime: 23, time: 24, sequence: 48, set: 49 } as const;
-const ids = {
-  ecdsaWithSha256: '06082a8648ce3d040302',
-  commonName: '0603550403',
-  subjectKey: '0603551d0e',
-  keyUsage: '0603551d0f',
-  names: '0603551d11',
-  constraints: '0603551d13',
-  issuerKey: '0603551d23',
-  extendedUsage: '0603551d25',
-  server: '06082b06010505070301',
-  client: '06082b06010505070302',
-} as const;
+const require = createRequire(import.meta.url);
+
+/** Loaded on first use: most processes that import this module never issue a certificate. */
+const libraries = (): { asn1: typeof Asn1; x509: typeof X509 } => ({
+  asn1: require('@peculiar/asn1-schema') as typeof Asn1,
+  x509: require('@peculiar/asn1-x509') as typeof X509,
+});
+
+const oids = { ecdsaWithSha256: '1.2.840.10045.4.3.2', commonName: '2.5.4.3' };
 
 /** @returns PEM */
 export function makeCertificate(content: CertificateContent, issuer: Issuer): string {
-  const { subject, publicKey, serial, validAfter, validBefore, uses, names = [] } = content;
-  const algorithm = sequence(id('ecdsaWithSha256'));
-  const extensions = [
-    extension('subjectKey', der(tags.octets, keyId(publicKey))),
-    extension('issuerKey', sequence(der(0x80, keyId(issuer.publicKey)))),
+  const { asn1, x509 } = libraries();
+  const { subject, publicKey, serial, validAfter, validBefore } = content;
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: oids.ecdsaWithSha256 });
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    // A serial number must be positive and have no leading zero.
+    serialNumber: Uint8Array.of(0x40 | ((serial[0] ?? 0) & 0x3f), ...serial.subarray(1)).buffer,
+    signature: signatureAlgorithm,
+    issuer: distinguishedName(issuer.subject),
+    validity: Object.assign(new x509.Validity(), { notBefore: new x509.Time(validAfter), notAfter: new x509.Time(validBefore) }),
+    subject: distinguishedName(subject),
+    subjectPublicKeyInfo: asn1.AsnConvert.parse(spki(publicKey), x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions(extensionsOf(content, issuer)),
+  });
+  const signature = sign('sha256', Buffer.from(asn1.AsnConvert.serialize(tbsCertificate)), issuer.privateKey);
+  const certificate = new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue: Uint8Array.from(signature).buffer });
+  return new X509Certificate(Buffer.from(asn1.AsnConvert.serialize(certificate))).toString();
+}
+
+function extensionsOf({ publicKey, uses, names = [] }: CertificateContent, issuer: Issuer): X509.Extension[] {
+  const { asn1, x509 } = libraries();
+  const extension = (extnID: string, value: unknown, critical = false): X509.Extension =>
+    new x509.Extension({ extnID, critical, extnValue: new asn1.OctetString(asn1.AsnConvert.serialize(value)) });
+  const purposes = { server: x509.id_kp_serverAuth, client: x509.id_kp_clientAuth };
+  const alternativeNames = names.map((name) => new x509.GeneralName(isIpv4(name) ? { iPAddress: name } : { dNSName: name }));
+  const keyIdentifier = new x509.KeyIdentifier(keyId(issuer.publicKey));
+  return [
+    extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyId(publicKey))),
+    extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
     ...(uses === 'authority'
       ? [
-          extension('constraints', sequence(der(tags.boolean, Buffer.from([0xff])), der(tags.integer, Buffer.from([0]))), true),
-          // keyCertSign, the sixth bit: two bits of the byte are not in use.
-          extension('keyUsage', der(tags.bits, Buffer.from([2, 0x04])), true),
+          extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 }), true),
+          extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
         ]
       : [
-          // digitalSignature, the first bit.
-          extension('keyUsage', der(tags.bits, Buffer.from([7, 0x80])), true),
-          extension('extendedUsage', sequence(...uses.map(id))),
+          extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature), true),
+          extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(uses.map((use) => purposes[use]))),
         ]),
-    ...(names.length === 0 ? [] : [extension('names', sequence(...names.map(alternativeName)))]),
+    ...(names.length === 0 ? [] : [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(alternativeNames))]),
   ];
-  const body = sequence(
-    der(0xa0, der(tags.integer, Buffer.from([2]))),
-    // Positive, and without a zero in front that would not have to be there.
-    der(tags.integer, Buffer.from([0x40 | ((serial[0] ?? 0) & 0x3f)]), serial.subarray(1)),
-    algorithm,
-    distinguishedName(issuer.subject),
-    sequence(time(validAfter), time(validBefore)),
-    distinguishedName(subject),
-    spki(publicKey),
-    der(0xa3, sequence(...extensions)),
-  );
-  const certificate = sequence(body, algorithm, der(tags.bits, Buffer.from([0]), sign('sha256', body, issuer.privateKey)));
-  const lines = certificate.toString('base64').replaceAll(/.{1,64}/g, '$&\n');
-  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
 }
 
-function der(tag: number, ...content: readonly Buffer[]): Buffer {
-  const body = Buffer.concat(content);
-  const { length } = body;
-  const size = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from([tag, ...size]), body]);
-}
-const sequence = (...content: readonly Buffer[]): Buffer => der(tags.sequence, ...content);
-const id = (name: keyof typeof ids): Buffer => Buffer.from(ids[name], 'hex');
-
-function extension(name: keyof typeof ids, value: Buffer, isCritical = false): Buffer {
-  return sequence(id(name), ...(isCritical ? [der(tags.boolean, Buffer.from([0xff]))] : []), der(tags.octets, value));
-}
-
-function distinguishedName(commonName: string): Buffer {
-  return sequence(der(tags.set, sequence(id('commonName'), der(tags.text, Buffer.from(commonName)))));
-}
-
-function alternativeName(name: string): Buffer {
-  return isIPv4(name) ? der(0x87, Buffer.from(name.split('.').map(Number))) : der(0x82, Buffer.from(name));
-}
-
-/** Up to 2049 the year has two digits (RFC 5280, section 4.1.2.5). */
-function time(iso: string): Buffer {
-  const text = `${iso.replaceAll(/[-:T]|\..*/g, '')}Z`;
-  return text < '2050' ? der(tags.utcTime, Buffer.from(text.slice(2))) : der(tags.time, Buffer.from(text));
+/** Always a UTF8String, as in stored CAs: etcd compares issuer names byte by byte. */
+function distinguishedName(commonName: string): X509.Name {
+  const { x509 } = libraries();
+  const attribute = new x509.AttributeTypeAndValue({ type: oids.commonName, value: new x509.AttributeValue({ utf8String: commonName }) });
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
 }
 
 const spki = (key: KeyObject): Buffer => key.export({ type: 'spki', format: 'der' });
-const keyId = (key: KeyObject): Buffer => createHash('sha256').update(spki(key)).digest().subarray(0, 20);
+
+/** Must stay equal to the identifier in stored CAs, or OpenSSL does not find the issuer. */
+const keyId = (key: KeyObject): ArrayBuffer => Uint8Array.from(createHash('sha256').update(spki(key)).digest().subarray(0, 20)).buffer;
