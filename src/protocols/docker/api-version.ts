@@ -14,11 +14,11 @@ class ApiVersionError extends Error {
 /**
  * The lowest version that both sides speak: the nearest to the one that is tested.
  *
- * @param answer what `GET /version` answered, with status 200
+ * @param answer the parsed response of `GET /version`
  * @throws {ApiVersionError} where there is none, or the answer is no Docker engine's
  */
-export function apiVersionFor(answer: string): string {
-  const said = readObject(answer);
+export function apiVersionFor(answer: unknown): string {
+  const said = Object(answer) as Record<string, unknown>;
   const newest = said['ApiVersion'];
   const oldest = said['MinAPIVersion'] ?? oldestApiVersion;
   if (!isVersion(newest) || !isVersion(oldest)) throw new ApiVersionError('it does not say which API versions it offers');
@@ -29,14 +29,6 @@ export function apiVersionFor(answer: string): string {
 
 /** Whether a refusal is about the version: the engine was replaced since it was asked. */
 export const isAboutVersion = (status: number, text: string): boolean => status === 400 && /client version \S+ is too (old|new)/.test(text);
-
-function readObject(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return Object(JSON.parse(text)) as Record<string, unknown>;
-  } catch {
-    return {};
-  }
-}
 
 const isVersion = (value: unknown): value is string => typeof value === 'string' && /^\d+\.\d+$/.test(value);
 

@@ -58,7 +58,7 @@ export class FakeDocker {
 
   #answer(method: string, url: URL, body: string, say: (status: number, body?: unknown) => void): void {
     if (url.pathname === '/version') return say(200, { ApiVersion: '1.41', MinAPIVersion: '1.12' });
-    if (url.pathname === '/events') return say(200, this.isOutOfMemory ? { Action: 'oom' } : undefined);
+    if (url.pathname.endsWith('/events')) return say(200, this.isOutOfMemory ? { Action: 'oom' } : undefined);
     const [, , , id = '', verb = ''] = url.pathname.split('/');
     if (id === 'create') return this.#create(url.searchParams.get('name') ?? '', JSON.parse(body) as Container['config'], say);
     if (id === 'json') return say(200, []);

@@ -1,16 +1,8 @@
-/** The agent's Docker client: the Engine API (version 1.41 or later) over its UNIX socket, nothing but node:http. */
-import { request } from 'node:http';
-import { apiVersionFor, isAboutVersion } from '../../../protocols/docker/api-version.ts';
+/** The agent's operations on Docker containers. */
+import { text } from 'node:stream/consumers';
+import { DockerClient, DockerError } from '../../../clients/docker/client.ts';
 
-export class DockerError extends Error {
-  override readonly name = 'DockerError';
-  readonly status: number;
-
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
-}
+export { DockerError };
 
 export interface Docker {
   create(name: string, config: object): Promise<string>;
@@ -48,81 +40,40 @@ export function addressOf(inspected: Inspected): string | null {
 const outOfMemoryS = 5;
 
 export function createDocker(dockerHost: string): Docker {
-  const socketPath = dockerHost.replace(/^unix:\/\//, '');
-
-  /** Asked once; again after a failure, or where the engine was replaced by one of other versions. */
-  let version: Promise<string> | null = null;
-
-  function ask(method: string, path: string, body?: object, timeoutMs: number | null = 30_000): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const payload = body === undefined ? undefined : JSON.stringify(body);
-      const headers = payload === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) };
-      const outgoing = request({ socketPath, method, path, headers, agent: false }, (response) => {
-        const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('error', reject);
-        response.on('end', () => {
-          const text = Buffer.concat(chunks).toString('utf8');
-          const status = response.statusCode ?? 0;
-          // 304: it is as asked already.
-          if (status >= 400) reject(new DockerError(status, messageOf(text)));
-          else resolve(text);
-        });
-      });
-      if (timeoutMs !== null)
-        outgoing.setTimeout(timeoutMs, () =>
-          outgoing.destroy(new Error(`the Docker engine did not answer ${method} ${path} within ${timeoutMs} ms`)),
-        );
-      outgoing.on('error', reject);
-      outgoing.end(payload);
-    });
-  }
-
-  async function call(method: string, path: string, body?: object, timeoutMs?: number | null): Promise<unknown> {
-    const versioned = async (): Promise<string> => {
-      version ??= ask('GET', '/version').then(apiVersionFor);
-      const agreed = await version.catch((error: unknown) => {
-        version = null;
-        throw error;
-      });
-      return ask(method, `/v${agreed}${path}`, body, timeoutMs);
-    };
-    const text = await versioned().catch((error: unknown) => {
-      if (!(error instanceof DockerError) || !isAboutVersion(error.status, error.message)) throw error;
-      version = null;
-      return versioned();
-    });
-    return text === '' ? null : JSON.parse(text);
-  }
-
+  const client = new DockerClient(dockerHost, 30_000);
   return {
-    create: async (name, config) =>
-      ((await call('POST', `/containers/create?name=${encodeURIComponent(name)}`, config)) as { Id: string }).Id,
-    start: async (id) => void (await call('POST', `/containers/${id}/start`)),
-    inspect: async (id) => (await call('GET', `/containers/${id}/json`)) as Inspected,
-    wait: async (id) => ((await call('POST', `/containers/${id}/wait`, undefined, null)) as { StatusCode: number }).StatusCode,
-    // `OOMKilled` of the container stays true for life, though it may have gone on without that process for weeks.
-    hasRunOutOfMemory: async (id) => {
-      const now = Date.now() / 1000;
-      const filters = encodeURIComponent(JSON.stringify({ container: [id], event: ['oom'] }));
-      // Nothing at all where there was none, else an event a line.
-      return (await ask('GET', `/events?since=${now - outOfMemoryS}&until=${now}&filters=${filters}`, undefined, 1_000)) !== '';
+    async create(name, config) {
+      // Without `_query` and `_body`, dockerode also puts the configuration, with its environment, in the URL.
+      const options = { name, _query: { name }, _body: config };
+      return (await client.call((docker) => docker.createContainer(options))).id;
     },
-    stop: async (id, graceSeconds) =>
-      void (await call('POST', `/containers/${id}/stop?t=${Math.ceil(graceSeconds)}`, undefined, (graceSeconds + 30) * 1000)),
-    kill: async (id) => void (await call('POST', `/containers/${id}/kill?signal=SIGKILL`)),
-    remove: async (id) => void (await call('DELETE', `/containers/${id}?force=1&v=1`)),
+    start: (id) => idempotent(client.call((docker) => docker.getContainer(id).start())),
+    inspect: async (id) => ({ ...(await client.call((docker) => docker.getContainer(id).inspect())) }),
+    async wait(id) {
+      const { StatusCode } = await client.call<{ StatusCode?: number }>((docker) => docker.getContainer(id).wait(), null);
+      if (StatusCode === undefined) throw new Error('the Docker engine reported no exit code');
+      return StatusCode;
+    },
+    // `OOMKilled` stays true even if the container has outlived that process by weeks.
+    async hasRunOutOfMemory(id) {
+      const until = Date.now() / 1000;
+      const query = { since: until - outOfMemoryS, until, filters: { container: [id], event: ['oom'] } };
+      return (await client.call(async (docker) => text(await docker.getEvents(query)), 1_000)) !== '';
+    },
+    stop: (id, graceSeconds) =>
+      idempotent(client.call((docker) => docker.getContainer(id).stop({ t: Math.ceil(graceSeconds) }), (graceSeconds + 30) * 1000)),
+    kill: async (id) => void (await client.call((docker) => docker.getContainer(id).kill({ signal: 'SIGKILL' }))),
+    remove: async (id) => void (await client.call((docker) => docker.getContainer(id).remove({ force: true, v: true }))),
     withLabel: async (label) =>
-      (
-        (await call('GET', `/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify({ label: [label] }))}`)) as { Id: string }[]
-      ).map(({ Id }) => Id),
+      (await client.call((docker) => docker.listContainers({ all: true, filters: { label: [label] } }))).map(({ Id }) => Id),
   };
 }
 
-function messageOf(text: string): string {
+/** Status 304 means that the container is already in the requested state. */
+async function idempotent(request: Promise<unknown>): Promise<void> {
   try {
-    return (JSON.parse(text) as { message?: string }).message ?? text;
-  } catch {
-    return text;
+    await request;
+  } catch (error) {
+    if (!(error instanceof DockerError && error.status === 304)) throw error;
   }
 }
