@@ -1,8 +1,12 @@
 /** The logger of Regent's auxiliary services. */
-import pino, { type Logger } from 'pino';
+import { createRequire } from 'node:module';
+import type Pino from 'pino';
+
+const require = createRequire(import.meta.url);
 
 /** Writes one JSON line per entry, with `level`, `time` and the message as `event`. */
-export function createLogger(level = 'info', stream: NodeJS.WritableStream = process.stdout): Logger {
+export function createLogger(level = 'info', stream: NodeJS.WritableStream = process.stdout): Pino.Logger {
+  const pino = require('pino') as typeof Pino;
   return pino(
     {
       level,

@@ -8,6 +8,11 @@ export type Log = (severity: Exclude<keyof typeof levels, 'none'>, message: stri
 
 /** @param threshold the value of FELIX_LOGSEVERITYSCREEN, such as `Warning`; an unknown value means `Info` */
 export function createLog(threshold: string): Log {
-  const logger = createLogger(new Map(Object.entries(levels)).get(threshold.toLowerCase()), process.stderr);
-  return (severity, message) => logger[levels[severity]](message);
+  const severities = Object.keys(levels);
+  const least = severities.indexOf(severities.includes(threshold.toLowerCase()) ? threshold.toLowerCase() : 'info');
+  // Created on demand: a healthy Felix logs nothing at `Warning`, and then does not load pino.
+  let logger: ReturnType<typeof createLogger> | undefined;
+  return (severity, message) => {
+    if (severities.indexOf(severity) >= least) (logger ??= createLogger('debug', process.stderr))[levels[severity]](message);
+  };
 }
