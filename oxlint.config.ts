@@ -7,7 +7,7 @@ import { defineConfig, type OxlintOverride } from 'oxlint';
 const mayImport: Record<string, readonly string[]> = {
   domain: [],
   protocols: [],
-  clients: [],
+  clients: ['protocols'],
   labs: ['domain', 'machines'],
   ports: ['domain'],
   machines: ['domain'],
