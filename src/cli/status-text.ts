@@ -1,5 +1,4 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
-import { shortId } from '../domain/backups.ts';
 import { sayDecision } from '../domain/decisions.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
@@ -74,7 +73,7 @@ function warningsOf({ distrusted, starved, backup }: ClusterStatus): readonly st
 
 function backupLine({ backup }: ClusterStatus): readonly string[] {
   const last = backup?.lastSuccess;
-  if (last != null) return [`Backup    ${shortId(last)}, taken at ${new Date(last.atMs).toISOString()}`];
+  if (last != null) return [`Backup    ${last.id.slice(0, 8)}, taken at ${new Date(last.atMs).toISOString()}`];
   return backup?.repository == null ? [] : ['Backup    none yet'];
 }
 
