@@ -1,0 +1,48 @@
+/** `regent restore --share`, with a real infra etcd, on a machine that has none of the original files. */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { configuredAccess } from '../../../src/adapters/backup/access.ts';
+import { readHostFiles } from '../../../src/adapters/backup/host-files.ts';
+import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
+import { exportSecrets } from '../../../src/adapters/backup/stored-secrets.ts';
+import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
+import { gatherSettings } from '../../../src/cli/settings-sources.ts';
+import { tryCommand } from '../../../src/local/command.ts';
+import { OwnEtcd } from '../own.ts';
+import { archiveOf, cluster, newFolder, sampleFiles } from './fixtures.ts';
+
+const main = join(import.meta.dirname, '../../../src/cli/main.ts');
+
+test('a restore for run writes the share, the secrets and a configuration, under another name and only once', async () => {
+  const { url } = await OwnEtcd.start();
+  const [lost, original, share, configDir, location] = [newFolder(), newFolder(), newFolder(), newFolder(), newFolder()];
+  const [keyFile, mesosSecretFile, backupPasswordFile] = [join(lost, 'key'), join(lost, 'mesos'), join(lost, 'password')];
+  writeFileSync(mesosSecretFile, 'mesos secret', { mode: 0o600 });
+  writeFileSync(backupPasswordFile, 'secret\n', { mode: 0o600 });
+  const options = { name: 'lab', nodes: '5', infraEtcd: url, mesosSecretFile, backupRepository: location, backupPasswordFile };
+  const settings = { ...gatherSettings(options, {}), keyFile };
+  const tokenOf = (clusterName: string, file: string, created: string): Promise<string> =>
+    createClusterStore({ endpoints: [url], clusterName, keyFile: file }).secret('jupyter-token', () => Promise.resolve(created.repeat(64)));
+  const token = await tokenOf('lab', keyFile, 'a');
+  const access = configuredAccess(settings);
+  const state = { ...readHostFiles(settings, assert.fail), secrets: await exportSecrets({ servers: [url], clusterName: 'lab', keyFile }) };
+  sampleFiles('create', original);
+  await new BackupRepository(access).save(cluster, () => [archiveOf(original)], () => Promise.resolve(state));
+  rmSync(lost, { recursive: true });
+
+  const args = ['--repository', location, '--from', 'lab', '--name', 'copy', '--mem', '700', '--share', share, '--config-dir', configDir];
+  const restore = () => tryCommand(process.execPath, [main, 'restore', '--json', ...args], { env: { ...process.env, RESTIC_PASSWORD: 'secret' }, timeoutMs: 240_000 });
+  const { exitCode, stdout, stderr } = await restore();
+  assert.equal(exitCode, 0, stderr);
+  const restored = gatherSettings({ config: JSON.parse(stdout).config }, {});
+  assert.deepEqual([restored.name, restored.nodes, restored.mem], ['copy', 5, 700]);
+  assert.equal(readFileSync(restored.mesosSecretFile ?? '', 'utf8'), 'mesos secret');
+  assert.equal(statSync(restored.mesosSecretFile ?? '').mode & 0o777, 0o600);
+  assert.equal(readFileSync(restored.keyFile ?? '', 'base64'), state.keyFile);
+  assert.deepEqual(configuredAccess(restored), access);
+  assert.equal(await tokenOf('copy', restored.keyFile ?? '', 'b'), token);
+  assert.equal(sampleFiles('list', share), sampleFiles('list', original));
+  assert.equal(JSON.parse((await restore()).stdout).error.code, 'REGENT_CLUSTER_EXISTS');
+});

@@ -1,0 +1,82 @@
+/** Archiving and restoring a share, with the real GNU tar. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, chownSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { finishShareRestore, restoreShare } from '../../../src/adapters/backup/restore-share.ts';
+import { archiveOf, archiver, newFolder, sampleFiles } from './fixtures.ts';
+
+const original = newFolder();
+const outside = newFolder();
+sampleFiles('create', original);
+chownSync(original, 1000, 1000);
+chownSync(join(original, 'sample/zero'), 1234, 5678);
+writeFileSync(join(outside, 'key'), 'outside the share');
+symlinkSync(outside, join(original, 'notebooks'));
+writeFileSync(Buffer.from(`${original}/\xff`, 'latin1'), '');
+mkdirSync(join(original, '.regent/snapshots'), { recursive: true });
+writeFileSync(join(original, '.regent/snapshots/old.db'), '');
+const archive = archiveOf(original);
+const restore = (share: string, bytes = archive) => restoreShare(share, 'abc', () => Readable.from([bytes]));
+
+test('a restored share has the same files and metadata, and only the new etcd snapshot', async () => {
+  const share = newFolder();
+  mkdirSync(join(share, 'notebooks'));
+  await restore(share);
+  await finishShareRestore(share);
+  assert.equal(sampleFiles('list', share), sampleFiles('list', original));
+  assert.deepEqual(readdirSync(share, 'latin1'), readdirSync(original, 'latin1'));
+  assert.deepEqual(readdirSync(join(share, '.regent'), { recursive: true }), ['snapshots', 'snapshots/new.db']);
+  assert.equal(statSync(share).uid, 1000);
+  assert.ok(!archive.includes('outside the share'));
+});
+
+test('a restore resumes after any step, and the share is not backed up until it has finished', async () => {
+  const share = newFolder();
+  await assert.rejects(restore(share, archive.subarray(0, 1_000_000)), { code: 'REGENT_RESTORE_FAILED' });
+  assert.deepEqual(readdirSync(share), ['.regent']);
+  await restore(share);
+  renameSync(join(share, 'sample'), join(share, '.regent/restore/abc/sample'));
+  await restore(share);
+  await restore(share);
+  assert.throws(() => archiveOf(share), /only partly restored/);
+  await finishShareRestore(share);
+  assert.equal(sampleFiles('list', share), sampleFiles('list', original));
+  assert.ok(archiveOf(share).includes('dangling-link'));
+});
+
+test('a restore refuses a share that has a file or a link', async () => {
+  for (const name of ['.regent', 'sample']) {
+    const [share, target] = [newFolder(), newFolder()];
+    symlinkSync(target, join(share, name));
+    await assert.rejects(restore(share), { code: 'REGENT_CLUSTER_EXISTS' });
+    assert.deepEqual(readdirSync(target), []);
+  }
+  await assert.rejects(restore(outside), { code: 'REGENT_CLUSTER_EXISTS' });
+  assert.equal(readFileSync(join(outside, 'key'), 'utf8'), 'outside the share');
+});
+
+test('an unmounted share, an unreadable file and a path that could not be restored fail the backup', () => {
+  assert.throws(() => archiveOf(newFolder(), { isMounted: false }), /not mounted/);
+  const share = newFolder();
+  writeFileSync(join(share, 'private'), 'x', { mode: 0 });
+  assert.throws(() => archiveOf(share, { wrapper: 'setpriv --bounding-set=-all --inh-caps=-all' }), /private: Cannot open/);
+  execFileSync('mkdir', ['-p', `${'x'.repeat(200)}/`.repeat(21)], { cwd: share });
+  assert.throws(() => archiveOf(share), /too long to be restored/);
+});
+
+test('a file that changes while it is read is named in a warning', async () => {
+  const share = newFolder();
+  writeFileSync(join(share, 'run:1.log'), Buffer.alloc(5_000_000, 'x'));
+  const child = spawn('unshare', archiver(share));
+  await once(child.stdout, 'readable');
+  appendFileSync(join(share, 'run:1.log'), 'more');
+  writeFileSync(join(share, 'new'), '');
+  const [warnings] = await Promise.all([text(child.stderr), text(child.stdout), once(child, 'close')]);
+  assert.match(warnings, /^\['run:1.log changed while it was read[^']*'\]/);
+  assert.equal(child.exitCode, 0);
+});

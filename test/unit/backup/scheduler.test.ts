@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test, type TestContext } from 'node:test';
+import { BackupScheduler, type BackupHistory, type BackupJob, type SchedulerOptions } from '../../../src/daemon/backup/scheduler.ts';
+
+const minuteMs = 60_000;
+const { signal } = new AbortController();
+const backupAt = (atMs: number) => ({ id: 'a', cluster: 'lab', clusterId: 'one', atMs, bytes: 1, warnings: [] });
+const succeed: BackupJob = () => Promise.resolve(backupAt(Date.now()));
+const fail = () => Promise.reject(new Error('disk full'));
+
+/** An hourly schedule in virtual time. */
+function hourly(t: TestContext, changes: Partial<SchedulerOptions> = {}) {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  let history: BackupHistory = { lastSuccess: null, lastFailure: null };
+  const events: { code: string; minute: number }[] = [];
+  const options: SchedulerOptions = {
+    repository: '/b',
+    intervalMs: 60 * minuteMs,
+    scheduledJob: succeed,
+    findLatest: () => Promise.resolve(null),
+    loadHistory: () => Promise.resolve(history),
+    saveHistory: (saved) => Promise.resolve(void (history = saved)),
+    isHealthy: () => true,
+    report: ({ code }) => events.push({ code, minute: Date.now() / minuteMs }),
+    ...changes,
+  };
+  const advance = async (minutes: number): Promise<void> => {
+    for (let minute = 0; minute <= minutes; minute++) {
+      t.mock.timers.tick(minute === 0 ? 0 : minuteMs);
+      await new Promise(setImmediate);
+    }
+  };
+  const minutesOf = (code: string) => events.filter((event) => event.code === code).map(({ minute }) => minute);
+  return { scheduler: new BackupScheduler(options), options, advance, minutesOf };
+}
+
+test('a standby takes no backup, and continues the schedule once it is active', async (t) => {
+  const { scheduler, advance, minutesOf } = hourly(t, { findLatest: () => Promise.resolve(backupAt(50 * minuteMs)) });
+  await advance(70);
+  await assert.rejects(scheduler.request('/b', succeed, signal), { code: 'REGENT_NOT_NOW' });
+  await scheduler.start();
+  await advance(120);
+  assert.deepEqual(minutesOf('backup.completed'), [110, 170]);
+});
+
+test('a failed backup is retried, and the next daemon knows the last results', async (t) => {
+  const { scheduler, options, advance, minutesOf } = hourly(t, { scheduledJob: fail, findLatest: fail });
+  await scheduler.start();
+  await advance(7);
+  await scheduler.request('/elsewhere', succeed, signal);
+  await advance(5);
+  assert.deepEqual(minutesOf('backup.failed'), [0, 5, 10]);
+  const next = new BackupScheduler(options);
+  await next.start();
+  assert.deepEqual([next.status().lastSuccess?.atMs, next.status().lastFailure?.message], [7 * minuteMs, 'disk full']);
+});
+
+test('a degraded cluster is backed up after a short wait', async (t) => {
+  const { scheduler, advance, minutesOf } = hourly(t, { isHealthy: () => false });
+  await scheduler.start();
+  await advance(10);
+  assert.deepEqual(minutesOf('backup.completed'), [3]);
+});
+
+test('backups never overlap, and stopping cancels the running and the waiting ones', async (t) => {
+  const { scheduler, advance, minutesOf } = hourly(t, { scheduledJob: (stopping) => once(stopping, 'abort').then(fail) });
+  await scheduler.start();
+  await advance(1);
+  const waiting = assert.rejects(scheduler.request('/b', succeed, signal), { code: 'REGENT_BACKUP_INCOMPLETE' });
+  await advance(130);
+  await Promise.all([scheduler.stop(), waiting]);
+  await advance(70);
+  assert.deepEqual([minutesOf('backup.started'), minutesOf('backup.cancelled'), scheduler.status().lastFailure], [[0], [131], null]);
+});
