@@ -27,7 +27,8 @@ export async function* restic(access: RepositoryAccess, args: readonly string[],
   const { input = () => [], idleTimeoutMs } = options;
   options.signal?.throwIfAborted();
   // Compression must not take the CPU from etcd.
-  const child = spawn('nice', ['restic', '--no-cache', ...backendOptions(access), ...args], { cwd: '/', env: environment(access) });
+  const niceness = args[0] === 'backup' || args[0] === 'forget' ? '5' : '0';
+  const child = spawn('nice', ['-n', niceness, 'restic', '--no-cache', ...backendOptions(access), ...args], { cwd: '/', env: environment(access) });
   const closed = once(child, 'close') as Promise<[number | null]>;
   closed.catch(() => undefined);
   let stderr = '';
