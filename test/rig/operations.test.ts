@@ -1,11 +1,12 @@
 /** Day-to-day operations on one local cluster. Select a topic with --test-name-pattern. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { backupOptions, backupTests } from './operations/backup.ts';
 import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
 import { modelPathTests } from './operations/model-paths.ts';
 
 describe('operations', { concurrency: 1 }, () => {
-  before(() => startCluster());
+  before(() => startCluster(...backupOptions()));
   after(removeCluster);
 
   test('the cluster starts with three containers', async () => {
@@ -13,4 +14,5 @@ describe('operations', { concurrency: 1 }, () => {
   });
 
   describe('model paths', modelPathTests);
+  describe('backup', backupTests);
 });

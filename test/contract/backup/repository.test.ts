@@ -31,7 +31,10 @@ test('a backup that fails in the archive or before the manifest is not listed', 
   }
   await assert.rejects(repository.save(cluster, truncated, emptyState), /container lost/);
   const lostStore = (): Promise<never> => Promise.reject(new Error('store lost'));
-  await assert.rejects(repository.save(cluster, () => [bytes], lostStore), /store lost/);
+  await assert.rejects(
+    repository.save(cluster, () => [bytes], lostStore),
+    /store lost/,
+  );
   assert.deepEqual(await repository.list(), [first]);
 });
 

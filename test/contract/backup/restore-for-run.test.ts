@@ -29,11 +29,19 @@ test('a restore for run writes the share, the secrets and a configuration, under
   const access = configuredAccess(settings);
   const state = { ...readHostFiles(settings, assert.fail), secrets: await exportSecrets({ servers: [url], clusterName: 'lab', keyFile }) };
   sampleFiles('create', original);
-  await new BackupRepository(access).save(cluster, () => [archiveOf(original)], () => Promise.resolve(state));
+  await new BackupRepository(access).save(
+    cluster,
+    () => [archiveOf(original)],
+    () => Promise.resolve(state),
+  );
   rmSync(lost, { recursive: true });
 
   const args = ['--repository', location, '--from', 'lab', '--name', 'copy', '--mem', '700', '--share', share, '--config-dir', configDir];
-  const restore = () => tryCommand(process.execPath, [main, 'restore', '--json', ...args], { env: { ...process.env, RESTIC_PASSWORD: 'secret' }, timeoutMs: 240_000 });
+  const restore = () =>
+    tryCommand(process.execPath, [main, 'restore', '--json', ...args], {
+      env: { ...process.env, RESTIC_PASSWORD: 'secret' },
+      timeoutMs: 240_000,
+    });
   const { exitCode, stdout, stderr } = await restore();
   assert.equal(exitCode, 0, stderr);
   const restored = gatherSettings({ config: JSON.parse(stdout).config }, {});

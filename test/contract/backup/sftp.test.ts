@@ -14,12 +14,26 @@ import { freePort, start } from '../own.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 
 async function startServer(root: string, port: number): Promise<void> {
-  const needed = ['./etc', './bin', './lib*', './usr/lib/*-linux-gnu', './usr/lib*/ld-linux*', './usr/lib/openssh', './usr/sbin/sshd', './usr/bin/bash'];
+  const needed = [
+    './etc',
+    './bin',
+    './lib*',
+    './usr/lib/*-linux-gnu',
+    './usr/lib*/ld-linux*',
+    './usr/lib/openssh',
+    './usr/sbin/sshd',
+    './usr/bin/bash',
+  ];
   execFileSync('tar', ['-xf', nodeImage().basePath, '-C', root, '--wildcards', '--no-wildcards-match-slash', ...needed]);
   for (const folder of ['dev', 'root', 'run/sshd']) mkdirSync(join(root, folder), { recursive: true, mode: 0o755 });
   writeFileSync(join(root, 'dev/null'), '');
   for (const key of ['host', 'client']) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(root, key)]);
-  const config = [`ListenAddress 127.0.0.1:${port}`, 'HostKey /host', 'AuthorizedKeysFile /client.pub', 'Subsystem sftp /usr/lib/openssh/sftp-server'];
+  const config = [
+    `ListenAddress 127.0.0.1:${port}`,
+    'HostKey /host',
+    'AuthorizedKeysFile /client.pub',
+    'Subsystem sftp /usr/lib/openssh/sftp-server',
+  ];
   writeFileSync(join(root, 'sshd_config'), `${config.join('\n')}\n`);
   const sshd = start('chroot', [root, '/usr/sbin/sshd', '-D', '-e', '-f', '/sshd_config']);
   await until('sshd listens', () => sshd.output().includes('listening') || sshd.child.exitCode !== null);
@@ -30,7 +44,9 @@ test('a backup over SFTP reads back unchanged, and an unknown host key fails wit
   const [root, port] = [newFolder(), await freePort()];
   await startServer(root, port);
   const variables = { SSH_IDENTITY_FILE: join(root, 'client'), SSH_KNOWN_HOSTS_FILE: join(root, 'known_hosts') };
-  const repository = new BackupRepository(checkAccess({ location: `sftp://root@127.0.0.1:${port}//backups`, password: 'secret', variables }));
+  const repository = new BackupRepository(
+    checkAccess({ location: `sftp://root@127.0.0.1:${port}//backups`, password: 'secret', variables }),
+  );
   await assert.rejects(repository.list(), { code: 'REGENT_BACKUP_REPOSITORY' });
 
   writeFileSync(variables.SSH_KNOWN_HOSTS_FILE, `[127.0.0.1]:${port} ${readFileSync(join(root, 'host.pub'), 'utf8')}`);

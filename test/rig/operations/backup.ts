@@ -98,10 +98,12 @@ export function backupTests(): void {
     const moved = join(scratch, 'moved backups');
     renameSync(repository, moved);
     rmSync(passwordFile);
-    const restore = () => start(process.execPath, [main, 'restore', '--repository', moved], { env: { ...process.env, RESTIC_PASSWORD: password } });
+    const restore = () =>
+      start(process.execPath, [main, 'restore', '--repository', moved], { env: { ...process.env, RESTIC_PASSWORD: password } });
 
     const interrupted = restore();
-    const isExtracting = () => existsSync(join(readRig(name)?.agents[0]?.storageDir ?? scratch, 'share/.regent/restore/incoming/notebooks'));
+    const isExtracting = () =>
+      existsSync(join(readRig(name)?.agents[0]?.storageDir ?? scratch, 'share/.regent/restore/incoming/notebooks'));
     await until('the restore writes files', () => isExtracting() || interrupted.child.exitCode !== null, 300_000, 20);
     interrupted.child.kill('SIGKILL');
     assert.equal(await interrupted.ended, 'SIGKILL', interrupted.output());

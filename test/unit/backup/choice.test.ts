@@ -2,13 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, expiredBackups, type Backup } from '../../../src/domain/backups.ts';
 
-const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Backup => ({ id, cluster, clusterId, atMs: day * 86_400_000, bytes: 1 });
+const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Backup => ({
+  id,
+  cluster,
+  clusterId,
+  atMs: day * 86_400_000,
+  bytes: 1,
+});
 const own = [backup('a1', 1), backup('a3', 9), backup('a2', 5)];
 const otherName = backup('b1', 2, 'other');
 const sameName = backup('c1', 3, 'lab', 'two');
 
 test("retention counts only the cluster's own backups, and keeps the new one even if the clock went back", () => {
-  const expired = (keep: string, latest = backup('new', 10)) => expiredBackups([...own, otherName, sameName, latest], latest, keep).map(({ id }) => id);
+  const expired = (keep: string, latest = backup('new', 10)) =>
+    expiredBackups([...own, otherName, sameName, latest], latest, keep).map(({ id }) => id);
   assert.deepEqual(expired('2'), ['a2', 'a1']);
   assert.deepEqual(expired('1w'), ['a1']);
   assert.deepEqual(expired('all'), []);

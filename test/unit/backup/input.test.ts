@@ -11,7 +11,13 @@ const variables = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
 const check = (changes: Partial<RepositoryAccess>) => checkAccess({ location: '/mnt/backups', password: 'p', variables, ...changes });
 
 test('folders, SFTP and S3 are accepted', () => {
-  const locations = ['/var/lib/regent-backups', 'sftp:nas:backups', 'sftp://me@[::1]:22//srv', 's3:s3.example.org/b', 's3:http://a:9000/b/c'];
+  const locations = [
+    '/var/lib/regent-backups',
+    'sftp:nas:backups',
+    'sftp://me@[::1]:22//srv',
+    's3:s3.example.org/b',
+    's3:http://a:9000/b/c',
+  ];
   for (const location of locations) assert.equal(check({ location }).location, location);
 });
 
@@ -25,7 +31,11 @@ test('invalid locations and credentials are refused without being quoted', () =>
     { variables: { SSH_IDENTITY_FILE: '/my key' } },
     { location: 's3:a/b', variables: {} },
   ];
-  for (const changes of invalid) assert.throws(() => check(changes), (error) => error instanceof UsageError && !/\bSECRET\b/.test(error.message));
+  for (const changes of invalid)
+    assert.throws(
+      () => check(changes),
+      (error) => error instanceof UsageError && !/\bSECRET\b/.test(error.message),
+    );
 });
 
 test('a repository that a purge would delete is refused, also behind a link', (t) => {
@@ -42,5 +52,6 @@ test('a manifest of format 1 opens, and a newer or damaged one is refused', () =
   const parse = (changes: object) => parseManifest(JSON.stringify({ ...manifest, ...changes }), 'a');
   assert.deepEqual(parse({}), manifest);
   assert.throws(() => parse({ format: 2 }), { code: 'REGENT_UNKNOWN_FORMAT' });
-  for (const changes of [{ keyFile: null }, { tlsFiles: { '../key': '' } }]) assert.throws(() => parse(changes), { code: 'REGENT_BACKUP_DAMAGED' });
+  for (const changes of [{ keyFile: null }, { tlsFiles: { '../key': '' } }])
+    assert.throws(() => parse(changes), { code: 'REGENT_BACKUP_DAMAGED' });
 });
