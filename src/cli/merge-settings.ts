@@ -9,6 +9,7 @@ import {
   type SettingSource,
   type SettingSpec,
 } from '../domain/settings.ts';
+import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
 import { savedSpecs, type SettingValues } from '../local/saved-settings.ts';
 
 export interface ExistingSettings {
@@ -65,10 +66,10 @@ export function mergeSettings(
 /** The option that drops each saved setting, by flag. */
 function droppedBy({ reset, unset, tls }: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
   const flags = savedSpecs.map(({ flag }) => flag);
-  const named = typeof unset === 'string' ? unset.split(',') : [];
+  const named = typeof unset === 'string' ? unset.split(',').map((flag) => flag.trim()) : [];
   const unknown = named.find((flag) => !flags.includes(flag));
   if (unknown !== undefined)
-    throw new UsageError(`--unset: unknown setting "${unknown}"`, { next: `Known settings: ${flags.join(', ')}.` });
+    throw new UsageError(`--unset: unknown setting "${excerpt(unknown)}"`, { next: suggestSetting(unknown, flags) });
   return new Map([
     ...(reset === true ? flags : []).map((flag) => [flag, '--reset'] as const),
     ...named.map((flag) => [flag, '--unset'] as const),

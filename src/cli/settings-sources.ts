@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { parse } from 'yaml';
+/** Collects settings from the file, the environment and the options, as canonical text. */
+import { existsSync } from 'node:fs';
 import { UsageError } from '../domain/errors.ts';
 import {
   environmentName,
@@ -11,6 +10,25 @@ import {
   type SettingSource,
   type SettingSpec,
 } from '../domain/settings.ts';
+import { configLimits } from './config/limits.ts';
+import { parseConfig, type ConfigEntry } from './config/parse.ts';
+import { expandHome, resolvePath } from './config/paths.ts';
+import { readConfigText } from './config/read-text.ts';
+import { printable } from './output.ts';
+
+/** Values as the user typed them. */
+interface RawSource extends SettingSource {
+  /** Where relative paths start. Default: the working directory. */
+  readonly directory?: string;
+  readonly entries?: ReadonlyMap<string, ConfigEntry>;
+}
+
+interface SourceOptions {
+  /** `image` is an archive for a local cluster, and a name otherwise. */
+  readonly imageIsPath?: boolean;
+  /** Default: standard error, once per message. */
+  readonly warn?: (message: string) => void;
+}
 
 /**
  * The settings of `run`, which neither saves settings nor creates a certificate.
@@ -27,66 +45,75 @@ export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings
   return settings;
 }
 
-/** File, environment and options, in rising precedence. */
+/**
+ * File, environment and options, in rising precedence. Paths are absolute, because services run in another directory. An invalid value stays
+ * as it was typed, for `readSettings` to report.
+ *
+ * @throws {UsageError} if the file is malformed, or a value is not one line of text
+ */
 export function sourcesOf(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
-  { imageIsPath = false } = {},
-): readonly GivenSource[] {
-  const sources: GivenSource[] = [];
-  const file = options['config'];
-  if (typeof file === 'string') sources.push(fileSource(file));
-  sources.push({
-    place: environmentName,
-    values: Object.fromEntries(settingSpecs.map(({ flag }) => [flag, environment[environmentName(flag)]])),
-  });
-  sources.push({
-    place: (flag) => (options[camelCase(flag)] === false ? `--no-${flag}` : `--${flag}`),
-    values: Object.fromEntries(settingSpecs.map(({ flag }) => [flag, optionText(options[camelCase(flag)])])),
-  });
-  for (const { values } of sources) keepPathsWhole(values, imageIsPath);
-  return sources;
+  { imageIsPath = false, warn = warnOnce }: SourceOptions = {},
+): readonly SettingSource[] {
+  const { config } = options;
+  const home = environment['HOME'];
+  const sources: readonly RawSource[] = [
+    ...(typeof config === 'string' ? [rawFile(config, home)] : []),
+    { place: environmentName, values: byFlag(({ flag }) => environment[environmentName(flag)]) },
+    {
+      place: (flag) => (options[camelCase(flag)] === false ? `--no-${flag}` : `--${flag}`),
+      values: byFlag(({ flag }) => optionText(options[camelCase(flag)])),
+    },
+  ];
+  return sources.map(({ place, values, directory = '.', entries }, index) => ({
+    place,
+    values: byFlag((spec) => {
+      const { flag } = spec;
+      const typed = values[flag];
+      if (typed === undefined) return undefined;
+      const text = canonicalText(spec, typed, place(flag));
+      if (text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;
+      const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
+      const formerText = entries?.get(flag)?.formerText ?? typed;
+      return resolvePath({ flag, place: place(flag), text, formerText, directory }, home, isOverridden ? () => undefined : warn);
+    }),
+  }));
 }
 
-interface GivenSource extends SettingSource {
-  readonly values: Record<string, string | undefined>;
+/** The file alone, without warnings. Throws as `sourcesOf` does. */
+export function fileSource(config: string): SettingSource {
+  return sourcesOf({ config }, { HOME: process.env['HOME'] }, { warn: () => undefined })[0] as SettingSource;
 }
 
-/** The daemon reads them in another folder. */
-function keepPathsWhole(values: GivenSource['values'], imageIsPath: boolean): void {
-  for (const { flag, isPath } of settingSpecs as readonly SettingSpec[]) {
-    const given = values[flag];
-    if (given !== undefined && given !== '' && (isPath?.(given) === true || (imageIsPath && flag === 'image')))
-      values[flag] = resolve(given);
-  }
+function rawFile(given: string, home: string | undefined): RawSource {
+  // Shells do not expand the tilde of `--config=~/regent.yaml`.
+  const file = existsSync(given) ? given : (expandHome(given, home) ?? given);
+  const { text, directory } = readConfigText(file);
+  const entries = parseConfig(file, text);
+  return { place: (flag) => entries.get(flag)?.place ?? file, values: byFlag(({ flag }) => entries.get(flag)?.text), directory, entries };
 }
 
-/** A pipe such as /dev/stdin can be read only once. */
-const fileTexts = new Map<string, string>();
+function canonicalText({ read, normalize, isList, allowed }: SettingSpec, typed: string, place: string): string {
+  if (typed.length > configLimits.valueLength)
+    throw new UsageError(`${place}: exceeds the limit of ${configLimits.valueLength} characters`, { next: `Give ${allowed}.` });
+  const text = (isList === true ? typed.replace(/\s/g, ' ') : typed).trim();
+  if (/[\p{Cc}\uFFFD]/u.test(text))
+    throw new UsageError(`${place}: contains a line break, a control character or invalid UTF-8`, { next: `Give ${allowed}.` });
+  if (!text.includes(' ') && read(text) !== null) return text;
+  const normalized = normalize?.(text) ?? text;
+  return read(normalized) === null ? text : normalized;
+}
 
-/** @throws {UsageError} if the file is not a YAML mapping of known settings */
-export function fileSource(file: string): GivenSource {
-  let document: unknown;
-  try {
-    const text = fileTexts.get(file) ?? readFileSync(file, 'utf8');
-    fileTexts.set(file, text);
-    document = parse(text);
-  } catch (error) {
-    throw new UsageError(`cannot read ${file} as YAML`, { cause: error, next: 'Write one setting per line, such as `nodes: 3`.' });
-  }
-  if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    throw new UsageError(`${file}: not a mapping of settings`, { next: 'Write one setting per line, such as `nodes: 3`.' });
-  }
-  const values: Record<string, string> = {};
-  for (const [key, value] of Object.entries(document)) {
-    if (!settingSpecs.some(({ flag }) => flag === key)) {
-      throw new UsageError(`${file}: unknown key "${key}"`, {
-        next: `Known keys: ${settingSpecs.map(({ flag }) => flag).join(', ')}.`,
-      });
-    }
-    if (value !== null && value !== undefined) values[key] = Array.isArray(value) ? value.join(',') : String(value);
-  }
-  return { place: (flag) => `${file}, key ${flag}`, values };
+function byFlag(valueOf: (spec: SettingSpec) => string | undefined): SettingSource['values'] {
+  return Object.fromEntries(settingSpecs.map((spec) => [spec.flag, valueOf(spec)] as const).filter(([, value]) => value !== undefined));
+}
+
+const warned = new Set<string>();
+
+function warnOnce(message: string): void {
+  if (!warned.has(message)) process.stderr.write(printable(`regent: warning: ${message}\n`));
+  warned.add(message);
 }
 
 function optionText(value: unknown): string | undefined {

@@ -1,6 +1,5 @@
 /** What `up` and `rig up` start: the settings, and the inputs of the image. */
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { UsageError } from '../domain/errors.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
 import { membersOf } from '../local/cgroups.ts';
@@ -36,7 +35,7 @@ export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresse
  * @throws {UsageError} if a setting is invalid, or would change a running cluster
  */
 export function planStart(options: Readonly<Record<string, unknown>>, output: Output, { afterStop = false } = {}): StartPlan {
-  const sources = sourcesOf(options, process.env).map(withImagePath);
+  const sources = sourcesOf(options, process.env, { imageIsPath: true });
   const { name } = readSettings(sources);
   requireKnownState(name);
   const rig = readRig(name) ?? readFormerRig(name);
@@ -72,12 +71,6 @@ export function savePlan({ settings, explicit, addresses, imageInputs }: StartPl
   // The number of agents may come from an interrupted `up`, and the shared storage depends on it.
   const agents = settings.agents === readSettings([]).agents ? {} : { agents: String(settings.agents) };
   writeSavedSettings(rigPaths(settings.name), { settings: { ...explicit, ...agents }, addresses, imageInputs });
-}
-
-/** `image` is a path only for `up`, and the next `up` may run in another folder. */
-function withImagePath(source: SettingSource): SettingSource {
-  const { image = '' } = source.values;
-  return image === '' ? source : { ...source, values: { ...source.values, image: resolve(image) } };
 }
 
 function readSaved(name: string, rig: RigDescription | null, isReset: boolean): SavedSettings {

@@ -2,6 +2,7 @@
 import { UsageError } from '../errors.ts';
 import { requireMetricsPorts } from '../metrics-ports.ts';
 import { whyNotPlain } from './addresses.ts';
+import { excerpt } from './messages.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
 
 /** One place that settings come from; later ones override earlier ones. */
@@ -19,7 +20,7 @@ export function readSetting(
   place: string,
 ): Settings[keyof Settings] {
   const value = read(given);
-  if (value === null) throw new UsageError(`${place}: "${given}" is not allowed`, { next: `Give ${allowed}.` });
+  if (value === null) throw new UsageError(`${place}: "${excerpt(given)}" is not allowed`, { next: `Give ${allowed}.` });
   return value;
 }
 

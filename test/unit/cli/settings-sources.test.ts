@@ -97,7 +97,7 @@ test('paths from every source are made absolute', () => {
     { mesosSecretFile: 'secret', config: file('mesos-ca: ./ca.pem') },
     { REGENT_KEY_FILE: '/etc/key' },
   );
-  assert.deepEqual([mesosSecretFile, mesosCa, keyFile], [join(process.cwd(), 'secret'), join(process.cwd(), 'ca.pem'), '/etc/key']);
+  assert.deepEqual([mesosSecretFile, mesosCa, keyFile], [join(process.cwd(), 'secret'), join(folder, 'ca.pem'), '/etc/key']);
 });
 
 test('run refuses tls without a certificate, unless it serves no inspector', () => {

@@ -1,0 +1,126 @@
+/** Parses the YAML of a configuration file into text per setting, with line numbers. */
+import { CST, isAlias, isMap, isScalar, isSeq, Lexer, parseAllDocuments, type Alias, type Document, type Scalar } from 'yaml';
+import { UsageError } from '../../domain/errors.ts';
+import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
+import { excerpt, suggestSetting } from '../../domain/settings/messages.ts';
+import { configLimits } from './limits.ts';
+
+export interface ConfigEntry {
+  readonly place: string;
+  readonly line: number;
+  /** `undefined` for a key without a value. */
+  readonly text: string | undefined;
+  /** What earlier releases read instead, such as `7` for `007`. */
+  readonly formerText: string;
+}
+
+const next = 'Write one setting per line, such as `nodes: 3`. Indent with spaces, and quote a value that contains * or ": ".';
+const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
+
+/**
+ * @returns the entries by flag name
+ * @throws {UsageError} unless the text is a mapping of known settings to values or lists
+ */
+export function parseConfig(file: string, text: string): ReadonlyMap<string, ConfigEntry> {
+  const entries = new Map<string, ConfigEntry>();
+  const document = parseYaml(file, text);
+  if (document === undefined) return entries;
+  if (!isMap(document.contents)) throw new UsageError(`${file}: not a mapping of settings`, { next });
+  for (const { key, value } of document.contents.items) {
+    const line = lineAt(text, key.range[0]);
+    const flag = isScalar(key) ? String(key.source) : text.slice(key.range[0], key.range[1]);
+    const spec = settingSpecs.find((each) => each.flag === flag);
+    if (spec === undefined) {
+      const flags = settingSpecs.map((each) => each.flag);
+      throw new UsageError(`${file}, line ${line}: unknown key "${excerpt(flag)}"`, { next: suggestSetting(flag, flags) });
+    }
+    const first = entries.get(flag);
+    if (first !== undefined)
+      throw new UsageError(`${file}, line ${line}: duplicate key "${flag}", first set on line ${first.line}`, {
+        next: 'Remove one of them.',
+      });
+    const place = `${file}, key ${flag} (line ${line})`;
+    const scalars = scalarsOf(value, document, spec, place);
+    entries.set(flag, {
+      place,
+      line,
+      text: scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(','),
+      formerText: scalars.map((scalar) => String(scalar.value)).join(','),
+    });
+  }
+  return entries;
+}
+
+/** `undefined` if there are only comments. */
+function parseYaml(file: string, text: string): Document.Parsed | undefined {
+  // A failed pipe or a truncated file must not select the default cluster.
+  if (text.trim() === '') throw new UsageError(`${file} is empty`, { next: 'Add a setting, such as `nodes: 3`, or omit --config.' });
+  let tokens = 0;
+  for (const token of new Lexer().lex(text)) {
+    if (!['comment', 'space', 'newline', 'scalar'].includes(CST.tokenType(token) ?? '')) tokens += 1;
+    if (tokens > configLimits.tokens)
+      throw new UsageError(`${file} exceeds the size limit of ${configLimits.tokens} YAML tokens`, {
+        next: 'Check that --config names the right file.',
+      });
+  }
+  let documents: readonly Document.Parsed[];
+  try {
+    documents = parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false });
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause;
+    throw new UsageError(`${file} is nested too deeply`, { next });
+  }
+  const [problem] = documents.flatMap(({ errors, warnings }) => [
+    ...errors,
+    ...warnings.filter(({ code }) => code === 'TAG_RESOLVE_FAILED'),
+  ]);
+  if (problem !== undefined) {
+    const reason = problem.code === 'RESOURCE_EXHAUSTION' ? 'nested too deeply' : excerpt(problem.message);
+    throw new UsageError(`${file}, line ${lineAt(text, problem.pos[0])}: invalid YAML: ${reason}`, { next });
+  }
+  const [document, second] = documents.filter(({ contents }) => !(isScalar(contents) && contents.source === ''));
+  if (second !== undefined)
+    throw new UsageError(`${file}, line ${lineAt(text, second.range[0])}: expected only one YAML document`, {
+      next: 'Use one file per cluster.',
+    });
+  return document;
+}
+
+/** Expands aliases, flattens lists and drops nulls. */
+function scalarsOf(value: unknown, document: Document, spec: SettingSpec, place: string): readonly Scalar[] {
+  const refuse = (problem: string): never => {
+    throw new UsageError(`${place}: ${problem}`, { next: `Give ${spec.allowed}.` });
+  };
+  const expected = spec.isList === true ? 'expected a list of values' : 'expected a single value';
+  // Resolving an alias searches the whole document.
+  const targets = new Map<Alias, unknown>();
+  const scalars: Scalar[] = [];
+  const pending = [value];
+  let length = 0;
+  for (let visited = 0; pending.length > 0; visited += 1) {
+    if (visited > configLimits.listItems) refuse(`exceeds the limit of ${configLimits.listItems} list items`);
+    const node = pending.pop();
+    if (isAlias(node)) {
+      if (!targets.has(node)) targets.set(node, node.resolve(document) ?? refuse(`"*${excerpt(node.source)}" is an undefined YAML alias`));
+      pending.push(targets.get(node));
+    } else if (isSeq(node)) {
+      if (spec.isList !== true && node.items.length !== 1) refuse(`${expected}, found a list`);
+      pending.push(...node.items.toReversed());
+    } else if (!isScalar(node)) {
+      if (node !== null) refuse(`${expected}, found a mapping`);
+    } else if (node.value !== null) {
+      if (typeof node.value === 'object') refuse(`${expected}, found binary data or a date`);
+      if (typeof node.value === 'boolean' && spec.isPath !== undefined && spec.normalize === undefined)
+        refuse('expected a path, found a boolean');
+      length += node.source?.length ?? 0;
+      if (length > configLimits.valueLength) refuse(`exceeds the limit of ${configLimits.valueLength} characters`);
+      scalars.push(node);
+    }
+  }
+  return scalars;
+}
+
+/** Text that YAML reads as a number, such as `1.10`, stays as it was typed. */
+function textOf({ value, source }: Scalar, { schema, isList }: SettingSpec): string {
+  return String(typeof value === 'number' && (schema['type'] === 'string' || isList === true) ? source : value);
+}

@@ -1,0 +1,47 @@
+/** Parts of the error messages about settings. */
+
+const maxEchoLength = 100;
+
+/** User input for a message: shortened, and without the credentials of a URL. */
+export function excerpt(text: string): string {
+  const [start, end] = [text.indexOf('://') + 3, text.lastIndexOf('@')];
+  const safe = start >= 3 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
+  return safe.length > maxEchoLength ? `${safe.slice(0, maxEchoLength)}…` : safe;
+}
+
+/** What other tools call these settings. */
+const synonyms: Readonly<Record<string, readonly string[]>> = {
+  name: ['cluster', 'clustername'],
+  mem: ['memory', 'ram'],
+  cpus: ['cores'],
+  nodes: ['replicas', 'size', 'instances'],
+  listen: ['port', 'address', 'bind'],
+  tls: ['ssl', 'https'],
+  'election-ms': ['electiontimeout'],
+  'heartbeat-ms': ['heartbeatinterval'],
+};
+
+/** The next step after an unknown setting: the closest of `flags`, if one is close. */
+export function suggestSetting(unknown: string, flags: readonly string[]): string {
+  const letters = (text: string): string => text.toLowerCase().replace(/^regent_|[^a-z0-9]/g, '');
+  const typed = letters(unknown.slice(0, maxEchoLength));
+  const [closest] = flags
+    .flatMap((flag) => [letters(flag), ...(synonyms[flag] ?? [])].map((name) => ({ flag, name, distance: editDistance(typed, name) })))
+    .filter(
+      ({ name, distance }) => distance <= (name.length > 4 ? 2 : 1) || typed.startsWith(name) || (typed.length > 2 && name.includes(typed)),
+    )
+    .sort((one, other) => one.distance - other.distance);
+  return closest === undefined ? 'See docs/settings.md or --help for the settings.' : `Did you mean "${closest.flag}"?`;
+}
+
+/** Levenshtein distance. */
+function editDistance(from: string, to: string): number {
+  let above = Array.from({ length: to.length + 1 }, (_, k) => k);
+  for (let i = 0; i < from.length; i += 1) {
+    const row = [i + 1];
+    for (let k = 0; k < to.length; k += 1)
+      row.push(Math.min((row[k] ?? 0) + 1, (above[k + 1] ?? 0) + 1, (above[k] ?? 0) + Number(from[i] !== to[k])));
+    above = row;
+  }
+  return above[to.length] ?? 0;
+}

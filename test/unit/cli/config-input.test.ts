@@ -1,0 +1,274 @@
+/** Settings as people type them, in a file, a variable or an option. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, test } from 'node:test';
+import { Ajv } from 'ajv';
+import { parse } from 'yaml';
+import { ensureKeyFile } from '../../../src/adapters/store/key-file.ts';
+import { mergeSettings } from '../../../src/cli/merge-settings.ts';
+import { describeError } from '../../../src/cli/output.ts';
+import { docsFolder } from '../../../src/cli/settings-docs.ts';
+import { sourcesOf } from '../../../src/cli/settings-sources.ts';
+import { UsageError } from '../../../src/domain/errors.ts';
+import { environmentName, readSettings, settingSpecs, type Settings } from '../../../src/domain/settings.ts';
+
+const fitsSchema = new Ajv().compile(JSON.parse(readFileSync(join(docsFolder, 'regent.schema.json'), 'utf8')) as object);
+let root = '';
+let warnings: string[] = [];
+
+beforeEach(() => {
+  root = realpathSync(mkdtempSync(join(tmpdir(), 'regent-config-')));
+  warnings = [];
+  mkdirSync(join(root, 'work'));
+  process.chdir(join(root, 'work'));
+});
+afterEach(() => {
+  process.chdir(tmpdir());
+  rmSync(root, { recursive: true });
+});
+
+function write(path: string, content: string | Buffer = ''): string {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), content);
+  return join(root, path);
+}
+
+function read(options: Record<string, unknown>, environment: Record<string, string> = {}, imageIsPath = false): Settings {
+  const warn = (message: string): void => void warnings.push(message);
+  return readSettings(sourcesOf(options, { HOME: join(root, 'home'), ...environment }, { imageIsPath, warn }));
+}
+
+let files = 0;
+const file = (content: string | Buffer): string => write(`etc/${(files += 1)}.yaml`, content);
+const fromFile = (content: string | Buffer): Settings => read({ config: file(content) });
+
+/** Reads one value from a file, a variable and an option. */
+function everyWay(flag: string, text: string): readonly (() => unknown)[] {
+  const { key } = settingSpecs.find((spec) => spec.flag === flag) ?? assert.fail(flag);
+  const option = flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return [
+    () => fromFile(`${flag}: ${text}`)[key],
+    () => read({}, { [environmentName(flag)]: text })[key],
+    () => read({ [option]: text })[key],
+  ];
+}
+
+function assertRefused(attempt: () => unknown, message: RegExp): void {
+  assert.throws(attempt, (error) => {
+    assert.ok(error instanceof UsageError, String(error));
+    assert.ok(describeError(error).length < 600, 'the message is too long');
+    assert.match(describeError(error), message);
+    return true;
+  });
+}
+
+describe('a value', () => {
+  const accepted: readonly (readonly [flag: string, value: unknown, ...spellings: string[]])[] = [
+    ['mem', 2048, '2G', '2g', '2GB', '2 GiB', '2Gi', '2048M', '2048 MB', '2097152k', ' 2048 '],
+    ['etcd-quota', 512, '0.5G', '512Mi'],
+    ['cpus', 0.25, '.25', '250m'],
+    ['election-ms', 1500, '1.5s', '1500ms', '1s500ms', '1.5 seconds'],
+    ['heartbeat-ms', 'auto', 'AUTO'],
+    ['listen', '127.0.0.1:9999', 'localhost:9999', 'LocalHost:9999', '9999'],
+    ['inspect', '127.0.0.1:0', 'localhost:0'],
+    ['inspect', 'off', 'OFF', 'false', 'no'],
+    ['tls', true, 'yes', 'Yes', 'on', 'TRUE', 'y', '1'],
+    ['insecure', false, 'no', 'Off', 'False', '0'],
+    ['log-level', 'info', 'INFO'],
+    ['log-level', 'warn', 'Warning'],
+    ['network-policy', 'off', 'false'],
+    ['on-quorum-loss', 'accept-loss', 'ACCEPT_LOSS'],
+    ['host-names', ['a.example.org', 'b.example.org'], 'a.example.org, b.example.org', 'A.example.org b.example.org.,'],
+    ['allow-origin', ['https://hub.example.org'], 'HTTPS://Hub.example.org/'],
+    ['trusted-proxy', ['127.0.0.1', '10.0.0.1'], 'localhost , 10.0.0.1'],
+    ['mesos', 'http://a:5050,http://b:5050', 'http://a:5050, http://b:5050'],
+    ['mesos', 'zk://u:P,,w@a/mesos', 'zk://u:P,,w@a/mesos'],
+    ['mesos-roles', ['Web', 'web'], 'Web, web'],
+  ];
+  for (const [flag, value, ...spellings] of accepted)
+    test(`of ${flag} may be written as ${spellings.join(' or ')}`, () => {
+      for (const text of spellings) {
+        for (const way of everyWay(flag, text)) assert.deepEqual(way(), value, text);
+        assert.ok(fitsSchema(parse(`${flag}: ${text}`)), `the schema refuses ${text}`);
+      }
+    });
+
+  test('that is ambiguous or out of range is refused as it was typed', () => {
+    const refused = {
+      mem: ['2', '2T', '1,5G', '-2G', '2GG', '512B'],
+      'election-ms': ['1h', '2G', '1s5'],
+      listen: [':8888', '127.1:80', '0177.0.0.1:80', 'localhost', 'localhost.example.org:80'],
+      inspect: ['0', 'true'],
+      tls: ['2', 'maybe'],
+      'log-level': ['constructor'],
+    };
+    for (const [flag, texts] of Object.entries(refused))
+      for (const text of texts) for (const way of everyWay(flag, text)) assertRefused(way, new RegExp(`"${text}" is not allowed`));
+  });
+
+  test('is never echoed at length, or with its password', () => {
+    for (const way of everyWay('nodes', 'x'.repeat(5_000))) assertRefused(way, /x…" is not allowed/);
+    for (const flag of ['image', 'key-file']) for (const way of everyWay(flag, 'x'.repeat(9_000))) assertRefused(way, /limit of 8192/);
+    for (const way of everyWay('mesos', 'zk://user:secret@host')) assertRefused(way, /"zk:\/\/…@host"/);
+  });
+
+  test('is saved in canonical form, and is no change to a cluster that runs with it', () => {
+    const options = { config: file('mem: 2G\ntls: yes'), unset: 'cpus, nodes' };
+    const { explicit } = mergeSettings(sourcesOf(options, {}), options, { saved: { nodes: '5' }, running: { mem: '2048', tls: 'true' } });
+    assert.deepEqual(explicit, { mem: '2048', tls: 'true' });
+  });
+});
+
+describe('a path', () => {
+  const pathFlags = settingSpecs.filter(({ isPath }) => isPath !== undefined).map(({ flag }) => flag);
+
+  test('may start at the home directory, in every path setting', () => {
+    assert.ok(pathFlags.length >= 12);
+    for (const flag of pathFlags)
+      for (const text of ['~/a b', '$HOME/a b', '${HOME}/a b'])
+        for (const way of everyWay(flag, text)) assert.equal(way(), join(root, 'home/a b'), flag);
+    assert.equal(read({ keyFile: `~${userInfo().username}/k` }).keyFile, join(userInfo().homedir, 'k'));
+    write('home/regent.yaml', 'key-file: k');
+    assert.equal(read({ config: '~/regent.yaml' }).keyFile, join(root, 'home/k'));
+    assert.deepEqual(warnings, []);
+  });
+
+  test('with an unknown user or another variable is refused', () => {
+    for (const text of ['~no-such-user/k', '$STATE/k']) for (const way of everyWay('key-file', text)) assertRefused(way, /cannot expand/);
+  });
+
+  test('is relative to its file, and otherwise to the working directory', () => {
+    const expected = ['etc/a/~', 'work/a/~', 'work/a/~'].map((path) => join(root, path));
+    for (const flag of pathFlags)
+      assert.deepEqual(
+        everyWay(flag, 'a/~').map((way) => way()),
+        expected,
+        flag,
+      );
+    assert.equal(read({ config: file('image: node.tar') }, {}, true).image, join(root, 'etc/node.tar'));
+    assert.equal(fromFile('image: team/node').image, 'team/node');
+  });
+
+  test('that exists only in the working directory is used with a warning, unless it is overridden', () => {
+    const old = write('work/ca.pem');
+    read({ config: file('mesos-ca: ca.pem'), mesosCa: '/ca.pem' });
+    assert.equal(warnings.length, 0);
+    assert.equal(fromFile('mesos-ca: ca.pem').mesosCa, old);
+    assert.match(warnings.join(), /key mesos-ca \(line 1\): using "\S+work\/ca.pem".*etc\/ca.pem/);
+    const current = write('etc/ca.pem');
+    assert.equal(fromFile('mesos-ca: ca.pem').mesosCa, current);
+    write('work/run/other');
+    assert.equal(fromFile('socket: run/d.sock').socket, join(root, 'work/run/d.sock'));
+  });
+
+  for (const [text, current] of [
+    ['~/regent.key', 'home/regent.key'],
+    ['$HOME/regent.key', 'home/regent.key'],
+    ['regent.key', 'etc/regent.key'],
+  ] as const)
+    test(`${text} keeps the key that an earlier release created, until that is moved`, () => {
+      const old = join(root, 'work', text);
+      const { bytes } = ensureKeyFile(old);
+      for (const way of everyWay('key-file', text)) assert.deepEqual(ensureKeyFile(String(way())).bytes, bytes);
+      assert.match(warnings[0] ?? '', /earlier releases/);
+      ensureKeyFile(join(root, current));
+      assert.equal(fromFile(`key-file: ${text}`).keyFile, old);
+      assert.match(warnings.at(-1) ?? '', /different key/);
+      write(current, readFileSync(old));
+      assert.equal(fromFile(`key-file: ${text}`).keyFile, join(root, current));
+    });
+
+  test('finds a key in a literal ~ directory beside the file', () => {
+    const old = write('etc/~/regent.key');
+    assert.equal(fromFile('key-file: ~/regent.key').keyFile, old);
+  });
+});
+
+describe('a file', () => {
+  const bomb = ['host-names:', '- &a0 [x, x]', ...Array.from({ length: 40 }, (_, k) => `- &a${k + 1} [*a${k}, *a${k}]`)].join('\n');
+  const refused: readonly (readonly [string, string | Buffer, RegExp])[] = [
+    ['a mapping as a value', 'nodes: 3\nimage: {name: x}', /key image \(line 2\): .*mapping/],
+    ['a mapping in a list', 'mesos-roles:\n  - name: x', /key mesos-roles \(line 1\): .*mapping/],
+    ['a list for a single value', 'key-file: [a, b]', /key key-file \(line 1\): .*list/],
+    ['a boolean for a path', 'tls-cert: false', /key tls-cert \(line 1\): .*boolean/],
+    ['an invalid value', '# comment\n\nnodes: many', /key nodes \(line 3\): "many"/],
+    ['several lines in a value', 'image: |\n  a\n  b', /key image .*control character/],
+    ['a value in Latin-1', Buffer.from('key-file: clé', 'latin1'), /key key-file .*UTF-8/],
+    ['an unknown tag', 'image: !env IMAGE', /line 1: .*!env/],
+    ['a duplicate key', 'mem: 512\nnodes: 3\nmem:', /line 3: duplicate key "mem".*line 1/],
+    ['a syntax error', 'nodes: 3\n\tmem: 512', /line \d: invalid YAML/],
+    ['two documents', 'nodes: 3\n---\nnodes: 5', /line 2: .*one YAML document/],
+    ['assignments', 'nodes=3', /not a mapping/],
+    ['nothing', '\n', /is empty/],
+    ['an undefined alias', 'host-names: *.example.org', /key host-names .*alias/],
+    ['an alias bomb', bomb, /key host-names .*limit/],
+    ['an alias cycle', 'host-names: &a [*a]', /key host-names .*limit/],
+    ['deep nesting', `image: ${'['.repeat(100_000)}`, /limit/],
+    ['deep block nesting', `image:\n${'- '.repeat(1_900)}x`, /line \d/],
+    ['10,000 keys', Array.from({ length: 10_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit/],
+    ['100,000 keys', Array.from({ length: 100_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit of 256 KiB/],
+    ['a value of 5 MB', `name: ${'x'.repeat(5e6)}`, /limit of 256 KiB/],
+    ['a long key', `? ${'x'.repeat(100_000)}\n: 1`, /unknown key "x+…"/],
+    ['binary data', Buffer.from([0x7f, 0x45, 0, 0, 1]), /not a text file/],
+  ];
+  for (const [what, content, message] of refused) test(`with ${what} is refused`, () => assertRefused(() => fromFile(content), message));
+
+  test('with an unknown key gets a suggestion if one is close', () => {
+    const meant = {
+      memory: 'mem',
+      cpu: 'cpus',
+      ndoes: 'nodes',
+      logLevel: 'log-level',
+      REGENT_KEY_FILE: 'key-file',
+      'election-timeout': 'election-ms',
+      'tls-certificate': 'tls-cert',
+    };
+    for (const [key, flag] of Object.entries(meant))
+      assertRefused(() => fromFile(`${key}: 512`), new RegExp(`line 1: unknown key "${key}"\n  Did you mean "${flag}"\\?\n$`));
+    for (const key of ['zebra', '__proto__']) assertRefused(() => fromFile(`${key}: 1`), /\n {2}See docs\/settings.md/);
+  });
+
+  test('may be UTF-8 or UTF-16, with or without a byte order mark, with any line ending', () => {
+    for (const mark of ['', '\uFEFF'])
+      for (const end of ['\n', '\r\n', '\r']) {
+        const text = `${mark}nodes: 5${end}key-file: /密钥${end}`;
+        for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+          assert.deepEqual(fromFile(bytes), { ...readSettings([]), nodes: 5, keyFile: '/密钥' });
+      }
+  });
+
+  test('keeps the meaning that it had in earlier releases', () => {
+    const text =
+      '# café\n---\nnodes: &n 0x5\nagents: *n\nmem: 1e3\nimage: [x]\npool:\nkey-file: ~\nmesos: [http://a, http://b]\nhost-names: [[a], b]';
+    const expected = { ...readSettings([]), nodes: 5, agents: 5, mem: 1000, image: 'x', mesos: 'http://a,http://b', hostNames: ['a', 'b'] };
+    assert.deepEqual(fromFile(Buffer.from(text, 'latin1')), expected);
+    assert.equal(fromFile('{"nodes": 4}').nodes, 4);
+  });
+
+  test('keeps text that looks like a number', () => {
+    const { mesosPrincipal, network } = fromFile('mesos-principal: 007\nnetwork: 1.10');
+    assert.deepEqual([mesosPrincipal, network], ['007', '1.10']);
+  });
+
+  test('with only comments or an empty list sets nothing', () => {
+    for (const text of ['# nodes: 5', 'host-names: []\n---\n']) assert.deepEqual(fromFile(text), readSettings([]));
+  });
+
+  test('may be a pipe, whose paths are relative to the working directory', (t) => {
+    const config = join(root, 'pipe');
+    execFileSync('mkfifo', [config]);
+    const writer = spawn('sh', ['-c', 'echo "key-file: k" > "$0"', config]);
+    t.after(() => writer.kill());
+    assert.equal(read({ config }).keyFile, join(root, 'work/k'));
+    assert.equal(read({ config }).keyFile, join(root, 'work/k'));
+  });
+
+  test('that is missing, a directory, an endless device or a pipe without a writer is refused', () => {
+    execFileSync('mkfifo', ['pipe']);
+    for (const [config, message] of Object.entries({ missing: /no such file/, '.': /directory/, '/dev/zero': /limit/, pipe: /is empty/ }))
+      assertRefused(() => read({ config }), message);
+  });
+});
