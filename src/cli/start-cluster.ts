@@ -1,4 +1,5 @@
 /** Starts a local cluster, or completes one that is partly running, and waits until it is healthy. */
+import { rmSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
@@ -19,7 +20,9 @@ import { mesosCredentials } from '../local/mesos-credentials.ts';
 import { measureStalls } from '../local/stalls.ts';
 import { storageProblems } from '../local/storage-health.ts';
 import { servicesFolder, upRig } from '../local/up.ts';
+import { restartMarker } from '../local/upgrade/record.ts';
 import type { Runtime } from '../provision/program.ts';
+import { checkBackupSettings, concludeRestore } from './backup/start-checks.ts';
 import { checkCertificate, makeCertificate, ownCertificate } from './certificate.ts';
 import { keyPath, noteSize, socketPath, writeConfig } from './cluster-files.ts';
 import { readStatus } from './daemon-client.ts';
@@ -61,6 +64,9 @@ export async function startCluster(
   const settings = { ...plan.settings };
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const { name } = settings;
+  // Only a restore, which supplies the data before the daemon starts, may start a partly restored cluster.
+  if (beforeDaemon === undefined) concludeRestore(name);
+  checkBackupSettings(plan);
   await checkStart(settings);
   const standing = readRig(name);
   const gatewayRuns = standing !== null && (await isRunning(servicesFolder(standing), 'gateway'));
@@ -111,6 +117,7 @@ export async function startCluster(
   savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
   writeConfig(name, daemonSettings);
   await Promise.all(addClusterServices(rig, wanted, daemonSettings).map((service) => startService(servicesFolder(rig), service)));
+  rmSync(restartMarker(name), { force: true });
   if (!isInitSystem) await alignBootService(name, 'start');
 
   progress.begin('cluster');

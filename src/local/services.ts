@@ -179,6 +179,26 @@ export async function stopService(folder: string, name: string, graceMs = 10_000
   await waitUntil(() => servicePid(folder, name) === null, 2_000);
 }
 
+/** Control characters of runsv(8). After `once`, the service is not restarted. */
+const controls = { TERM: 'tc', KILL: 'k', USR2: '2', once: 'o' } as const;
+
+export function signalService(folder: string, name: string, signal: keyof typeof controls): void {
+  tell(folder, name, controls[signal]);
+}
+
+/** Stops a service and deletes it. Its log stays. */
+export async function removeService(folder: string, name: string): Promise<void> {
+  if (!existsSync(join(folder, name))) return;
+  await stopService(folder, name);
+  // The supervisor ignores hidden folders.
+  const hidden = `.${name}.old`;
+  rmSync(join(folder, hidden), { recursive: true, force: true });
+  renameSync(join(folder, name), join(folder, hidden));
+  tell(folder, hidden, 'x');
+  await waitUntil(() => !canTell(folder, hidden), 5_000);
+  rmSync(join(folder, hidden), { recursive: true, force: true });
+}
+
 /**
  * Ends all supervision, so that nothing is started again. The supervised programs go on: the caller ends them by their control group.
  */

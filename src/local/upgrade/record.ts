@@ -31,3 +31,6 @@ export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): 
   if (record === null) rmSync(upgradeRecordFile(name), { force: true });
   else replaceFile(upgradeRecordFile(name), JSON.stringify(record), 0o600);
 }
+
+/** Exists from the moment that an upgrade by restart stops the cluster until the cluster has started again. */
+export const restartMarker = (name: string): string => join(rigPaths(name).state, 'upgrade-restart');

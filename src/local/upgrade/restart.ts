@@ -1,0 +1,69 @@
+/** Restarts services from their current scripts. A service is never marked as down, so an interruption leaves none stopped. */
+import { readlinkSync, realpathSync } from 'node:fs';
+import { RegentError } from '../../domain/errors.ts';
+import { servicesFolder, type RigDescription } from '../description.ts';
+import { lastWords, servicePid, signalService, startService, waitUntil } from '../services.ts';
+import { nodeOf } from '../versions/contents.ts';
+
+const readyWithinMs = 90_000;
+/** The third process within one wait means that two have exited. */
+const crashLoopStarts = 3;
+
+export function runsFrom(rig: RigDescription, service: string, copy: string): boolean {
+  try {
+    return readlinkSync(`/proc/${servicePid(servicesFolder(rig), service)}/exe`) === realpathSync(nodeOf(copy));
+  } catch {
+    return false;
+  }
+}
+
+/** Resolves when the service's process has exited. After `graceMs` it is killed. */
+export async function endProcess(rig: RigDescription, service: string, signal: 'TERM' | 'USR2', graceMs: number): Promise<void> {
+  const folder = servicesFolder(rig);
+  const pid = servicePid(folder, service);
+  if (pid === null) return;
+  const hasExited = (): boolean => servicePid(folder, service) !== pid;
+  signalService(folder, service, signal);
+  if (await waitUntil(hasExited, graceMs)) return;
+  signalService(folder, service, 'KILL');
+  await waitUntil(hasExited, 5_000);
+}
+
+export async function restartService(rig: RigDescription, service: string): Promise<void> {
+  await endProcess(rig, service, 'TERM', 10_000);
+  await startService(servicesFolder(rig), service);
+}
+
+/** Describes what is still wrong, or returns `null`. */
+export type Check = () => Promise<string | null> | string | null;
+
+/**
+ * Waits until the services have run from the copy for `stableMs`, and the check passes.
+ *
+ * @throws {RegentError} `REGENT_NOT_WHOLE` at the deadline, or as soon as a service crashes repeatedly
+ */
+export async function awaitServices(
+  rig: RigDescription,
+  services: readonly string[],
+  copy: string,
+  check: Check,
+  stableMs = 0,
+): Promise<void> {
+  const starts = new Map(services.map((service) => [service, new Set<number>()]));
+  let lastStartMs = performance.now();
+  let problem: string | null = null;
+  const isReady = async (): Promise<boolean> => {
+    for (const [service, pids] of starts) {
+      const pid = servicePid(servicesFolder(rig), service);
+      if (pid === null || pids.has(pid)) continue;
+      lastStartMs = performance.now();
+      if (pids.add(pid).size >= crashLoopStarts)
+        throw new RegentError('REGENT_NOT_WHOLE', `the service ${service} keeps exiting${lastWords(rig.logDir, service, 12)}`);
+    }
+    const stopped = services.find((service) => !runsFrom(rig, service, copy));
+    problem = stopped === undefined ? await check() : `the service ${stopped} is not running${lastWords(rig.logDir, stopped)}`;
+    return problem === null && performance.now() - lastStartMs >= stableMs;
+  };
+  if (!(await waitUntil(isReady, readyWithinMs, 100)))
+    throw new RegentError('REGENT_NOT_WHOLE', `not healthy after ${readyWithinMs / 1000} s: ${problem ?? 'a service has just restarted'}`);
+}

@@ -1,0 +1,74 @@
+/** Restarts the gateway while a spare one serves on the same port (see src/gateway/handover.ts). */
+import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { servicesFolder, type RigDescription } from '../description.ts';
+import { addService, removeService, servicePid, signalService, startService } from '../services.ts';
+import { awaitServices, endProcess, restartService, runsFrom } from './restart.ts';
+
+const spare = 'gateway-spare';
+/** Longer than the gateway waits for its open requests. */
+const retiresWithinMs = 35_000;
+/** Since Linux 5.14: connections that a closing listener has not yet accepted move to another listener, instead of being reset. */
+const migrateSwitch = '/proc/sys/net/ipv4/tcp_migrate_req';
+
+/** Call this early, because the supervisor finds a new service only after up to 5 s. */
+export function prepareSpareGateway(rig: RigDescription): void {
+  const folder = servicesFolder(rig);
+  addService(folder, rig.logDir, { name: spare, command: [join(folder, 'gateway/run')] });
+}
+
+export async function switchGateway(rig: RigDescription, copy: string, port: number): Promise<void> {
+  const folder = servicesFolder(rig);
+  const listens = (service: string): boolean => isListening(servicePid(folder, service), port);
+  const awaitListening = (service: string): Promise<void> =>
+    awaitServices(rig, [service], copy, () => (listens(service) ? null : `${service} does not listen on port ${port}`));
+
+  if (!runsFrom(rig, 'gateway', copy)) {
+    if (!listens(spare)) {
+      await restartService(rig, spare);
+      await awaitListening(spare);
+    }
+    await retire(rig, 'gateway');
+    await startService(folder, 'gateway');
+  }
+  await awaitListening('gateway');
+  if (listens(spare)) {
+    signalService(folder, spare, 'once');
+    await retire(rig, spare);
+  }
+  await removeService(folder, spare);
+}
+
+async function retire(rig: RigDescription, service: string): Promise<void> {
+  const isOff = existsSync(migrateSwitch) && readFileSync(migrateSwitch, 'utf8').trim() === '0';
+  const reset = (): void => {
+    if (isOff) writeFileSync(migrateSwitch, '0');
+  };
+  process.once('exit', reset);
+  try {
+    if (isOff) writeFileSync(migrateSwitch, '1');
+    await endProcess(rig, service, 'USR2', retiresWithinMs);
+  } finally {
+    process.off('exit', reset);
+    reset();
+  }
+}
+
+/** Connecting to the port would not show which of the two gateways listens. */
+function isListening(pid: number | null, port: number): boolean {
+  const sockets = readFileSync('/proc/net/tcp', 'utf8')
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([, local = '', , state]) => state === '0A' && Number.parseInt(local.slice(-4), 16) === port)
+    .map((fields) => `socket:[${fields[9]}]`);
+  const descriptors = unlessGone(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
+  return descriptors.some((fd) => sockets.includes(unlessGone(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? ''));
+}
+
+function unlessGone<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,76 @@
+/** Moves the running services to another versioned copy. Containers, Docker and GlusterFS keep running. */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isEmbeddedCalico } from '../../provision/calico.ts';
+import { agentFolders } from '../agent-mounts.ts';
+import { tryCommand } from '../command.ts';
+import { awaitControlPlane, localInfraEtcd } from '../control-plane.ts';
+import { servicesFolder, type RigDescription } from '../description.ts';
+import { replaceFile } from '../files.ts';
+import { isDaemon, serviceNames, servicePid } from '../services.ts';
+import type { RigSettings } from '../settings.ts';
+import type { UpgradeRecord } from './record.ts';
+import { awaitServices, restartService, runsFrom, type Check } from './restart.ts';
+import { prepareSpareGateway, switchGateway } from './switch-gateway.ts';
+
+/** Long enough to notice a service that exits at start-up. */
+const stableMs = 2_000;
+
+/** The services that run Regent's code, in the order in which they switch. Those of one group switch together. */
+export function serviceGroups(rig: RigDescription): readonly (readonly string[])[] {
+  const names = serviceNames(servicesFolder(rig));
+  const starting = (prefix: string): readonly string[] => names.filter((name) => name.startsWith(prefix));
+  return [
+    names.filter(isDaemon),
+    ['upkeep', ...(isEmbeddedCalico(rig.calicoBinDir) ? starting('felix-') : []), ...starting('mesos-agent-')],
+    starting('mesos-master'),
+    ['gateway'],
+  ].filter((group) => group.length > 0);
+}
+
+/** The service scripts and CNI configurations, which an upgrade rewrites. */
+export function readServiceFiles(rig: RigDescription): UpgradeRecord['previousFiles'] {
+  const folders = rig.agents.flatMap((agent) => [agent.cniConfigDir, agentFolders(rig, agent).mesosCniConfigDir]);
+  const files = [
+    ...['infra-etcd', ...serviceGroups(rig).flat()].map((service) => join(servicesFolder(rig), service, 'run')),
+    ...folders.flatMap((folder) => readdirSync(folder).map((file) => join(folder, file))),
+  ];
+  return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')]));
+}
+
+export function restoreServiceFiles(files: UpgradeRecord['previousFiles']): void {
+  for (const [file, text] of Object.entries(files)) if (readFileSync(file, 'utf8') !== text) replaceFile(file, text, statSync(file).mode);
+}
+
+export interface Switch {
+  /** The folder of the copy that the service scripts already name. */
+  readonly copy: string;
+  readonly gatewayPort: number;
+  readonly checkHealth: Check;
+  /** A rollback cannot expect health before all services are back. */
+  readonly isRollback: boolean;
+}
+
+/** Skips the services that already run from the copy. Needs the cluster's lock. */
+export async function switchServices(rig: RigDescription, { copy, gatewayPort, checkHealth, isRollback }: Switch): Promise<void> {
+  const groups = serviceGroups(rig);
+  if (!runsFrom(rig, 'gateway', copy)) prepareSpareGateway(rig);
+  for (const group of groups) {
+    if (group.includes('gateway')) await switchGateway(rig, copy, gatewayPort);
+    else await Promise.all(group.filter((service) => !runsFrom(rig, service, copy)).map((service) => restartService(rig, service)));
+    if (isRollback) continue;
+    await awaitControlPlane(rig);
+    await awaitServices(rig, group, copy, checkHealth);
+  }
+  await awaitServices(rig, groups.flat(), copy, checkHealth, stableMs);
+}
+
+/** The route depends on the infra etcd, so it restarts only if its executable or flags differ. */
+export async function switchInfraEtcd(rig: RigDescription, settings: RigSettings): Promise<void> {
+  const proc = `/proc/${servicePid(servicesFolder(rig), 'infra-etcd')}`;
+  const [, ...args] = localInfraEtcd(rig, settings).command;
+  const isSame =
+    (await tryCommand('cmp', ['--silent', `${proc}/exe`, settings.etcdProgram])).exitCode === 0 &&
+    readFileSync(`${proc}/cmdline`, 'utf8').split('\0').slice(1, -1).join('\0') === args.join('\0');
+  if (!isSame) await restartService(rig, 'infra-etcd');
+}
