@@ -2,19 +2,11 @@
  * A small etcd v3 client over etcd's own JSON gateway (etcd documentation, "gRPC gateway"), for programs that must start in
  * milliseconds: nothing but node:http. Keys and values are UTF-8; revisions are 64-bit and stay decimal strings.
  */
-import { readFileSync } from 'node:fs';
-import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders, RequestOptions } from 'node:http';
+import type { ClientRequest, OutgoingHttpHeaders } from 'node:http';
+import { contentOf, requesterOf, type Request, type TlsFiles } from './etcd-transport.ts';
 
-// An import statement would load all that this module offers (undici, too): 37 ms and 16 MB in programs that live for 30 ms.
-const { request } = process.getBuiltinModule('node:http');
-
-/** How an etcd is spoken to: paths of files, those for TLS in PEM. */
-export interface EtcdAccess {
-  /** Of the authority that the servers' certificates are from; one that the system knows where absent. */
-  readonly ca?: string | undefined;
-  /** Who the client is; these two belong together. */
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
+/** Paths of the files that give access to an etcd. */
+export interface EtcdAccess extends TlsFiles {
   /** USER:PASSWORD, for an etcd with authentication (etcd documentation, "Role-based access control"). */
   readonly login?: string | undefined;
 }
@@ -28,28 +20,6 @@ export function endpointsOf(servers: EtcdServers): readonly string[] {
 
 export function accessOf(servers: EtcdServers): EtcdAccess {
   return 'endpoints' in servers ? servers : {};
-}
-
-type Request = (url: string, options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
-
-/** Files are read each time: after a renewal their new contents make another connection. */
-function requesterOf(servers: EtcdServers): Request {
-  const { ca, cert, key } = accessOf(servers);
-  return (url, options, onResponse) =>
-    url.startsWith('https:')
-      ? process
-          .getBuiltinModule('node:https')
-          .request(url, { ...options, ca: contentOf(ca), cert: contentOf(cert), key: contentOf(key) }, onResponse)
-      : request(url, options, onResponse);
-}
-
-/** Where there is none the other side refuses, and says why. */
-function contentOf(path: string | undefined): Buffer | undefined {
-  try {
-    return path === undefined ? undefined : readFileSync(path);
-  } catch {
-    return undefined;
-  }
 }
 
 /** etcd did not answer, or refused. */
@@ -113,7 +83,8 @@ export interface EtcdJsonClient {
    * leader answers in time, or when its start has been compacted away: read everything again then.
    *
    * A member that is cut off keeps its streams open and says nothing in them. So the member must know a leader ("hasleader", etcd
-   * documentation, "API guarantees"), and every few seconds a new stream takes the place of the old one, from the last event on.
+   * documentation, "API guarantees"), and every few seconds a linearizable read checks the range. If it has changed, a new stream
+   * replaces the old one, from the last event on.
    */
   watch(
     prefix: string,
@@ -123,8 +94,6 @@ export interface EtcdJsonClient {
   ): { stop(): void };
 }
 
-/** How long one stream of a watch is believed before another takes its place. */
-const renewWatchMs = 5_000;
 /** What the gateway makes of gRPC's UNAVAILABLE. */
 const unavailable = 503;
 /** What etcd says where it has forgotten a token, its users have changed since, or authentication was switched on. */
@@ -164,10 +133,11 @@ const toKeyValue = (raw: RawKeyValue): KeyValue => ({
 /**
  * @param servers tried in turn when one does not answer, also for watches
  * @param timeoutMs deadline of every call at one endpoint
+ * @param checkWatchMs interval of the check that a watch has missed nothing
  */
-export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000): EtcdJsonClient {
+export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, checkWatchMs = 5_000): EtcdJsonClient {
   const endpoints = endpointsOf(servers);
-  const send = requesterOf(servers);
+  const send = requesterOf(accessOf(servers));
   /** Which endpoint is asked first: the one that answered last. */
   let preferred = 0;
   const nextEndpoint = (): void => {
@@ -214,7 +184,7 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000): E
       }
     }
     if (failure instanceof EtcdError) throw failure;
-    const why = failure instanceof Error && failure.name !== 'AbortError' ? failure.message : 'no answer in time';
+    const why = failure instanceof Error ? failure.message : 'no endpoint is configured';
     throw new EtcdError(`etcd at ${endpoints.join(', ')} does not answer: ${why}`, { cause: failure });
   }
 
@@ -289,8 +259,20 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000): E
       /** The revision of the last event that was told. */
       let lastRevision = BigInt(fromRevision) - 1n;
       const streams = new Set<ClientRequest>();
+      let nextCheck: NodeJS.Timeout | undefined;
+      let checkedState = '';
+      /** A missed put shows as a newer key, and a missed deletion in the count, which ignores the revision filter. */
+      const isUnchanged = async (endpoint: string): Promise<boolean> => {
+        const seen = lastRevision;
+        const newer = { ...rangeOf(prefix), min_mod_revision: String(seen + 1n), keys_only: true, limit: 1 };
+        const { kvs = [], count = '0' } = (await ask(endpoint, '/v3/kv/range', newer)) as { kvs?: unknown[]; count?: string };
+        const previous = checkedState;
+        checkedState = `${seen} ${count}`;
+        return kvs.length === 0 && checkedState === previous;
+      };
       const stop = (): void => {
         isOver = true;
+        clearTimeout(nextCheck);
         for (const stream of streams) stream.destroy();
       };
       const open = (): void => {
@@ -303,6 +285,11 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000): E
           // The next watch asks another member.
           if (preferred === asked) nextEndpoint();
           onEnd(why);
+        };
+        const checkLater = (): void => {
+          const proceed = (isCurrent: boolean): void => (isOver ? undefined : isCurrent ? checkLater() : open());
+          const check = (): void => void isUnchanged(endpoints[asked] ?? '').then(proceed, (error: Error) => fail(error.message));
+          nextCheck = setTimeout(check, checkWatchMs).unref();
         };
         const take = (line: string): void => {
           let message: WatchMessage;
@@ -321,7 +308,7 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000): E
                 streams.delete(other);
                 other.destroy();
               }
-            AbortSignal.timeout(renewWatchMs).addEventListener('abort', () => (isOver || !streams.has(stream) ? undefined : open()));
+            checkLater();
           }
           // What the stream before has told already comes again.
           const events = (result.events ?? []).filter(({ kv }) => BigInt(kv.mod_revision) > lastRevision);
@@ -408,7 +395,6 @@ function post(
       {
         method: 'POST',
         headers: { ...headers, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) },
-        signal: AbortSignal.timeout(timeoutMs),
       },
       (response) => {
         const chunks: Buffer[] = [];
@@ -431,6 +417,8 @@ function post(
         });
       },
     );
+    const deadline = setTimeout(() => outgoing.destroy(new Error('no answer in time')), timeoutMs).unref();
+    outgoing.on('close', () => clearTimeout(deadline));
     outgoing.on('error', reject);
     outgoing.end(payload);
   });

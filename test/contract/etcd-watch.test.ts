@@ -1,5 +1,6 @@
 /** Watches of the infra etcd: what one member must say, and when another is asked. */
 import assert from 'node:assert/strict';
+import { createServer as createHttpServer, request, type IncomingMessage } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
@@ -39,7 +40,7 @@ describe('a watch', () => {
 
   test('takes a new stream in place of one that went mute, and tells each event once', async () => {
     const etcd = await FakeEtcd.start();
-    const client = createEtcdJsonClient([etcd.url], 1_000);
+    const client = createEtcdJsonClient([etcd.url], 1_000, 500);
     const heard: string[] = [];
     const watch = client.watch(
       '/x',
@@ -69,6 +70,44 @@ describe('a watch at a member of a real etcd', { skip: lacksEtcd }, () => {
   });
   after(async () => {
     await Promise.all(members.map(endEtcd));
+  });
+
+  test('keeps an idle stream, and replaces a mute one that missed a put or a deletion', async (t) => {
+    const direct = createEtcdJsonClient([`http://${addresses[0]}:2379`]);
+    const streams: IncomingMessage[] = [];
+    let checks = 0;
+    const proxy = createHttpServer((incoming, outgoing) => {
+      const forwarded = request(`http://${addresses[0]}:2379${incoming.url}`, { method: 'POST' }, (response) => {
+        if (incoming.url === '/v3/watch') streams.push(response);
+        else checks += 1;
+        response.on('error', () => undefined).pipe(outgoing);
+      });
+      incoming.pipe(forwarded.on('error', () => outgoing.destroy()));
+    });
+    t.after(() => proxy.close().closeAllConnections());
+    await direct.put('/idle/key', 'old');
+    const heard: string[] = [];
+    const watch = createEtcdJsonClient([`http://127.0.0.1:${await listening(proxy)}`], 5_000, 20).watch(
+      '/idle/',
+      '1',
+      (events) => heard.push(...events.map(({ type, value }) => `${type} ${value}`.trim())),
+      (why) => heard.push(why),
+    );
+    t.after(() => watch.stop());
+    const afterChecks = (target = checks + 4): Promise<unknown> => until('the watch is checked', () => checks >= target);
+
+    for (const [index, change] of [() => direct.put('/idle/key', 'new'), () => direct.delete('/idle/key')].entries()) {
+      await until('the previous event arrives', () => heard.length > index);
+      await afterChecks();
+      const opened = streams.length;
+      await direct.put('/unrelated', 'value');
+      await afterChecks();
+      assert.equal(streams.length, opened);
+      streams.at(-1)?.unpipe();
+      await change();
+    }
+    await until('the deletion arrives', () => heard.length > 2);
+    assert.deepEqual(heard, ['put old', 'put new', 'delete']);
   });
 
   test('ends when the member has lost its leader, and the next is refused there', async () => {
