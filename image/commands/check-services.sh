@@ -6,9 +6,22 @@ fail() {
   exit 1
 }
 
+# Whether a service runs and is meant to. Unlike `sv`, this starts no process.
+is_up() {
+  local folder=/etc/service/$1/supervise
+  read -r state < "$folder/stat" && [ "$state" = run ] && read -r pid < "$folder/pid" && kill -0 "$pid"
+} 2>/dev/null
+
+# Whether etcd has a leader and serves reads. Much cheaper than etcdctl, but only members with an upkeep service have this port.
+is_etcd_healthy() {
+  is_up etcd && is_up etcd-upkeep || return
+  { printf 'GET /health HTTP/1.0\r\n\r\n' >&3 && read -rt 0.5 _ code _ <&3 && [ "$code" = 200 ]; } 3<>/dev/tcp/127.0.0.1/2378
+} 2>/dev/null
+
 # Needs no quorum. A stopped etcd is started, and must pass a later check.
 check_etcd() {
   [ -e /etc/regent/etcd.env ] || return 0
+  is_etcd_healthy && return
   if [[ $(sv status etcd) != run:* ]]; then
     flock -sn /run/regent/rebuilding sv up etcd
     fail 'etcd did not run'
@@ -42,9 +55,11 @@ check_sshd() {
   fail 'sshd does not answer'
 }
 
+# A write to a connection that etcd has closed must not kill the script.
+trap : PIPE
 has_leader=yes
 {
-  sv up sshd
+  is_up sshd || sv up sshd
   for file in "${@:2}"; do [ -s "$file" ] || fail "$file is gone"; done
   check_etcd
   set_jupyter "$1"

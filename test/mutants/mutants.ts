@@ -1318,7 +1318,7 @@ export const mutants: readonly Mutant[] = [
     'adapters/ssh/health',
     'stray-jupyter-serves',
     'a Jupyter that serves where it may not is left alone',
-    "if (jupyter === 'up' && (await jupyterMode(pool, node, signal)) === 'serving') await stopJupyter(pool, node, signal);",
+    "if (mode === 'serving') await stopJupyter(pool, node, signal);",
     '',
   ),
 ];

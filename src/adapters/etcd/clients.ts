@@ -38,6 +38,7 @@ export class EtcdClients {
         'grpc.max_reconnect_backoff_ms': 200,
         'grpc.use_local_subchannel_pool': 1,
         'grpc.enable_retries': 0,
+        'grpc.enable_channelz': 0,
         'grpc.ssl_target_name_override': etcdNameOf(address),
       },
       defaultCallOptions: () => ({ deadline: Date.now() + callTimeoutMs }),

@@ -23,20 +23,27 @@ const requiredFiles = [
   '/etc/ssh/ssh_host_ed25519_key',
 ];
 
+/** Removing stale probe files lists the whole notebook folder, so only one probe in this many does it. */
+const probesPerSweep = 16;
+
 export function healthCommands(
   pool: ConnectionPool,
   credentials: Credentials,
   { standby }: HealthOptions,
 ): Pick<NodeShell, 'tend' | 'probeStorage'> {
+  let probes = 0;
   return {
     async probeStorage(node, signal) {
-      await pool.run(node, 'probing the storage', script('probe-storage'), signal);
+      const flags = probes % probesPerSweep === 0 ? ['--sweep'] : [];
+      probes += 1;
+      await pool.run(node, 'probing the storage', script('probe-storage', ...flags), signal);
     },
 
     async tend(node, { mayServe }, signal) {
       await credentials.repair(node, signal);
-      const jupyter = mayServe ? 'keep' : standby === 'warm' ? 'up' : 'down';
-      if (jupyter === 'up' && (await jupyterMode(pool, node, signal)) === 'serving') await stopJupyter(pool, node, signal);
+      const mode = !mayServe && standby === 'warm' ? await jupyterMode(pool, node, signal) : null;
+      if (mode === 'serving') await stopJupyter(pool, node, signal);
+      const jupyter = mayServe || mode === 'warm' ? 'keep' : standby === 'warm' ? 'up' : 'down';
       const output = await pool.run(node, 'the health check', script('check-services', jupyter, ...requiredFiles), signal);
       return { cpuWaitMsPerS: parseEtcdWaits(output) };
     },

@@ -265,7 +265,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(world.probesLeft(), 0);
     // Another's, which may be under way.
     await world.leaveProbe(0);
-    await world.until(shell.probeStorage(node(), never));
+    await world.until(world.daemon().probeStorage(node(), never));
     assert.equal(world.probesLeft(), 1);
   });
 

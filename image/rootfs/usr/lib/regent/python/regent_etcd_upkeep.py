@@ -14,6 +14,7 @@ from regent_etcd_client import FAILURES, Client, RefusedError
 from regent_etcd_space import Space, is_leader
 from regent_etcd_status import serve_status
 from regent_etcd_usage import REQUEST, detect_writes, record_use
+from regent_inotify import FolderWatch
 
 DATABASE = Path("/var/lib/etcd/member/snap/db")
 JOINED = Path("/run/regent/etcd-joined")
@@ -58,8 +59,10 @@ def main() -> None:
         finish_join(client)
     space = Space(client, int(settings()["REGENT_ETCD_QUOTA_BYTES"]))
     checked_version, check_at, accounts_at, last_error = 0, 0.0, 0.0, ""
+    changes = FolderWatch(DATABASE.parent, REQUEST.parent)
     while True:
         time.sleep(TICK_S)
+        changes.wait(check_at - time.monotonic())
         if os.path.lexists(REQUEST):
             used.set()
         try:
@@ -73,6 +76,7 @@ def main() -> None:
             space.check(status)
             checked_version, check_at = version, now + IDLE_S
         except FAILURES as error:
+            check_at = 0.0
             if str(error) != last_error:
                 last_error = str(error)
                 print(f"etcd upkeep will retry: {error}", flush=True)

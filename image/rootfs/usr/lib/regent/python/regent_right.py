@@ -74,8 +74,8 @@ def main():
     while True:
         asked = now()
         # Without a member of its own a container was never one of a cluster, and there is no other Jupyter.
-        own = settings().get("ETCD_NAME")
-        if own is not None and is_serving():
+        own = settings().get("ETCD_NAME") if is_serving() else None
+        if own is not None:
             holder = member.holder(min(ANSWERS_WITHIN_S, until - asked) if until > asked else ANSWERS_WITHIN_S)
             until = serves_until(until, asked, holder, own)
             if now() >= until:
