@@ -5,7 +5,7 @@ import { createCalicoDatastore, type CalicoService } from '../adapters/calico/da
 import { cniConfig, felixHealthPort, felixProgram, isEmbeddedCalico, type CalicoNode } from '../provision/calico.ts';
 import { infraEtcdProgram, infraPeerUrl } from '../provision/infra-etcd.ts';
 import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../provision/mesos.ts';
-import { regentProgram, type Program } from '../provision/program.ts';
+import { lowMemoryFlags, regentProgram, type Program } from '../provision/program.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 import { writeIfDifferent } from './files.ts';
@@ -31,8 +31,10 @@ export function addControlPlaneServices(rig: RigDescription, services: string, s
   const add = (name: string, program: Program): void => addService(services, rig.logDir, { name, ...program });
   makeInfraCertificates(rig);
   makeLogins(rig.stateDir);
-  add('infra-etcd', localInfraEtcd(rig, settings));
-  add('upkeep', regentProgram(settings, 'src/local/upkeep.ts', [rig.name, etcdctlOf(settings)]));
+  // This etcd serves a few requests per second. One scheduler thread and 5 ms of timer slack halve the Go runtime's wake-ups.
+  const before = ['export GOMAXPROCS=1', 'echo 5000000 > /proc/self/timerslack_ns'];
+  addService(services, rig.logDir, { name: 'infra-etcd', before, ...localInfraEtcd(rig, settings) });
+  add('upkeep', regentProgram(settings, 'src/local/upkeep.ts', [rig.name, etcdctlOf(settings)], lowMemoryFlags));
   for (const service of zooKeeperServices(rig)) addService(services, rig.logDir, service);
   for (const agent of rig.agents) {
     const node = calicoNode(rig, agent);

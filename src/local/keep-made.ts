@@ -4,6 +4,8 @@
  *
  * It works under the rig's lock and only where that is free, so it never works against an `up` or a `down`.
  */
+import { existsSync, readFileSync } from 'node:fs';
+import { ipMonitor, monitorChanges, nftMonitor } from '../change-monitor.ts';
 import { RegentError } from '../domain/errors.ts';
 import { createEvent, type RegentEvent, type ReportEvent } from '../domain/events/catalog.ts';
 import { makeAgentFolders, missingMounts } from './agent-mounts.ts';
@@ -15,29 +17,49 @@ import { missingOnMachine, prepareMachine } from './machine.ts';
 import { makeNetwork, missingInNetwork } from './network.ts';
 import { keepShares } from './storage.ts';
 
-/** Between two looks, in milliseconds: each costs a few short processes. */
 const lookEveryMs = 4_000;
+const legacyTables = '/proc/net/ip_tables_names';
+
+/** A full check starts a dozen processes. The returned function starts none, and tells whether one is needed. */
+function monitorHost(): () => boolean {
+  const hasNetworkChanged = monitorChanges([ipMonitor('link', 'address', 'route', 'netconf', 'all-nsid'), nftMonitor]);
+  let mounts = '';
+  return () => {
+    const previousMounts = mounts;
+    mounts = readFileSync('/proc/self/mountinfo', 'utf8');
+    // iptables-legacy sends no notifications.
+    const hasLegacyFirewall = existsSync(legacyTables) && readFileSync(legacyTables, 'utf8') !== '';
+    return hasNetworkChanged() || mounts !== previousMounts || hasLegacyFirewall || missingOnMachine().length > 0;
+  };
+}
 
 /** Runs until the process exits. Reports each repair, and each distinct failure once. */
 export function keepMade(rig: RigDescription, report: ReportEvent, journal: Journal = journalOf(rig.name)): void {
   let trouble = '';
   const suspects = new Set<number>();
+  const mayHaveChanged = monitorHost();
+  let isSettled = false;
   const repeat = async (): Promise<void> => {
     try {
-      for (const event of await putBack(rig, journal, suspects)) report(event);
+      if (mayHaveChanged() || !isSettled) {
+        const repairs = await putBack(rig, journal, suspects);
+        for (const event of repairs ?? []) report(event);
+        isSettled = repairs?.length === 0 && suspects.size === 0;
+      }
       trouble = '';
     } catch (error) {
       const reason = error instanceof RegentError ? `${error.message}. ${error.next ?? ''}` : String(error);
       if (reason !== trouble) report(createEvent('host.repair_failed', { reason }));
       trouble = reason;
+      isSettled = false;
     }
     setTimeout(() => void repeat(), lookEveryMs);
   };
   void repeat();
 }
 
-/** @returns an event for each repair */
-export async function putBack(rig: RigDescription, journal: Journal, suspects: Set<number>): Promise<readonly RegentEvent[]> {
+/** @returns an event for each repair; `null` if the lock is taken */
+export async function putBack(rig: RigDescription, journal: Journal, suspects: Set<number>): Promise<readonly RegentEvent[] | null> {
   try {
     return await withLock(rig.name, 0, async () => {
       const missing = [...missingOnMachine(), ...(await missingInNetwork(rig)), ...missingMounts(rig)];
@@ -55,7 +77,7 @@ export async function putBack(rig: RigDescription, journal: Journal, suspects: S
     });
   } catch (error) {
     // An `up` or a `down` is at work, and will see to it.
-    if (error instanceof RegentError && error.code === 'REGENT_BUSY') return [];
+    if (error instanceof RegentError && error.code === 'REGENT_BUSY') return null;
     throw error;
   }
 }

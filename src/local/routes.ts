@@ -8,6 +8,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { createCalicoDatastore } from '../adapters/calico/datastore.ts';
+import { ipMonitor, monitorChanges } from '../change-monitor.ts';
 import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';
 import { linkName } from './settings.ts';
@@ -58,7 +59,11 @@ export function keepRoutes(rig: RigDescription, failed: (why: string) => void): 
   monitor.stdout.on('data', keep);
   monitor.on('error', (error) => failed(String(error)));
   monitor.on('close', () => failed('the monitor of network links ended'));
-  setInterval(keep, lookEveryMs);
+  // Deleting an address removes its routes without a route notification.
+  const mayHaveChanged = monitorChanges([ipMonitor('address', 'route', 'all-nsid')]);
+  setInterval(() => {
+    if (mayHaveChanged()) keep();
+  }, lookEveryMs);
   keep();
 }
 

@@ -7,7 +7,8 @@ import { mountOptions, volumeOptions } from '../provision/storage.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { accepts, brickOf, bricksOf, countOnlineBricks, maxReplica, volume } from './bricks.ts';
 import { tryCommand, type CommandResult } from './command.ts';
-import type { RigAgent, RigDescription } from './description.ts';
+import type { RigDescription } from './description.ts';
+import { replaceFile } from './files.ts';
 import { giveFolder } from './give-folder.ts';
 import { isMountPoint } from './mounts.ts';
 import { endAll, processesIn, programOf } from './processes.ts';
@@ -49,7 +50,13 @@ export function addStorageServices(rig: RigDescription, services: string): void 
       command: [agentFolders(rig, agent).enterGluster, 'glusterd', '--no-daemon', '--log-level', 'WARNING', '--log-file', '-'],
     });
   }
-  for (const agent of bricks) addService(services, rig.logDir, { name: `bricks-${agent.name}`, run: bricksKeeper(rig, agent) });
+  // A copy, because storage services outlive the version that started them.
+  const keeper = join(rig.runDir, 'keep-bricks.sh');
+  replaceFile(keeper, readFileSync(join(import.meta.dirname, 'keep-bricks.sh'), 'utf8'), 0o644);
+  for (const agent of bricks) {
+    const { glusterRun, enterGluster } = agentFolders(rig, agent);
+    addService(services, rig.logDir, { name: `bricks-${agent.name}`, command: ['bash', keeper, glusterRun, volume, enterGluster] });
+  }
   for (const agent of rig.agents) {
     const { share, rawShare } = agentFolders(rig, agent);
     addService(services, rig.logDir, {
@@ -79,24 +86,6 @@ export function addStorageServices(rig: RigDescription, services: string): void 
       ],
     });
   }
-}
-
-/** glusterd starts bricks and healing when it starts, and never again; this looks every two seconds whether they live. */
-function bricksKeeper(rig: RigDescription, agent: RigAgent): readonly string[] {
-  const { enterGluster, glusterRun } = agentFolders(rig, agent);
-  return [
-    'while sleep 2; do',
-    '  missing=',
-    `  for file in ${glusterRun}/gluster/vols/${volume}/*.pid ${glusterRun}/gluster/shd/${volume}/*.pid; do`,
-    '    [ -e "$file" ] || continue',
-    '    pid=0; read -r pid <"$file" || true',
-    '    [ "/proc/$pid/exe" -ef "$(command -v glusterfsd)" ] || missing=$file',
-    '  done',
-    '  [ -z "$missing" ] && continue',
-    '  echo "its process is gone: $missing"',
-    `  ${enterGluster} gluster --mode=script volume start ${volume} force`,
-    'done',
-  ];
 }
 
 /** @throws {UsageError} when the storage that is kept has another number of bricks than so many agents would have */

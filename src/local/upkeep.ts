@@ -1,11 +1,11 @@
 /** Puts back what other hands take from a rig while it is up: what `up` made of the machine, its routes, Calico's datastore. */
-import { basename } from 'node:path';
 import { collectCalico } from '../adapters/calico/collector.ts';
 import { endpointUse } from '../adapters/calico/endpoint-use.ts';
 import { keepCalico } from '../adapters/calico/keeper.ts';
 import { createDockerEngine } from '../adapters/docker/engine.ts';
 import { type RegentEvent } from '../domain/events/catalog.ts';
-import { tryCommand } from './command.ts';
+import { restartIfCompiled } from '../compile-cache.ts';
+import { agentLinks } from './agent-links.ts';
 import { completeCalico } from './control-plane.ts';
 import { readRig } from './description.ts';
 import { keepInfraEtcdCopied } from './infra-etcd-copy.ts';
@@ -14,10 +14,13 @@ import { keepDisk } from './keep-disk.ts';
 import { keepMade } from './keep-made.ts';
 import { keepRoutes } from './routes.ts';
 
+restartIfCompiled();
+
 const [, , name = '', etcdctl] = process.argv;
 const rig = readRig(name) ?? fail('usage: upkeep.ts NAME [ETCDCTL], of a rig that is up', 2);
 const docker = createDockerEngine(rig.dockerHost);
 const nodes = rig.agents.map(({ name }) => name);
+const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(rig, node);
 
 keepRoutes(rig, (why) => fail(why, 1));
 keepMade(rig, report);
@@ -34,14 +37,6 @@ collectCalico(rig.infraEtcd, {
   linksOf,
   report,
 });
-
-/** Of an agent, by its name; `null` where they cannot be told. */
-async function linksOf(node: string): Promise<ReadonlySet<string> | null> {
-  const agent = rig.agents.find(({ name }) => name === node);
-  const shown = agent === undefined ? null : await tryCommand('ip', ['-n', basename(agent.netns), '-j', 'link', 'show']);
-  if (shown?.exitCode !== 0) return null;
-  return new Set((JSON.parse(shown.stdout) as { ifname: string }[]).map(({ ifname }) => ifname));
-}
 
 function report({ severity, code, sentence }: RegentEvent): void {
   process.stdout.write(`${severity} ${code}: ${sentence}\n`);

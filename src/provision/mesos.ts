@@ -1,5 +1,5 @@
 /** The embedded Mesos master and agent. */
-import { flags, regentProgram, type Program, type Runtime } from './program.ts';
+import { flags, lowMemoryFlags, regentProgram, type Program, type Runtime } from './program.ts';
 
 export const mesosAgentPort = 5051;
 
@@ -22,7 +22,7 @@ export function mesosMasterProgram(runtime: Runtime, master: MesosMaster): Progr
     zk: master.zookeeper?.url,
     'zk-session-timeout': master.zookeeper?.sessionMs,
   });
-  return regentProgram(runtime, 'src/embedded/mesos/master.ts', args);
+  return regentProgram(runtime, 'src/embedded/mesos/master.ts', args, lowMemoryFlags);
 }
 
 export interface MesosAgent {
@@ -58,5 +58,5 @@ export function mesosAgentProgram(runtime: Runtime, agent: MesosAgent): Program 
     attributes: `storage:${agent.storageDir}`,
     resources: `cpus:${agent.cpus};mem:${agent.memMib};disk:10000`,
   });
-  return regentProgram(runtime, 'src/embedded/mesos/agent.ts', args);
+  return regentProgram(runtime, 'src/embedded/mesos/agent.ts', args, lowMemoryFlags);
 }

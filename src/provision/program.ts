@@ -21,6 +21,9 @@ export function nodeEnvironment({ nodeProgram, sourceDir }: Runtime): Environmen
   return { REGENT_NODE: nodeProgram, NODE_COMPILE_CACHE: join(sourceDir, '.cache/compile') };
 }
 
+/** Node flags that save memory in a mostly idle program: a small young generation, one worker thread and no optimizing compiler. */
+export const lowMemoryFlags: readonly string[] = ['--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt', '--no-maglev'];
+
 /** @param entry path of the main module, relative to `sourceDir` */
 export function regentProgram(runtime: Runtime, entry: string, args: readonly string[], nodeFlags: readonly string[] = []): Program {
   return { env: nodeEnvironment(runtime), command: [runtime.nodeProgram, ...nodeFlags, join(runtime.sourceDir, entry), ...args] };

@@ -248,7 +248,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     'nothing is put back while an up or a down is at work',
     alone(async () => {
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']);
-      assert.deepEqual(await putBack(rig, journal, new Set()), []);
+      assert.equal(await putBack(rig, journal, new Set()), null);
       assert.doesNotMatch(sh('ip', ['link', 'show', linkName(name, 'a2')]), /master/);
       await makeNetwork(rig, journal);
     }),

@@ -1,5 +1,6 @@
 /** The parts put together: configuration, datastore, dataplane, health, signals. */
 import { hostname } from 'node:os';
+import { ipMonitor, monitorChanges, nftMonitor } from '../../../change-monitor.ts';
 import { createEtcdJsonClient } from '../../../clients/etcd-json.ts';
 import { interpret, localSettings, mergeParameters, readLocalConfig, sameParameters } from './config.ts';
 import { createDataplane, type Dataplane } from './dataplane.ts';
@@ -67,7 +68,9 @@ function createLoop(dataplane: Dataplane, refreshMs: number, log: Log, onApplied
     isDue = true;
     if (!isRunning) within(gatherMs);
   };
+  const mayHaveDrifted = monitorChanges([ipMonitor('link', 'address', 'route', 'netconf'), nftMonitor]);
   setInterval(() => {
+    if (!mayHaveDrifted()) return;
     isFullDue = true;
     soon();
   }, refreshMs);

@@ -1,0 +1,26 @@
+import { readFileSync, statSync } from 'node:fs';
+import { basename } from 'node:path';
+import { tryCommand } from './command.ts';
+import { servicesFolder, type RigDescription } from './description.ts';
+import { servicePid } from './services.ts';
+
+/** The names of the links in an agent's network namespace; `null` if they cannot be listed. */
+export async function agentLinks(rig: RigDescription, agentName: string): Promise<ReadonlySet<string> | null> {
+  const agent = rig.agents.find(({ name }) => name === agentName);
+  if (agent === undefined) return null;
+  const felix = servicePid(servicesFolder(rig), `felix-${agentName}`);
+  const links = felix === null ? null : linksSeenBy(felix, agent.netns);
+  if (links !== null) return links;
+  const { exitCode, stdout } = await tryCommand('ip', ['-n', basename(agent.netns), '-j', 'link', 'show']);
+  return exitCode === 0 ? new Set((JSON.parse(stdout) as { ifname: string }[]).map(({ ifname }) => ifname)) : null;
+}
+
+/** Cheaper than starting `ip`. `null` if the process has exited or has not entered the namespace yet. */
+function linksSeenBy(pid: number, netns: string): ReadonlySet<string> | null {
+  try {
+    if (statSync(`/proc/${pid}/ns/net`).ino !== statSync(netns).ino) return null;
+    return new Set(readFileSync(`/proc/${pid}/net/dev`, 'utf8').match(/\S+(?=:)/g));
+  } catch {
+    return null;
+  }
+}
