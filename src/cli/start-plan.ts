@@ -82,7 +82,7 @@ function readSaved(name: string, rig: RigDescription | null, isReset: boolean): 
   }
 }
 
-function valuesInEffect(rig: RigDescription | null, config: SettingValues | null): SettingSource['values'] {
+export function valuesInEffect(rig: RigDescription | null, config: SettingValues | null): SettingSource['values'] {
   if (rig === null) return {};
   // The two files are compared by content, in `refuseOtherImage`.
   const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => flag !== 'image' && flag !== 'requirements');
@@ -114,7 +114,11 @@ function refuseOtherImage(
   }
 }
 
-function readImageInputs({ settings, inherited }: MergedSettings, saved: SavedSettings, warn: (message: string) => void): SettingValues {
+export function readImageInputs(
+  { settings, inherited }: MergedSettings,
+  saved: SavedSettings,
+  warn: (message: string) => void,
+): SettingValues {
   const { image, requirements } = settings;
   if (image !== undefined && requirements !== undefined)
     throw new UsageError('--requirements cannot be combined with --image', { next: 'Omit one of them, or drop a saved one with --unset.' });
