@@ -8,6 +8,8 @@ import { configLimits } from './limits.ts';
 
 const maxBytes = configLimits.fileKib * 1024;
 const pollMs = 10;
+/** After a key: a no-break space from a web page, or the full-width colon of an East Asian keyboard. YAML accepts neither. */
+const pastedSeparator = /^([a-z-]+)(?::[\u00A0\u3000]|\uFF1A)/gm;
 
 /** A stream can be read only once, and a command reads its configuration several times. */
 const streams = new Map<string, Buffer>();
@@ -32,7 +34,7 @@ export function readConfigText(file: string): { readonly text: string; readonly 
     throw new UsageError(`${file} exceeds the size limit of ${configLimits.fileKib} KiB`, {
       next: 'Check that --config names the right file.',
     });
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
+  const text = new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n').replace(pastedSeparator, '$1: ');
   if (text.includes('\0')) throw new UsageError(`${file} is not a text file in UTF-8 or UTF-16`, { next: 'Save it as UTF-8.' });
   return { text, directory: streams.has(path) ? process.cwd() : dirname(path) };
 }

@@ -4,8 +4,8 @@ const maxEchoLength = 100;
 
 /** User input for a message: shortened, and without the credentials of a URL. */
 export function excerpt(text: string): string {
-  const [start, end] = [text.indexOf('://') + 3, text.lastIndexOf('@')];
-  const safe = start >= 3 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
+  const [start, end] = [/^(\w+:){1,2}\/\/|^(sftp|s3|rest):/i.exec(text)?.[0].length ?? 0, text.lastIndexOf('@')];
+  const safe = start > 0 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
   return safe.length > maxEchoLength ? `${safe.slice(0, maxEchoLength)}…` : safe;
 }
 

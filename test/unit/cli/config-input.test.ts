@@ -112,6 +112,8 @@ describe('a value', () => {
   test('is never echoed at length, or with its password', () => {
     for (const way of everyWay('nodes', 'x'.repeat(5_000))) assertRefused(way, /x…" is not allowed/);
     for (const flag of ['image', 'key-file']) for (const way of everyWay(flag, 'x'.repeat(9_000))) assertRefused(way, /limit of 8192/);
+    for (const text of ['s3:https://key:se/cret@host/b', 'sftp:user:secret@host:/p'])
+      for (const way of everyWay('mesos', text)) assertRefused(way, /"(s3:https:\/\/|sftp:)…@host/);
     for (const way of everyWay('mesos', 'zk://user:secret@host')) assertRefused(way, /"zk:\/\/…@host"/);
   });
 
@@ -246,6 +248,10 @@ describe('a file', () => {
     const expected = { ...readSettings([]), nodes: 5, agents: 5, mem: 1000, image: 'x', mesos: 'http://a,http://b', hostNames: ['a', 'b'] };
     assert.deepEqual(fromFile(Buffer.from(text, 'latin1')), expected);
     assert.equal(fromFile('{"nodes": 4}').nodes, 4);
+  });
+
+  test('may have a no-break space or a full-width colon after a key', () => {
+    assert.deepEqual(fromFile('nodes:\u00A05\nmem：1G'), { ...readSettings([]), nodes: 5, mem: 1024 });
   });
 
   test('keeps text that looks like a number', () => {

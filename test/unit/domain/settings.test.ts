@@ -106,6 +106,8 @@ const good: Readonly<Record<string, readonly string[]>> = {
   'stall-ms': ['0', '1', '20', '60000'],
   'etcd-fsync': ['auto', 'always', 'auto', 'always'],
   'on-quorum-loss': ['auto', 'ask', 'accept-loss', 'ask'],
+  'backup-interval': ['off', '1m', '6h', '1w'],
+  'backup-keep': ['all', '1', '7', '30d'],
   'etcd-quota': ['16', '64', '256', '4096'],
   standby: ['warm', 'cold', 'warm', 'cold'],
   standbys: ['0', '1', '2', '0'],
