@@ -141,4 +141,11 @@ export const limits = {
   refuseIdleSeconds: 3_600,
   /** How long a container may lack an offer before offers are asked for again. */
   seekAgainMs: 5_000,
+  /** A rollout rolls back if no new container passes its health check for this long. */
+  rolloutStepMs: 300_000,
+  /** It also rolls back if a new container finds no agent, or leads without serving Jupyter, for this long. */
+  rolloutBlockedMs: 30_000,
+  rolloutCheckMs: 60_000,
+  /** Consecutive failed checks that make a new container unhealthy. */
+  rolloutChecks: 3,
 } as const;
