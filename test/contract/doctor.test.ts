@@ -37,12 +37,14 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   const bin = join(folder, 'bin');
   mkdirSync(bin);
   writeFileSync(join(bin, 'docker'), '#!/bin/sh\nexec podman "$@"\n', { mode: 0o755 });
-  const report = await doctor({ nodes: 99, cpus: 'many', mem: 1_000_000 }, 1, { ...process.env, PATH: bin });
+  const report = await doctor({ nodes: 99, cpus: 'many', mem: 1_000_000, 'backup-repository': folder }, 1, { ...process.env, PATH: bin });
   assert.match(report, /error settings: .*nodes/);
   assert.match(report, /error settings: .*cpus/);
   assert.match(report, /warning memory: .* -> .*--mem/);
   assert.match(report, /error programs: .*ssh.* -> .*openssh-client/);
   assert.match(report, /error docker: .* -> .*podman-docker/);
+  assert.match(report, /error backup: .*password/);
+  assert.match(report, /error restic: missing/);
   assert.match(report, /error listen: .*in use -> .*--listen/);
   assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
 });

@@ -1,6 +1,7 @@
 /** Checks that apply to every deployment. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { configuredAccess } from '../../adapters/backup/access.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { activeAgents } from '../../adapters/mesos/operator.ts';
 import { readSettingFile } from '../../adapters/setting-files.ts';
@@ -8,6 +9,7 @@ import { wordsOf } from '../../domain/errors.ts';
 import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { checkPortFree } from '../../local/preconditions.ts';
 import { error, failure, ok, warning, type Checks, type Result } from './check.ts';
+import { checkPrograms } from './host.ts';
 
 const renewBeforeMs = 14 * 86_400_000;
 
@@ -15,6 +17,13 @@ export function sharedChecks(settings: Settings): Checks {
   return {
     'tls-cert': () => checkKeyPair('tls', settings.tlsCert, settings.tlsKey),
     mesos: () => checkMesos(settings),
+    ...(settings.backupRepository !== undefined && {
+      restic: () => checkPrograms({ restic: 'restic' }),
+      backup: () => {
+        configuredAccess(settings);
+        return ok('password and credentials are readable');
+      },
+    }),
   };
 }
 
