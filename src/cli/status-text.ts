@@ -4,6 +4,7 @@ import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { daysSince } from './commands/image.ts';
 import { table } from './output.ts';
+import type { VersionReport } from './version-report.ts';
 
 export interface Problem {
   readonly message: string;
@@ -21,6 +22,7 @@ export interface StatusReport {
   readonly zookeeper: readonly Role[];
   /** Build date of the node image; `null` if Docker does not report it. */
   readonly imageMade: Date | null;
+  readonly versions?: VersionReport;
   /** Problems of the host, which the daemon may not have noticed. */
   readonly problems: readonly Problem[];
 }
@@ -51,6 +53,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [
       `Snapshot  ${snapshot === undefined ? 'none yet' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
       ...backupLine(status),
+      ...(report.versions === undefined ? [] : [`Version   ${report.versions.text}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
       ...(verbose ? [`Election  timeout ${electionMs} ms, heartbeat ${heartbeatMs} ms (${because})`] : []),
     ],
