@@ -1,27 +1,32 @@
-/** The outside address: a program of its own, so that it serves while no daemon lives. */
+/** The gateway is a separate process, so that it keeps serving without a daemon. */
 import { randomUUID, type KeyObject } from 'node:crypto';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
+import { restartIfCompiled } from '../compile-cache.ts';
 import { parseListen, whyNotPlain } from '../domain/settings.ts';
+import { createLogger } from '../logger.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
 import { serveMetrics } from '../serving/metrics-server.ts';
 import { TlsFiles } from '../serving/tls-files.ts';
 import { ExposureFollower } from './exposure-follower.ts';
 import { listenForHandover, prepareRetirement } from './handover.ts';
 import { findLocalCluster } from './local-cluster.ts';
+import { gatewayMetrics } from './metrics.ts';
 import { Proxy } from './proxy.ts';
 import { startRelay } from './relay.ts';
 import { hint } from '../domain/hint.ts';
 import { wordsOf } from '../domain/errors.ts';
 
+restartIfCompiled();
+
 const usage = `usage: gateway --name NAME --etcd URL[,URL] --listen ADDRESS:PORT
-  [--signer KEY --pool CIDR] (required unless \`up\` started the cluster on this machine)
+  [--signer KEY --pool CIDR[,CIDR]] (required unless \`up\` started the cluster on this machine)
   [--etcd-ca FILE] [--etcd-cert FILE --etcd-key FILE] [--etcd-login FILE]
   [--tls-cert FILE --tls-key FILE | --insecure] [--allow-origin ORIGIN[,ORIGIN]] [--trusted-proxy ADDRESS[,ADDRESS]] [--wait-ms 15000]
   [--relay ADDRESS:PORT=PATH] [--max-waiting 1000] [--idle-ms 60000] [--max-of-address 1024] [--max-connections 3072] [--id ID]
   [--metrics-listen ADDRESS:PORT]`;
 
-/** Connections that the kernel keeps until they are looked at: beyond that it lets clients try again after a second or more. */
+/** The accept queue. Beyond it, clients retry after a second or more. */
 const backlog = 2_048;
 
 function refuse(why: string): never {
@@ -76,15 +81,17 @@ if ((certFile === undefined) !== (keyFile === undefined)) refuse('--tls-cert and
 const why = certFile === undefined && !values.insecure ? whyNotPlain(listen) : null;
 if (why !== null) refuse(`--listen: ${why}\nAdd --tls-cert FILE --tls-key FILE, or --insecure on a trusted network.`);
 
-function networkOf(cidr: string): BlockList {
-  const [address = '', bits = ''] = cidr.split('/');
-  const network = new BlockList();
-  try {
-    network.addSubnet(address, Number(bits === '' ? Number.NaN : bits));
-  } catch {
-    refuse(`--pool: "${cidr}" is not an IPv4 network`);
+function networksOf(cidrs: string): BlockList {
+  const networks = new BlockList();
+  for (const cidr of cidrs.split(',')) {
+    const [address = '', bits = ''] = cidr.split('/');
+    try {
+      networks.addSubnet(address, Number(bits === '' ? Number.NaN : bits));
+    } catch {
+      refuse(`--pool: "${cidr}" is not an IPv4 network`);
+    }
   }
-  return network;
+  return networks;
 }
 
 /** The public key of what the cluster's daemons write. */
@@ -102,11 +109,13 @@ const { signer, pool } = access;
 if (pool === undefined || (signer === undefined && local?.isUnsigned !== true))
   refuse(
     `--${signer === undefined ? 'signer' : 'pool'} is missing: a forged route could send users and their tokens to another server.\n` +
-      'Add --signer=KEY (the "signer" field of the log line "daemon started") and --pool=CIDR (the Calico pool of the containers).',
+      'Add --signer=KEY (the "signer" field of the log line "daemon started") and --pool=CIDR (the Calico pool of the containers), ' +
+      'or run `./regent gateway --config FILE`, which finds both.',
   );
 
+const logger = createLogger();
 const log = (event: string, detail: Readonly<Record<string, unknown>> = {}): void =>
-  void process.stdout.write(`${JSON.stringify({ time: new Date().toISOString(), event, ...detail })}\n`);
+  logger['error' in detail ? 'warn' : 'info'](detail, event);
 
 const [relayed = '', relayPath = ''] = values.relay?.split(/=(.*)/s) ?? [];
 const relay = values.relay === undefined ? null : (parseListen(relayed) ?? refuse(`--relay: "${relayed}" is not an IPv4 address and port`));
@@ -147,7 +156,7 @@ const follower = new ExposureFollower({
   },
   clusterName: name,
   signer: signer === undefined ? 'unsigned' : signerOf(signer),
-  pool: networkOf(pool),
+  pool: networksOf(pool),
   id: values.id,
   leaseTtlSeconds: 3,
   log,
@@ -181,7 +190,7 @@ if (metrics !== null)
   serveMetrics({
     address: metrics.address,
     ports: [metrics.port],
-    scrape: async () => (await import('./metrics.ts')).gatewayMetrics(name, proxy, follower.exposure, tls),
+    scrape: () => gatewayMetrics(name, proxy, follower.exposure, tls),
     onListenError: (error) => log('cannot serve metrics; retrying', { error }),
   });
 

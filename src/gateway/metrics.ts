@@ -1,4 +1,4 @@
-/** The gateway's Prometheus metrics. Loaded at the first scrape. */
+/** The gateway's Prometheus metrics. */
 import type { Exposure } from '../domain/exposure.ts';
 import { Scrape } from '../serving/metrics-registry.ts';
 import type { TlsFiles } from '../serving/tls-files.ts';

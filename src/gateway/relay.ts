@@ -42,7 +42,7 @@ export function startRelay({ address, port, path, log }: RelayOptions): { close(
   const listen = (): void => void server.listen(port, address);
   let again: NodeJS.Timeout | undefined;
   server.on('error', (error) => {
-    log('the relay cannot listen, and tries again', { address, port, error: error.message });
+    log('the relay cannot listen; retrying', { address, port, error: error.message });
     again = setTimeout(listen, tryAgainMs);
   });
   listen();

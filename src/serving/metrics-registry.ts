@@ -1,15 +1,15 @@
 /** Helpers around prom-client. Each scrape fills a new registry, so no stale series survive and nothing runs between scrapes. */
-import { Counter, Gauge, Registry } from 'prom-client';
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number | boolean];
 /** An unknown value is omitted, never reported as zero. */
 type Samples = number | boolean | null | undefined | readonly Sample[];
 
 export class Scrape {
-  readonly #registry = new Registry();
+  readonly #cluster: string;
+  readonly #metrics: { type: 'Gauge' | 'Counter'; name: string; help: string; samples: Samples }[] = [];
 
   constructor(cluster: string) {
-    this.#registry.setDefaultLabels({ cluster });
+    this.#cluster = cluster;
     // prom-client's default metrics would sample the event loop every 10 ms.
     const { user, system } = process.cpuUsage();
     this.counter('process_cpu_seconds_total', 'User and system CPU time.', (user + system) / 1e6);
@@ -18,21 +18,24 @@ export class Scrape {
   }
 
   gauge(name: string, help: string, samples: Samples): void {
-    this.#add(Gauge, name, help, samples);
+    this.#metrics.push({ type: 'Gauge', name, help, samples });
   }
 
   counter(name: string, help: string, samples: Samples): void {
-    this.#add(Counter, name, help, samples);
+    this.#metrics.push({ type: 'Counter', name, help, samples });
   }
 
-  text(): Promise<string> {
-    return this.#registry.metrics();
-  }
-
-  #add(Metric: typeof Gauge<string> | typeof Counter<string>, name: string, help: string, samples: Samples): void {
-    const list: readonly Sample[] = samples == null ? [] : typeof samples === 'object' ? samples : [[{}, samples]];
-    if (list[0] === undefined) return;
-    const metric = new Metric({ name, help, labelNames: Object.keys(list[0][0]), registers: [this.#registry] });
-    for (const [labels, value] of list) metric.inc({ ...labels }, Number(value));
+  async text(): Promise<string> {
+    // A process that is never scraped does not load the library.
+    const client = await import('prom-client');
+    const registry = new client.Registry();
+    registry.setDefaultLabels({ cluster: this.#cluster });
+    for (const { type, name, help, samples } of this.#metrics) {
+      const list: readonly Sample[] = samples == null ? [] : typeof samples === 'object' ? samples : [[{}, samples]];
+      if (list[0] === undefined) continue;
+      const metric = new client[type]({ name, help, labelNames: Object.keys(list[0][0]), registers: [registry] });
+      for (const [labels, value] of list) metric.inc({ ...labels }, Number(value));
+    }
+    return registry.metrics();
   }
 }

@@ -6,6 +6,7 @@ import { unready } from '../../domain/readiness.ts';
 import { serveMetrics } from '../../serving/metrics-server.ts';
 import { sharedResult } from '../../serving/shared-result.ts';
 import type { Feature } from '../context.ts';
+import { createCollector } from '../metrics/collect.ts';
 import { startCounters } from '../metrics/counters.ts';
 
 const scrapeMaxAgeMs = 1_000;
@@ -21,7 +22,7 @@ export const monitoring: Feature = (daemon) => {
   const counters = startCounters(daemon);
   let collect: (() => Promise<string>) | undefined;
   const scrape = sharedResult(async () => {
-    collect ??= (await import('../metrics/collect.ts')).createCollector(daemon, counters);
+    collect ??= createCollector(daemon, counters);
     return collect();
   }, scrapeMaxAgeMs);
   api.handle(getMetrics, scrape);

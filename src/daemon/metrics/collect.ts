@@ -1,4 +1,4 @@
-/** The daemon's Prometheus metrics. Loaded at the first scrape. */
+/** The daemon's Prometheus metrics. */
 import { EtcdClients } from '../../adapters/etcd/clients.ts';
 import { measureMember } from '../../adapters/etcd/measure.ts';
 import { healBacklog } from '../../adapters/heal-backlog.ts';

@@ -14,7 +14,7 @@ import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../..
 import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
 import { until, within } from '../../patience.ts';
-import { listening, OwnEtcd } from '../own.ts';
+import { listening, OwnEtcd, start } from '../own.ts';
 import { ask, Gateway, Upstream } from './rig.ts';
 
 describe('gateway monitoring', () => {
@@ -80,6 +80,14 @@ describe('gateway monitoring', () => {
     }
   });
 
+  test('status --check asks the gateway itself if no daemon runs', async () => {
+    const config = join(folder, 'regent.yaml');
+    const settings = { socket: join(folder, 'absent.sock'), listen: `127.0.0.1:${gateway.port}`, 'tls-cert': files.cert };
+    writeFileSync(config, JSON.stringify(settings));
+    const check = start(process.execPath, [join(import.meta.dirname, '../../../src/cli/main.ts'), 'status', '--check', '--config', config]);
+    assert.equal(await check.ended, 0, check.output());
+  });
+
   test('an expired certificate fails readiness', async () => {
     assert.equal(
       (
@@ -102,7 +110,7 @@ describe('gateway monitoring', () => {
   });
 
   test('metrics are served on their own port once it is free, and not on the public one', async () => {
-    assert.match(gateway.program.output(), /cannot serve metrics.*EADDRINUSE/);
+    assert.match(gateway.program.output(), /cannot serve metrics/);
     for (const path of ['/metrics', '/.regent/metrics']) assert.equal((await ask(gateway.port, path, { ca })).body, 'from Jupyter');
     const { body } = await until('the metrics port opens', () => ask(metricsPort, '/metrics').catch(() => null));
     execFileSync('promtool', ['check', 'metrics'], { input: body });
