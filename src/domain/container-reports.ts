@@ -4,6 +4,7 @@
  */
 import type { SparedMember, WantedMember } from './membership.ts';
 import type { ReachableNode } from './observations.ts';
+import type { ContainerSpec } from './rollout.ts';
 
 /** A container as its statechart reports it to the cluster's. */
 export interface ContainerReport {
@@ -26,6 +27,8 @@ export interface ContainerReport {
   readonly containerId: string | null;
   readonly replaces: string | null;
   readonly etcdStarted: boolean;
+  /** Absent before the launch, and if an earlier release launched the container. */
+  readonly spec?: ContainerSpec;
   /** The latest news of the container, such as why it ended; may be empty. */
   readonly why: string;
 }

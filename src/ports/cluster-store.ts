@@ -1,6 +1,7 @@
 import type { Exposure, GatewayReport } from '../domain/exposure.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { Orders } from '../domain/orders.ts';
+import type { ContainerSpec, Rollout } from '../domain/rollout.ts';
 
 /**
  * A launch that was decided, written down before Mesos hears of it. A daemon that starts later asks Mesos what became of the task.
@@ -24,6 +25,8 @@ export interface LaunchIntent {
   readonly etcdStarted: boolean;
   /** What its etcd was told of the members (`--initial-cluster`) when it was started; `null` before that. */
   readonly initialCluster: string | null;
+  /** Absent if an earlier release launched the task. */
+  readonly spec?: ContainerSpec;
 }
 
 /** All that a daemon needs in order to go on where another one stopped. */
@@ -35,6 +38,8 @@ export interface StoredCluster {
   readonly names: NameTable;
   readonly exposure: Exposure;
   readonly orders: Orders;
+  /** Absent before the first rollout. */
+  readonly rollout?: Rollout;
 }
 
 /**
@@ -60,6 +65,7 @@ export interface ClusterStore {
   deleteIntent(taskId: string): Promise<void>;
   saveNames(names: NameTable): Promise<void>;
   saveOrders(orders: Orders): Promise<void>;
+  saveRollout(rollout: Rollout): Promise<void>;
   /** What stands. For the daemon in charge it stays so: a write that it asked for earlier and gave up changes nothing any more. */
   readExposure(): Promise<Exposure>;
   /**

@@ -3,6 +3,7 @@ import { RegentError } from '../domain/errors.ts';
 import { closing, isLetGo, mayReplace, nothingExposed, type Exposure, type GatewayReport } from '../domain/exposure.ts';
 import type { NameTable } from '../domain/naming.ts';
 import { noOrders, type Orders } from '../domain/orders.ts';
+import type { Rollout } from '../domain/rollout.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { Network, Place } from './network.ts';
 import type { VirtualClock } from './virtual-clock.ts';
@@ -28,6 +29,7 @@ export class SimStore {
   readonly intents = new Map<string, LaunchIntent>();
   names: NameTable = [];
   orders: Orders = noOrders;
+  rollout: Rollout | undefined;
   /** It is reached and read, keeps leases, and takes no write: authentication switched on, a full disk. */
   refusesWrites = false;
   exposure: Exposure = nothingExposed;
@@ -196,6 +198,7 @@ export class SimStore {
           names: this.names,
           exposure: this.exposure,
           orders: this.orders,
+          ...(this.rollout !== undefined && { rollout: this.rollout }),
         })),
       saveFrameworkId: (frameworkId) =>
         write(() => {
@@ -217,6 +220,10 @@ export class SimStore {
       saveOrders: (orders) =>
         write(() => {
           this.orders = orders;
+        }),
+      saveRollout: (rollout) =>
+        write(() => {
+          this.rollout = rollout;
         }),
       readExposure: () => call(() => this.exposure),
       replaceExposure: (expected, next) =>
@@ -274,6 +281,7 @@ export class SimStore {
           this.frameworkId = null;
           this.names = [];
           this.orders = noOrders;
+          this.rollout = undefined;
         }),
       close: async () => {
         isClosed = true;

@@ -6,6 +6,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { parseExposure, type Exposure } from '../../domain/exposure.ts';
 import type { NameTable } from '../../domain/naming.ts';
 import { isSize, type Orders } from '../../domain/orders.ts';
+import { rolloutPhases, type Rollout } from '../../domain/rollout.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 
 /** The daemon in charge: a process, and the lease that its key lives under. */
@@ -18,7 +19,7 @@ export interface Holder {
   readonly lease: string;
 }
 
-interface Standing {
+export interface Standing {
   readonly key: string;
   readonly value: string;
 }
@@ -86,9 +87,20 @@ export const parseIntent: Parser<LaunchIntent> = (value) =>
   isText(value['hostname']) &&
   ['replaces', 'address', 'containerId', 'hostKeyFingerprint'].every((field) => value[field] === null || isName(value[field])) &&
   typeof value['etcdStarted'] === 'boolean' &&
+  (value['spec'] === undefined || isSpec(value['spec'])) &&
   (value['initialCluster'] == null || isText(value['initialCluster']))
     ? // Daemons of before wrote none.
       ({ initialCluster: null, ...value } as unknown as LaunchIntent)
+    : undefined;
+
+export const parseRollout: Parser<Rollout> = (value) =>
+  isRecord(value) &&
+  isCount(value['id']) &&
+  isSpec(value['from']) &&
+  isSpec(value['to']) &&
+  rolloutPhases.some((phase) => phase === value['phase']) &&
+  isText(value['reason'])
+    ? (value as unknown as Rollout)
     : undefined;
 
 export const parseStoredExposure: Parser<Exposure> = (value) => parseExposure(JSON.stringify(value)) ?? undefined;
@@ -100,6 +112,7 @@ function parserOf(key: string): Parser<unknown> | null {
   if (name === 'names') return parseNames;
   if (name === 'exposure') return parseStoredExposure;
   if (name === 'orders') return parseOrders;
+  if (name === 'rollout') return parseRollout;
   return name.startsWith('intents/') ? parseIntent : null;
 }
 
@@ -115,6 +128,7 @@ function whatDeletionMeans(key: string): string {
   if (name === 'names') return 'the names are given anew then';
   if (name === 'exposure') return 'the address is closed then, and opened anew';
   if (name === 'orders') return 'no agent counts as drained then, and Regent is not paused';
+  if (name === 'rollout') return "new containers then follow the daemon's settings";
   if (name.startsWith('intents/')) return 'its container is ended then, and another one launched';
   return 'where no task of the cluster runs any more, a new framework is made then';
 }
@@ -134,6 +148,10 @@ export function isText(value: unknown): value is string {
 
 function isName(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
+}
+
+function isSpec(value: unknown): boolean {
+  return isRecord(value) && isName(value['image']) && isCount(value['cpusMillis']) && isCount(value['memMillis']);
 }
 
 function isCount(value: unknown): value is number {

@@ -1,0 +1,72 @@
+/** What the parts of the cluster store share: the client, the key layout and the last known values. */
+import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { storeFailure } from './failure.ts';
+import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
+import { Mirror } from './mirror.ts';
+import { formatKey, requireStoreFormat } from './store-format.ts';
+
+export interface ClusterStoreOptions {
+  readonly endpoints: EtcdServers;
+  readonly clusterName: string;
+  /** Holds the 32 bytes that the secrets are encrypted with; made, with mode 0600, where it is missing. */
+  readonly keyFile: string;
+  readonly leaseTtlSeconds?: number;
+  /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
+  readonly readOnly?: boolean;
+}
+
+export interface StoreConnection extends Required<ClusterStoreOptions> {
+  readonly etcd: EtcdJsonClient;
+  readonly prefix: string;
+  readonly key: Readonly<
+    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'exposure' | 'orders' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
+  >;
+  readonly mirror: Mirror;
+  /** Rethrows an error of the client as a `RegentError`. */
+  readonly unreachable: (error: unknown) => never;
+  readonly checkFormat: () => Promise<void>;
+  readonly readKey: (keyFile: string) => SealingKey;
+}
+
+export function connect(options: ClusterStoreOptions): StoreConnection {
+  const { endpoints, clusterName, keyFile, leaseTtlSeconds = 5, readOnly = false } = options;
+  const prefix = `/regent/${clusterName}/`;
+  const key = {
+    format: formatKey(clusterName),
+    daemon: `${prefix}daemon`,
+    frameworkId: `${prefix}framework-id`,
+    names: `${prefix}names`,
+    exposure: `${prefix}exposure`,
+    orders: `${prefix}orders`,
+    rollout: `${prefix}rollout`,
+    intents: `${prefix}intents/`,
+    gateways: `${prefix}gateway/`,
+    secrets: `${prefix}secrets/`,
+  };
+  const etcd = createEtcdJsonClient(endpoints);
+  const unreachable = (error: unknown): never => {
+    throw storeFailure(endpoints, error);
+  };
+
+  const checkFormat = async (): Promise<void> => requireStoreFormat(await etcd.get(key.format).catch(unreachable));
+  const readKey = readOnly ? readKeyFile : ensureKeyFile;
+
+  return {
+    endpoints,
+    clusterName,
+    keyFile,
+    leaseTtlSeconds,
+    readOnly,
+    etcd,
+    prefix,
+    key,
+    mirror: new Mirror(),
+    unreachable,
+    checkFormat,
+    readKey,
+  };
+}
+
+/** Holds as long as nothing was written there since it was read. */
+export const asItStands = (key: string, standing: KeyValue | null): Compare =>
+  standing === null ? { key, absent: true } : { key, modRevision: standing.modRevision };

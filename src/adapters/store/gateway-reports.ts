@@ -1,0 +1,53 @@
+/** Follows what the gateways report about the route. */
+import { RegentError } from '../../domain/errors.ts';
+import { isLetGo, parseGatewayReport, type GatewayReport } from '../../domain/exposure.ts';
+import type { StoreConnection } from './connection.ts';
+
+/** Resolves when every gateway has reached the epoch or lost its lease. */
+export function awaitGateways({ etcd, key }: StoreConnection, epoch: number, signal: AbortSignal): Promise<readonly GatewayReport[]> {
+  return new Promise((resolve, reject) => {
+    let watch: { stop(): void } | undefined;
+    let settled = false;
+    const settle = (finish: () => void): void => {
+      if (settled) return;
+      settled = true;
+      watch?.stop();
+      signal.removeEventListener('abort', abort);
+      finish();
+    };
+    const fail = (why: string): void =>
+      settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', `the gateways' reports cannot be followed: ${why}`)));
+    const abort = (): void => settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', 'the wait for the gateways was cancelled')));
+    signal.addEventListener('abort', abort);
+    const reports = new Map<string, GatewayReport>();
+    const take = (path: string, value: string): void => {
+      const report = parseGatewayReport(value);
+      if (report !== null) reports.set(path, report);
+    };
+    const look = (): void => {
+      if (isLetGo(epoch, [...reports.values()])) settle(() => resolve([...reports.values()]));
+    };
+
+    etcd.list(key.gateways).then(
+      ({ keys, revision }) => {
+        for (const { key: path, value } of keys) take(path, value);
+        look();
+        if (settled) return;
+        watch = etcd.watch(
+          key.gateways,
+          String(BigInt(revision) + 1n),
+          (events) => {
+            for (const { type, key: path, value } of events) {
+              // A lease that ran out takes its report away.
+              if (type === 'delete') reports.delete(path);
+              else take(path, value);
+            }
+            look();
+          },
+          fail,
+        );
+      },
+      (error: unknown) => fail(String(error)),
+    );
+  });
+}

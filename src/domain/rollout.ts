@@ -1,0 +1,107 @@
+/** A rolling change of the containers: what is stored about it, and what to do next. */
+import type { ContainerReport } from './container-reports.ts';
+import type { Need } from './placement.ts';
+
+/** The properties of a container that change only by replacing it. */
+export interface ContainerSpec extends Need {
+  readonly image: string;
+}
+
+/** In `canary`, at most one container is launched with the new spec. `complete` and `rolledBack` are final. */
+export const rolloutPhases = ['canary', 'rolling', 'complete', 'rollingBack', 'rolledBack'] as const;
+
+/** The latest rollout. Progress is not stored: it follows from the specs of the running containers. */
+export interface Rollout {
+  /** Counts the cluster's rollouts, from 1. */
+  readonly id: number;
+  readonly from: ContainerSpec;
+  readonly to: ContainerSpec;
+  readonly phase: (typeof rolloutPhases)[number];
+  /** The cause of the rollback; otherwise empty. */
+  readonly reason: string;
+}
+
+type Container = Pick<ContainerReport, 'taskId' | 'phase' | 'address' | 'spec' | 'why'>;
+
+/** What a rollout knows of the cluster. */
+export interface RolloutView {
+  readonly size: number;
+  readonly containers: readonly Container[];
+  readonly leader: string | null;
+  /** Whether Jupyter is routed to the leader. */
+  readonly isServing: boolean;
+  /** Why a container cannot be placed; empty if all can. */
+  readonly shortage: string;
+}
+
+export type RolloutStep =
+  | { readonly kind: 'wait' | 'finish' }
+  /** `blocked` may clear by itself, and is a failure if it lasts. */
+  | { readonly kind: 'fail' | 'blocked'; readonly reason: string }
+  | { readonly kind: 'check' | 'replaceFollower' | 'replaceLeader'; readonly taskId: string };
+
+export function isSameSpec(a: ContainerSpec | undefined, b: ContainerSpec): boolean {
+  return a?.image === b.image && a.cpusMillis === b.cpusMillis && a.memMillis === b.memMillis;
+}
+
+export function describeSpec({ image, cpusMillis, memMillis }: ContainerSpec): string {
+  return `${image}, ${cpusMillis / 1000} CPUs, ${memMillis / 1000} MiB`;
+}
+
+export function isAdvancing(rollout: Rollout | undefined): boolean {
+  return rollout?.phase === 'canary' || rollout?.phase === 'rolling';
+}
+
+export function isActive(rollout: Rollout | undefined): boolean {
+  return isAdvancing(rollout) || rollout?.phase === 'rollingBack';
+}
+
+/** The spec of the last successful rollout, which overrides the daemon's settings. */
+export function settledSpec(configured: ContainerSpec, rollout: Rollout | undefined): ContainerSpec {
+  if (rollout === undefined) return configured;
+  return rollout.phase === 'complete' ? rollout.to : rollout.from;
+}
+
+/** The spec for the next launch. An untested spec goes only to a container that the quorum does not need. */
+export function launchSpec(configured: ContainerSpec, rollout: Rollout | undefined, { size, containers }: RolloutView): ContainerSpec {
+  if (rollout?.phase === 'rolling') return rollout.to;
+  if (rollout?.phase !== 'canary') return settledSpec(configured, rollout);
+  const oldMembers = containers.filter(({ phase, spec }) => phase === 'member' && !isSameSpec(spec, rollout.to));
+  return oldMembers.length === size - 1 ? rollout.to : rollout.from;
+}
+
+/** An earlier release recorded no spec. Its containers are replaced by a rollout, and kept by a rollback. */
+export function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>): boolean {
+  if (isAdvancing(rollout)) return !isSameSpec(spec, rollout.to);
+  return rollout.phase === 'rollingBack' && spec !== undefined && !isSameSpec(spec, rollout.from);
+}
+
+/** Followers first, so that Jupyter moves only once. */
+export function replacementOrder(rollout: Rollout, { containers, leader }: RolloutView): readonly string[] {
+  return containers
+    .filter((container) => isOutdated(rollout, container))
+    .map(({ taskId }) => taskId)
+    .toSorted((a, b) => Number(a === leader) - Number(b === leader));
+}
+
+/** @param checked task ids of the new containers that have passed the health check */
+export function nextStep(rollout: Rollout, view: RolloutView, checked: readonly string[]): RolloutStep {
+  const { size, containers, leader, isServing, shortage } = view;
+  const updated = isAdvancing(rollout) ? containers.filter(({ spec }) => isSameSpec(spec, rollout.to)) : [];
+  const failed = updated.find(({ phase }) => phase === 'lost' || phase === 'condemned');
+  if (rollout.phase === 'canary' && failed !== undefined) return { kind: 'fail', reason: `${failed.taskId} failed: ${failed.why}` };
+  if (isAdvancing(rollout) && shortage !== '') return { kind: 'blocked', reason: shortage };
+  if (leader === null || containers.filter(({ phase }) => phase === 'member').length < size) return { kind: 'wait' };
+
+  const unchecked = updated.find(({ taskId }) => !checked.includes(taskId));
+  if (unchecked !== undefined) return { kind: 'check', taskId: unchecked.taskId };
+  if (!isServing && updated.some(({ taskId }) => taskId === leader))
+    return { kind: 'blocked', reason: `Jupyter does not serve on ${leader}` };
+
+  const outdated = replacementOrder(rollout, view);
+  // A rollback ends an outage first, as soon as another container can take over.
+  const isLeaderUrgent = rollout.phase === 'rollingBack' && !isServing && outdated.includes(leader) && outdated.length < size;
+  const next = isLeaderUrgent ? leader : outdated[0];
+  if (next === undefined) return { kind: 'finish' };
+  return { kind: next === leader ? 'replaceLeader' : 'replaceFollower', taskId: next };
+}
