@@ -41,6 +41,7 @@ import {
   type EtcdTuning,
 } from './actors/node.actors.ts';
 import { defineProbeFollowerActor } from './actors/probe-follower.actor.ts';
+import { defineRolloutActors } from './actors/rollout.actors.ts';
 import {
   defineChargeActors,
   defineCloseExposureActor,
@@ -62,6 +63,7 @@ import { leaderWatchMachine } from './machines/leader-watch.machine.ts';
 import { membershipMachine } from './machines/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from './machines/node-watch.machine.ts';
+import { rolloutMachine } from './machines/rollout.machine.ts';
 import { snapshotsMachine } from './machines/snapshots.machine.ts';
 import { storageMachine } from './machines/storage.machine.ts';
 import type { Ports } from './ports/ports.ts';
@@ -102,7 +104,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
           launch: defineLaunchActor(scheduler, task),
           killTask: defineKillTaskActor(scheduler),
           provision: defineProvisionActor(shell),
-          startEtcd: defineStartEtcdActor(shell, task.clusterName, tuning, origin),
+          startEtcd: defineStartEtcdActor(shell, task, tuning, origin),
           nodeWatch: nodeWatchMachine.provide({ actors: { followReports: defineFollowReportsActor(shell), tend: defineTendActor(shell) } }),
           cleanUp: defineCleanUpActor(shell, etcd, store),
         },
@@ -137,6 +139,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
           handOver: defineHandOverActor(etcd),
         },
       }),
+      rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
       storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       snapshots: snapshotsMachine.provide({
         actors: {

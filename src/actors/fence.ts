@@ -58,6 +58,7 @@ export function fenced({ store, scheduler, etcd, shell }: Ports): Ports {
       restoreSnapshot: fence((node, file, signal) => shell.restoreSnapshot(node, file, signal)),
       writeHosts: fence((node, table, signal) => shell.writeHosts(node, table, signal)),
       startJupyter: fence((node, signal) => shell.startJupyter(node, signal)),
+      checkJupyter: fence((node, signal) => shell.checkJupyter(node, signal)),
       tend: fence((node, options, signal) => shell.tend(node, options, signal)),
       stopJupyter: fence((node, signal) => shell.stopJupyter(node, signal)),
     },

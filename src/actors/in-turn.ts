@@ -15,6 +15,9 @@ export function inTurn(store: ClusterStore): ClusterStore {
     saveIntent: (intent) => queues.add(`intent ${intent.taskId}`, () => store.saveIntent(intent)),
     deleteIntent: (taskId) => queues.add(`intent ${taskId}`, () => store.deleteIntent(taskId)),
     saveNames: (names) => queues.add('names', () => store.saveNames(names)),
+    saveRollout: (rollout) => queues.add('rollout', () => store.saveRollout(rollout)),
+    // A pause or a resize stops the rollout's actor, and its successor must see the last write.
+    load: () => queues.add('rollout', () => Promise.resolve()).then(() => store.load()),
     // What was still under way would otherwise stand there again afterwards.
     erase: async () => {
       await queues.ended();

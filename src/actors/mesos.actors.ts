@@ -8,7 +8,7 @@ import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { MesosScheduler } from '../ports/mesos.ts';
 import { effect } from './effect.ts';
 
-/** What all tasks of a cluster have in common. */
+/** What all tasks of a cluster have in common. A launch's own spec overrides the image and the resources. */
 export type TaskTemplate = Omit<NodeTask, 'taskId' | 'agentId' | 'storagePath'> & {
   /** Where the shared storage is on an agent that has no attribute `storage`. */
   readonly storagePath: string | undefined;
@@ -33,7 +33,7 @@ export function defineLaunchActor(mesos: MesosScheduler, template: TaskTemplate)
       });
     }
     const { taskId, agentId } = intent;
-    await mesos.launch(offer.offerId, nodeTaskInfo({ ...template, taskId, agentId, storagePath }));
+    await mesos.launch(offer.offerId, nodeTaskInfo({ ...template, ...intent.spec, taskId, agentId, storagePath }));
   });
 }
 

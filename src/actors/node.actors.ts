@@ -1,7 +1,7 @@
 /** Slots made from the shell inside the containers. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { RegentError } from '../domain/errors.ts';
-import type { EtcdLimits } from '../domain/etcd-limits.ts';
+import { etcdLimits } from '../domain/etcd-limits.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { JupyterEnd, JupyterFailure, JupyterLook, ReachableNode, StorageLook } from '../domain/observations.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
@@ -10,13 +10,14 @@ import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, Tended } from '../ports/node-shell.ts';
 import { effect } from './effect.ts';
 import type { EtcdOrigin } from './etcd-origin.ts';
+import type { TaskTemplate } from './mesos.actors.ts';
 
 /** How a container's etcd member runs: the settings of the same names. */
 export interface EtcdTuning {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly etcdFsync: 'auto' | 'always';
-  readonly limits: EtcdLimits;
+  readonly etcdQuota?: number | undefined;
 }
 
 export function defineProvisionActor(shell: NodeShell) {
@@ -25,9 +26,14 @@ export function defineProvisionActor(shell: NodeShell) {
   );
 }
 
-export function defineStartEtcdActor(shell: NodeShell, clusterToken: string, tuning: EtcdTuning, origin: EtcdOrigin) {
-  return effect<void, { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing' }>(
-    async ({ node, initialCluster, initialClusterState }, signal) => {
+export function defineStartEtcdActor(
+  shell: NodeShell,
+  task: Pick<TaskTemplate, 'clusterName' | 'memMillis'>,
+  tuning: EtcdTuning,
+  origin: EtcdOrigin,
+) {
+  return effect<void, { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number }>(
+    async ({ node, initialCluster, initialClusterState, memMillis = task.memMillis }, signal) => {
       const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
       const seed = await shell.startEtcd(
         node,
@@ -36,11 +42,11 @@ export function defineStartEtcdActor(shell: NodeShell, clusterToken: string, tun
           initialCluster,
           initialClusterState,
           // The same addresses and the same token would make the same member ids again (etcd: a hash of both); task ids come once.
-          clusterToken: `${clusterToken}-of-${members.join('-')}`,
+          clusterToken: `${task.clusterName}-of-${members.join('-')}`,
           heartbeatMs: tuning.heartbeatMs,
           electionMs: tuning.electionMs,
           fsync: tuning.etcdFsync === 'always',
-          limits: tuning.limits,
+          limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
         },
         signal,
       );

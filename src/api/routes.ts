@@ -4,12 +4,15 @@ import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
+import { abortRollout, applyChange } from './routes/rollout.ts';
 
 export const routes: readonly AnyRoute[] = [
   getDescription,
   getStatus,
   sendOrder,
   tearDown,
+  applyChange,
+  abortRollout,
   createBackup,
   listBackups,
   rotateKeys,

@@ -2,6 +2,7 @@ import type { ElectionTimes } from '../domain/election-times.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
 import type { ClusterStatus, ContainerStatus, Decision } from '../domain/status.ts';
 import { backupStatus } from './routes/backups.ts';
+import { appliedSchema, rolloutSchema } from './routes/rollout.ts';
 import * as s from './schema.ts';
 
 const timestamp = s.number('Milliseconds since the epoch');
@@ -66,6 +67,8 @@ export const statusSchema = s.object<ClusterStatus>({
   ),
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
   backup: s.optional(backupStatus),
+  applied: s.optional(appliedSchema),
+  rollout: s.optional(rolloutSchema),
   starved: messages('Containers whose etcd waits for CPU'),
   inspector: s.nullable(s.string("The inspector's URL, without the token")),
   memoryBytes: s.integer("The daemon's resident memory"),

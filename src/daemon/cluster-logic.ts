@@ -3,7 +3,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createActor, type Actor, type ActorOptions } from 'xstate';
 import { composeCluster } from '../composition.ts';
 import { electionTimes } from '../domain/election-times.ts';
-import { etcdLimits } from '../domain/etcd-limits.ts';
 import { memoryOnForeignMesosMib } from '../domain/settings.ts';
 import type { EtcdRestore } from '../domain/snapshots.ts';
 import type { clusterMachine } from '../machines/cluster.machine.ts';
@@ -53,7 +52,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         },
         storagePath: settings.storage,
       },
-      tuning: { ...electionTimes(settings), etcdFsync: settings.etcdFsync, limits: etcdLimits(need.memMillis / 1000, settings.etcdQuota) },
+      tuning: { ...electionTimes(settings), etcdFsync: settings.etcdFsync, etcdQuota: settings.etcdQuota },
       onEtcdSeeded: (seed) => {
         const atMs = Date.now();
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
@@ -64,7 +63,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
   );
   return createActor(machine, {
     id: 'cluster',
-    input: { name: settings.name, size: settings.nodes, need, onQuorumLoss: settings.onQuorumLoss },
+    input: { name: settings.name, size: settings.nodes, need, image: settings.image, onQuorumLoss: settings.onQuorumLoss },
     inspect: hooks.inspect,
   });
 }

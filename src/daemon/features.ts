@@ -1,5 +1,6 @@
 /** Everything that the daemon does besides running the cluster statechart. */
 import type { Feature } from './context.ts';
+import { apply } from './features/apply.ts';
 import { backups } from './features/backups.ts';
 import { clusterRoutes } from './features/cluster-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
@@ -10,7 +11,16 @@ import { socketListener } from './features/socket-listener.ts';
 import { tlsRenewal } from './features/tls-renewal.ts';
 import { tokenRotation } from './features/token-rotation.ts';
 
-export const features: readonly Feature[] = [clusterRoutes, keyRotation, backups, tokenRotation, tlsRenewal, monitoring, gatewayProbe];
+export const features: readonly Feature[] = [
+  clusterRoutes,
+  apply,
+  keyRotation,
+  backups,
+  tokenRotation,
+  tlsRenewal,
+  monitoring,
+  gatewayProbe,
+];
 
 /** These start last, so that no client finds a route missing. */
 export const listeners: readonly Feature[] = [inspectorListener, socketListener];

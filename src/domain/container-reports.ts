@@ -29,6 +29,8 @@ export interface ContainerReport {
   readonly etcdStarted: boolean;
   /** Absent before the launch, and if an earlier release launched the container. */
   readonly spec?: ContainerSpec;
+  /** Set if it is stopped for a planned change, not for a failure. */
+  readonly isEvicted?: true;
   /** The latest news of the container, such as why it ended; may be empty. */
   readonly why: string;
 }

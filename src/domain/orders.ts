@@ -6,6 +6,8 @@ export interface Orders {
   readonly drained: readonly string[];
   /** How many containers there are to be; `null` for as many as the daemon was started with. */
   readonly size: number | null;
+  /** Overrides the `log-level` setting. */
+  readonly logLevel?: string;
 }
 
 /** Sizes that a cluster may have: fewer than three members cannot lose one, and each more costs every write. */

@@ -21,7 +21,7 @@ export interface Rollout {
   readonly reason: string;
 }
 
-type Container = Pick<ContainerReport, 'taskId' | 'phase' | 'address' | 'spec' | 'why'>;
+type Container = Pick<ContainerReport, 'taskId' | 'phase' | 'address' | 'spec' | 'why' | 'isEvicted'>;
 
 /** What a rollout knows of the cluster. */
 export interface RolloutView {
@@ -48,11 +48,11 @@ export function describeSpec({ image, cpusMillis, memMillis }: ContainerSpec): s
   return `${image}, ${cpusMillis / 1000} CPUs, ${memMillis / 1000} MiB`;
 }
 
-export function isAdvancing(rollout: Rollout | undefined): boolean {
+export function isAdvancing(rollout: Pick<Rollout, 'phase'> | undefined): boolean {
   return rollout?.phase === 'canary' || rollout?.phase === 'rolling';
 }
 
-export function isActive(rollout: Rollout | undefined): boolean {
+export function isActive(rollout: Pick<Rollout, 'phase'> | undefined): boolean {
   return isAdvancing(rollout) || rollout?.phase === 'rollingBack';
 }
 
@@ -76,6 +76,11 @@ export function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>):
   return rollout.phase === 'rollingBack' && spec !== undefined && !isSameSpec(spec, rollout.from);
 }
 
+/** Whether the container has a spec that is untested or has failed. */
+export function isOnTrial(rollout: Rollout | undefined, { spec }: Pick<Container, 'spec'>): boolean {
+  return (rollout?.phase === 'canary' || rollout?.phase === 'rollingBack') && isSameSpec(spec, rollout.to);
+}
+
 /** Followers first, so that Jupyter moves only once. */
 export function replacementOrder(rollout: Rollout, { containers, leader }: RolloutView): readonly string[] {
   return containers
@@ -88,8 +93,10 @@ export function replacementOrder(rollout: Rollout, { containers, leader }: Rollo
 export function nextStep(rollout: Rollout, view: RolloutView, checked: readonly string[]): RolloutStep {
   const { size, containers, leader, isServing, shortage } = view;
   const updated = isAdvancing(rollout) ? containers.filter(({ spec }) => isSameSpec(spec, rollout.to)) : [];
-  const failed = updated.find(({ phase }) => phase === 'lost' || phase === 'condemned');
-  if (rollout.phase === 'canary' && failed !== undefined) return { kind: 'fail', reason: `${failed.taskId} failed: ${failed.why}` };
+  // After the canary, a container that dies is only replaced, unless that keeps happening. A condemned one was found unhealthy.
+  const isLossFatal = rollout.phase === 'canary' || checked.some((id) => !updated.some(({ taskId }) => taskId === id));
+  const failed = updated.find(({ phase, isEvicted = false }) => !isEvicted && (phase === 'condemned' || (phase === 'lost' && isLossFatal)));
+  if (failed !== undefined) return { kind: 'fail', reason: `${failed.taskId} failed: ${failed.why}` };
   if (isAdvancing(rollout) && shortage !== '') return { kind: 'blocked', reason: shortage };
   if (leader === null || containers.filter(({ phase }) => phase === 'member').length < size) return { kind: 'wait' };
 

@@ -1,4 +1,5 @@
 import type { BackupStatus } from './backups.ts';
+import type { AppliedSettings, RolloutStatus } from './changes.ts';
 import type { ElectionTimes } from './election-times.ts';
 import type { RegentEvent } from './events/catalog.ts';
 import type { EtcdRestore, Snapshot } from './snapshots.ts';
@@ -25,6 +26,10 @@ export interface ClusterStatus {
   readonly distrusted: readonly string[];
   /** Hostnames of drained agents. Absent in earlier releases. */
   readonly drained?: readonly string[];
+  /** The values in effect of the settings that `apply` changes. Absent in earlier releases. */
+  readonly applied?: AppliedSettings;
+  /** The latest rollout, if there was one. */
+  readonly rollout?: RolloutStatus;
   readonly electionTimes: ElectionTimes;
   /** Of the cluster's etcd, newest first; empty until they are known. */
   readonly snapshots: readonly Snapshot[];

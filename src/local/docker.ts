@@ -6,6 +6,7 @@ import { formatAddress, parseNet } from './addresses.ts';
 import { containersCgroup } from './cgroups.ts';
 import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';
+import { pruneImages } from './images.ts';
 import { addService, awaitReady } from './services.ts';
 import { linkName, type RigSettings } from './settings.ts';
 
@@ -99,11 +100,7 @@ export async function loadImage(rig: RigDescription, { imageTag, imagePath }: Pi
   const present = await tryCommand('docker', docker('image', 'inspect', '--format', '{{.Id}}', imageTag));
   if (present.exitCode === 0) return;
   await command('docker', docker('load', '--quiet', '--input', imagePath), { timeoutMs: 300_000 });
-  const [repository] = imageTag.split(':');
-  const { stdout } = await tryCommand('docker', docker('image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', repository ?? imageTag));
-  const others = stdout.split('\n').filter((tag) => tag !== '' && tag !== imageTag);
-  // One that a container still uses is refused, and stays.
-  if (others.length > 0) await tryCommand('docker', docker('image', 'rm', ...others));
+  await pruneImages(rig, imageTag);
 }
 
 export async function removeContainers(rig: RigDescription): Promise<void> {

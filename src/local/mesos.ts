@@ -12,7 +12,7 @@ import { quote } from './services.ts';
 import type { RigSettings } from './settings.ts';
 
 /** Where the agents look for image archives: one `repository:tag.tar` each. */
-const imageFolder = (rig: RigDescription): string => join(rig.runDir, 'mesos-images');
+export const imageFolder = (rig: RigDescription): string => join(rig.runDir, 'mesos-images');
 const pluginFolder = (rig: RigDescription): string => join(rig.runDir, 'mesos-cni');
 /** Where an agent makes the control groups of its containers: below the rig's group, and the whole path. */
 export const mesosGroup = (agent: RigAgent): string => `mesos-${agent.name}`;

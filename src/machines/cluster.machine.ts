@@ -107,6 +107,7 @@ export const clusterMachine = chart.createMachine({
         },
         { id: 'storage', src: 'storage', onError: exitOnFailure('storage') },
         { id: 'snapshots', src: 'snapshots', onError: exitOnFailure('snapshots') },
+        { id: 'rollout', src: 'rollout', input: ({ context }) => ({ rollout: context.rollout }), onError: exitOnFailure('rollout') },
       ],
       on: {
         'cluster.pause': {
@@ -114,7 +115,16 @@ export const clusterMachine = chart.createMachine({
           actions: { type: 'say', params: createEvent('cluster.paused', {}) },
         },
         'container.changed': {
-          actions: ['judgeAgent', 'noteReport', 'broadcast', 'tellWhereJupyterBelongs', 'grantKills', 'giveUpRemoved', 'giveBackEmpty'],
+          actions: [
+            'judgeAgent',
+            'noteReport',
+            'broadcast',
+            'tellWhereJupyterBelongs',
+            'grantKills',
+            'giveUpRemoved',
+            'giveBackEmpty',
+            'updateRollout',
+          ],
         },
         'container.died': { actions: ['tellJupyterDied', 'haveOthersElect'] },
         // Where no other container answers either, this daemon is cut off, and no container is replaced.
@@ -137,6 +147,10 @@ export const clusterMachine = chart.createMachine({
         'snapshots.kept': { actions: 'noteSnapshots' },
         'etcd.snapshot': { actions: 'passSnapshotOrder' },
         'etcd.restore': { actions: 'passSnapshotOrder' },
+        'rollout.start': { actions: 'passRolloutCommand' },
+        'rollout.abort': { actions: 'passRolloutCommand' },
+        'rollout.saved': { actions: ['noteRollout', 'updateRollout'] },
+        'rollout.retiring': { actions: 'noteRetiring' },
         'session.failedOver': {
           target: 'deposed',
           actions: { type: 'say', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },

@@ -29,6 +29,7 @@ export const containerMachine = container.createMachine({
           target: 'offered',
           actions: assign(({ event }) => ({
             offer: event.offer,
+            spec: event.spec,
             agentId: event.offer.agentId,
             hostname: event.offer.hostname,
           })),
@@ -284,6 +285,7 @@ export const containerMachine = container.createMachine({
                   node: nodeOf(context),
                   initialCluster: context.initialCluster ?? '',
                   initialClusterState: context.initialClusterState,
+                  ...(context.spec && { memMillis: context.spec.memMillis }),
                 }),
                 onDone: {
                   target: 'catchingUp',

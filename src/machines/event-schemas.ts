@@ -1,7 +1,7 @@
 /**
  * The shape of each event that may come from outside (the inspector's control), as JSON Schema. Statecharts trust their events, whose
  * types are checked as the program is written; an event without its fields would end the daemon. `cluster.tearDown` is left out on
- * purpose: the inspector's control cannot end a cluster.
+ * purpose: the inspector's control cannot end a cluster. Nor can it change the image or other settings.
  */
 import { removalCauses } from '../domain/events/container.ts';
 import type { SubscriptionCommand, SubscriptionEvent } from '../domain/observations.ts';
@@ -34,8 +34,8 @@ type KnownEvent =
 
 /** A new event without its fields here is refused by the type check. */
 type Fields = {
-  readonly [Event in KnownEvent as Exclude<Event['type'], 'cluster.tearDown'>]: {
-    readonly [Field in Exclude<keyof Event, 'type' | 'cause'>]: object;
+  readonly [Event in KnownEvent as Exclude<Event['type'], 'cluster.tearDown' | `rollout.${string}` | 'daemon.logLevel'>]: {
+    readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec'>]: object;
   };
 };
 

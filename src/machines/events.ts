@@ -5,6 +5,7 @@ import type { InverseOffer, PlacementOffer } from '../domain/placement.ts';
 import type { Leader } from '../domain/leadership.ts';
 import type { ListedMember, SparedMember, WantedMember } from '../domain/membership.ts';
 import type { SnapshotOrder } from '../domain/orders.ts';
+import type { ContainerSpec, Rollout, RolloutView } from '../domain/rollout.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 
 /** An event for the root to emit. Statecharts send a whole `Reported`; the inspector's control may send text alone. */
@@ -24,7 +25,7 @@ export type ContainerToCluster =
 
 /** Cluster → container. */
 export type ClusterToContainer =
-  | { type: 'offer.assigned'; offer: PlacementOffer }
+  | { type: 'offer.assigned'; offer: PlacementOffer; spec?: ContainerSpec }
   /** Mesos has taken offers back: one of them, or all that came through a subscription that has ended. */
   | { type: 'offer.void'; which: { offerId: string } | 'all' }
   /** Mesos has removed the framework, and ends all of its tasks. */
@@ -126,3 +127,9 @@ export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
   | { type: 'etcd.identified'; clusterId: string }
   | SnapshotOrder;
+
+export type RolloutCommand = { type: 'rollout.start'; from: ContainerSpec; to: ContainerSpec } | { type: 'rollout.abort' };
+/** Cluster → rollout. */
+export type ClusterToRollout = RolloutCommand | { type: 'cluster.changed'; view: RolloutView };
+/** Rollout → cluster. */
+export type RolloutToCluster = { type: 'rollout.saved'; rollout: Rollout } | { type: 'rollout.retiring'; taskId: string | null } | Decided;

@@ -84,6 +84,8 @@ export interface NodeShell {
   writeHosts(node: Node, table: string, signal: AbortSignal): Promise<void>;
   /** Starts Jupyter if it does not run, and resolves when it answers with the token at the container's address. */
   startJupyter(node: Node, signal: AbortSignal): Promise<void>;
+  /** Loads Jupyter without making it serve, and runs a cell in a new kernel. Rejects with the cause if either fails. */
+  checkJupyter(node: Node, signal: AbortSignal): Promise<void>;
   /** Ends Jupyter and its kernels; resolves when its port refuses. */
   stopJupyter(node: Node, signal: AbortSignal): Promise<void>;
   /** Whether Jupyter answers with the token, or else what its supervisor says. */

@@ -4,6 +4,7 @@ import { askRightEveryMs, rightMs, servesUntilMs } from '../domain/right-to-serv
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';
 import type { Log, SimEtcd } from './etcd.ts';
+import { defectOf } from './images.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';
 import { SimShare } from './share.ts';
@@ -15,6 +16,7 @@ export interface SimContainer {
   readonly agentId: Place;
   readonly address: string;
   readonly hostKey: string;
+  readonly image: string;
   alive: boolean;
   frozen: boolean;
   sshdRuns: boolean;
@@ -130,7 +132,7 @@ export class SimContainers {
     return this.#byAddress.get(address);
   }
 
-  run(taskId: string, agentId: string): SimContainer {
+  run(taskId: string, agentId: string, image = 'node'): SimContainer {
     // The lowest free address: one that was given back is used again at once.
     let last = 1;
     while (this.#byAddress.has(addressAt(last))) last += 1;
@@ -139,6 +141,7 @@ export class SimContainers {
       agentId,
       address: addressAt(last),
       hostKey: `SHA256:${++this.#keys}`,
+      image,
       alive: true,
       frozen: false,
       sshdRuns: false,
@@ -161,7 +164,7 @@ export class SimContainers {
     this.#network.drift(taskId, this.#random.int(-20, 20) / 1_000);
     this.#clock.setTimeout(
       () => {
-        container.sshdRuns = container.alive;
+        container.sshdRuns = container.alive && defectOf(image) !== 'sshd';
       },
       this.#random.int(20, 300),
     );
@@ -341,6 +344,10 @@ export class SimContainers {
           await pause(10);
         }
       },
+      checkJupyter: (node, signal) =>
+        run(node, signal, [500, 3_000], (container) => {
+          if (this.#isJupyterBroken(container)) throw new RegentError('REGENT_NODE_FAILED', brokenJupyter);
+        }),
       stopJupyter: (node, signal) => run(node, signal, [1, 30], (container) => this.#endJupyter(container)),
       lookAtJupyter: (node, signal) =>
         run(node, signal, [3, 30], ({ jupyter }) => (jupyter === 'up' ? 'answers' : jupyter === 'building' ? 'silent' : 'down')),
@@ -430,8 +437,8 @@ export class SimContainers {
     this.onEtcdDeath(taskId, why);
   }
 
-  #isJupyterBroken({ taskId }: SimContainer): boolean {
-    return this.brokenJupyter === 'everywhere' || this.brokenJupyter === taskId;
+  #isJupyterBroken({ taskId, image }: SimContainer): boolean {
+    return defectOf(image) === 'jupyter' || this.brokenJupyter === 'everywhere' || this.brokenJupyter === taskId;
   }
 
   /** It takes its time, and its notebooks must be there. */
@@ -454,7 +461,7 @@ export class SimContainers {
   }
 
   #serve(container: SimContainer): void {
-    if (this.#isJupyterBroken(container)) return this.#breakDown(container);
+    if (this.#isJupyterBroken(container) || defectOf(container.image) === 'serving') return this.#breakDown(container);
     container.isStray = false;
     this.#comeUp(container);
     this.#rules.jupyterStarted(container);

@@ -1,9 +1,9 @@
 /** The daemons of the simulated world: real statecharts, started, killed at any step, frozen and woken, two at once. */
 import { createActor, type Actor, type EventFromLogic, type InspectionEvent } from 'xstate';
 import { composeCluster } from '../composition.ts';
-import { etcdLimits } from '../domain/etcd-limits.ts';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
+import type { ContainerSpec } from '../domain/rollout.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';
@@ -30,6 +30,7 @@ export interface DaemonRules {
 
 /** What a container of the simulated world is asked for. */
 const need = { cpusMillis: 500, memMillis: 512_000 };
+export const initialSpec: ContainerSpec = { ...need, image: 'node' };
 /** A supervisor starts a daemon that ended again after so long. */
 const superviseMs = 300;
 /** Clocks differ by so much at most. */
@@ -71,21 +72,20 @@ export class SimDaemons {
     const clock = this.#network.clockOf(place);
     const machine = compose(ports(place), {
       task: {
-        ...need,
+        ...initialSpec,
         clusterName,
-        image: 'node',
         containerizer: 'docker',
         network: 'regent',
         authorizedKey: 'ssh-ed25519 AAAA',
         storagePath: undefined,
       },
-      tuning: { heartbeatMs: 50, electionMs: 500, etcdFsync: 'auto', limits: etcdLimits(512) },
+      tuning: { heartbeatMs: 50, electionMs: 500, etcdFsync: 'auto' },
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
     });
     const actor: ClusterActor = createActor(machine, {
       ...(inspect !== undefined && { inspect: inspect(place, () => actor) }),
       id: 'cluster',
-      input: { name: clusterName, size, need, onQuorumLoss },
+      input: { name: clusterName, size, need, image: initialSpec.image, onQuorumLoss },
       clock,
     });
     actor.on('decision', (event) => decided(place, event));

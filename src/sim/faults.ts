@@ -5,10 +5,18 @@ import { extinctionFaults } from './faults/extinction.ts';
 import type { Fault } from './faults/fault.ts';
 import { mesosFaults } from './faults/mesos.ts';
 import { networkFaults } from './faults/network.ts';
+import { rolloutFaults } from './faults/rollouts.ts';
 
 export type { Fault } from './faults/fault.ts';
 
-export const faults: readonly Fault[] = [...containerFaults, ...daemonFaults, ...mesosFaults, ...networkFaults, ...extinctionFaults];
+export const faults: readonly Fault[] = [
+  ...containerFaults,
+  ...daemonFaults,
+  ...mesosFaults,
+  ...networkFaults,
+  ...extinctionFaults,
+  ...rolloutFaults,
+];
 
 export function faultNamed(name: string): Fault {
   const fault = faults.find((candidate) => candidate.name === name);

@@ -6,6 +6,7 @@
 import type { SubscriptionCommand, TaskPhase } from '../domain/observations.ts';
 import type { MesosScheduler, TaskInfo } from '../ports/mesos.ts';
 import type { SimContainers } from './containers.ts';
+import { defectOf } from './images.ts';
 import { SimAllocator } from './mesos/allocator.ts';
 import {
   masterPlace,
@@ -294,6 +295,7 @@ export class SimMesos {
       return;
     }
     const { term } = this.#master;
+    const image = (info['container'] as { docker?: { image: string } } | undefined)?.docker?.image ?? '';
     this.#network.send(masterPlace, agentId, () => {
       if (!agent.isUp || term !== this.#master.term) return;
       this.#travelling.delete(task);
@@ -301,9 +303,9 @@ export class SimMesos {
       this.#clock.setTimeout(
         () => {
           if (task.phase !== 'starting') return;
-          if (this.broken.get(agentId) === 'launches' || this.#random.chance(this.failingLaunches))
+          if (defectOf(image) === 'missing' || this.broken.get(agentId) === 'launches' || this.#random.chance(this.failingLaunches))
             return this.#report(agent, () => this.#update(task, 'ended', 'TASK_FAILED, REASON_CONTAINER_LAUNCH_FAILED'));
-          const container = this.#containers.run(taskId, agentId);
+          const container = this.#containers.run(taskId, agentId, image);
           task.address = container.address;
           if (this.broken.get(agentId) === 'network') this.#network.cut(taskId);
           this.#clock.setTimeout(

@@ -7,6 +7,7 @@ import type { SimContainer } from './containers.ts';
 import type { ClusterRules } from './ground.ts';
 import type { SimTask } from './mesos.ts';
 import type { Place } from './network.ts';
+import { secondCanary } from './rollouts.ts';
 import type { SimWorld } from './world.ts';
 
 /** News of a task and a launch may pass each other: longest delay of a message and of one write. */
@@ -190,6 +191,8 @@ export class NeverAllowed {
     if (former?.phase === 'running' && known && !this.#endedUntold(former) && !this.#strays.has(former.taskId))
       this.#broken(`${taskId} is launched while ${String(before)} of the same slot runs`);
     this.#launched.set(slot, taskId);
+    const other = secondCanary(this.#world, taskId);
+    if (other !== null) this.#broken(`${taskId} is launched with the broken image that ${other} already has`);
   }
 
   #jupyter(started: SimContainer): void {

@@ -7,6 +7,7 @@ import { parseHostsTable } from '../domain/hosts-table.ts';
 import { peerUrlOf } from '../domain/membership.ts';
 import { nameAt } from '../domain/naming.ts';
 import { clusterOf } from './place-names.ts';
+import { unfinishedRollout } from './rollouts.ts';
 import type { SimWorld } from './world.ts';
 
 /** An offer is used or given back as soon as it comes; so long it may take. */
@@ -86,5 +87,5 @@ export function notYet(world: SimWorld): string | null {
   if (followed !== undefined) return `the reports of ${followed.taskId} are followed ${followed.watchers.size} times`;
   const kept = world.mesos.offersKept(world.store.frameworkId, offerKeptMs);
   if (kept > 0) return `${kept} offers are neither used nor given back`;
-  return null;
+  return unfinishedRollout(world);
 }

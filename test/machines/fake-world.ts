@@ -266,7 +266,7 @@ export class FakeWorld {
       }),
       {
         id: 'cluster',
-        input: { name: 'regent', size: world.size, need: { cpusMillis: 500, memMillis: 512_000 }, onQuorumLoss: 'auto' },
+        input: { name: 'regent', size: world.size, need: { cpusMillis: 500, memMillis: 512_000 }, image: 'node', onQuorumLoss: 'auto' },
         clock: world.clock,
       },
     );

@@ -77,6 +77,9 @@ const formed: StoredCluster = {
   orders: noOrders,
 };
 
+const spec = { image: 'node', cpusMillis: 500, memMillis: 500_000 };
+const rollout = { id: 1, from: spec, to: { ...spec, image: 'new' }, reason: '' };
+
 const events: readonly AnyEventObject[] = [
   ...(
     ['wanted', 'launching', 'provisioning', 'joining', 'member', 'ending', 'outOfReach', 'condemned', 'abandoned', 'lost'] as const
@@ -146,6 +149,11 @@ const events: readonly AnyEventObject[] = [
   { type: 'etcd.recover', taskId: null },
   { type: 'etcd.snapshot' },
   { type: 'etcd.restore', file: 'one.db' },
+  { type: 'rollout.start', from: rollout.from, to: rollout.to },
+  { type: 'rollout.abort' },
+  { type: 'rollout.saved', rollout: { ...rollout, phase: 'complete' } },
+  { type: 'rollout.retiring', taskId: a },
+  { type: 'daemon.logLevel', level: 'debug' },
   { type: 'snapshots.kept', kept: [] },
   { type: 'agent.undrain', hostname: 'agent0' },
 ];
@@ -238,7 +246,7 @@ function votelessIn({ move }: Step): readonly string[] | null {
 }
 
 describeStatechart(clusterMachine as unknown as AnyStateMachine, {
-  inputs: [{ name: 'c', size, need: { cpusMillis: 500, memMillis: 500_000 }, onQuorumLoss: 'auto' }],
+  inputs: [{ name: 'c', size, need: { cpusMillis: 500, memMillis: 500_000 }, image: 'node', onQuorumLoss: 'auto' }],
   events: ({ snapshot }) => ((snapshot.context as ClusterContext).size > size ? [...events, ...ofTheLastSlot] : events),
   answers: {
     takeCharge: () => [undefined],
@@ -275,10 +283,9 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     ],
     handOver: () => [undefined],
     ...Object.fromEntries(
-      ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots', 'certificates'].map((slot) => [
-        slot,
-        () => [],
-      ]),
+      ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots', 'certificates', 'rollout'].map(
+        (slot) => [slot, () => []],
+      ),
     ),
   },
   shape: () => null,

@@ -15,6 +15,7 @@ import { limits } from '../../src/machines/limits.ts';
 import { membershipMachine } from '../../src/machines/membership.machine.ts';
 import { mesosSessionMachine } from '../../src/machines/mesos-session.machine.ts';
 import { nodeWatchMachine } from '../../src/machines/node-watch.machine.ts';
+import { rolloutMachine } from '../../src/machines/rollout.machine.ts';
 import { snapshotsMachine } from '../../src/machines/snapshots.machine.ts';
 import { storageMachine } from '../../src/machines/storage.machine.ts';
 import type { StateMeta } from '../../src/machines/words.ts';
@@ -29,6 +30,7 @@ const machines: Readonly<Record<string, AnyStateMachine>> = {
   'membership.machine.ts': membershipMachine,
   'mesos-session.machine.ts': mesosSessionMachine,
   'node-watch.machine.ts': nodeWatchMachine,
+  'rollout.machine.ts': rolloutMachine,
   'snapshots.machine.ts': snapshotsMachine,
   'storage.machine.ts': storageMachine,
 };
@@ -44,6 +46,7 @@ const goesOn = [
   'leaderWatch',
   'membership',
   'gateway',
+  'rollout',
   'snapshots',
   'storage',
 ];

@@ -3,6 +3,7 @@ import type { NodeShell } from '../../ports/node-shell.ts';
 import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { etcdMemberCommands } from './etcd-member.ts';
 import { healthCommands, type HealthOptions } from './health.ts';
+import { checkJupyter } from './jupyter-check.ts';
 import { jupyterConfigFiles, type JupyterOptions } from './jupyter-config.ts';
 import { tokenCommands, type TokenCommands } from './jupyter-token.ts';
 import { jupyterCommands, jupyterMode } from './jupyter.ts';
@@ -47,6 +48,7 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
       await credentials.refresh(node, signal);
     },
 
+    checkJupyter: (node, signal) => checkJupyter(pool, node, signal),
     watch: (node, onEvent) => watchReports(pool, node, onEvent),
 
     forget(node) {

@@ -1,9 +1,12 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
+import { addApplyCommand } from './apply.ts';
 import { common, withCluster, withName } from './options.ts';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
+  addApplyCommand(program, act);
+
   common(withName(program.command('scale')))
     .description('change the number of containers while Jupyter keeps serving')
     .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
@@ -45,7 +48,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
 
   common(program.command('image'))
     .description('show the node image and its build date')
-    .option('--renew', "rebuild it with Debian's updates; a cluster uses it after `down` and `up`")
-    .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent down && ./regent up')
+    .option('--renew', "rebuild it with Debian's updates; `upgrade` then rolls it out")
+    .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent upgrade')
     .action(act(async (_, _options, output) => (await import('../commands/image.ts')).image(output)));
 }

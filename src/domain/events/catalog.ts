@@ -8,6 +8,7 @@ import { etcdEvents } from './etcd.ts';
 import { hostEvents } from './host.ts';
 import { jupyterEvents } from './jupyter.ts';
 import { mesosEvents } from './mesos.ts';
+import { rolloutEvents } from './rollout.ts';
 import { securityEvents } from './security.ts';
 import { snapshotEvents } from './snapshot.ts';
 
@@ -20,6 +21,7 @@ export const catalog = {
   ...hostEvents,
   ...jupyterEvents,
   ...mesosEvents,
+  ...rolloutEvents,
   ...securityEvents,
   ...snapshotEvents,
 };

@@ -9,11 +9,12 @@ import { desiredNames, isFormed, isJupyterAway, nodesToAudit, nodesToPublish, ty
 import { etcdActions } from './etcd.actions.ts';
 import { isToSpread, maintenanceActions, spreadStep } from './maintenance.actions.ts';
 import { mesosActions } from './mesos.actions.ts';
+import { rolloutActions } from './rollout.actions.ts';
 import { serviceActions } from './service.actions.ts';
 import { cluster } from './setup.ts';
 
 export const chart = cluster.extend({
-  actions: { ...containersActions, ...mesosActions, ...etcdActions, ...serviceActions, ...maintenanceActions },
+  actions: { ...containersActions, ...mesosActions, ...etcdActions, ...serviceActions, ...maintenanceActions, ...rolloutActions },
   guards: {
     hasNamesToGive: ({ context }) => desiredNames(context) !== context.names,
     hasNamesToPublish: ({ context }) => nodesToPublish(context).length > 0,
@@ -37,7 +38,7 @@ export const chart = cluster.extend({
   },
 });
 
-export const tellLeadership = ['tellRoles', 'tellWhereJupyterBelongs'] as const;
+export const tellLeadership = ['tellRoles', 'tellWhereJupyterBelongs', 'updateRollout'] as const;
 
 /** An error in a child actor is a bug: the daemon reports it and exits, and its supervisor restarts it. */
 export const exitOnFailure = (actor: string) =>

@@ -11,6 +11,7 @@ import type { ReachableNode } from '../../domain/observations.ts';
 import { noOrders, type Order, type Orders } from '../../domain/orders.ts';
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/placement.ts';
 import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
+import { launchSpec, type ContainerSpec, type Rollout, type RolloutView } from '../../domain/rollout.ts';
 import type { Snapshot } from '../../domain/snapshots.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import type { ContainerInput } from '../container/context.ts';
@@ -18,6 +19,8 @@ import type {
   ContainerToCluster,
   GatewayToCluster,
   MembershipToCluster,
+  RolloutCommand,
+  RolloutToCluster,
   SessionToCluster,
   SnapshotsToCluster,
   StorageToCluster,
@@ -28,13 +31,16 @@ export interface ClusterInput {
   readonly name: string;
   readonly size: number;
   readonly need: Need;
+  readonly image: string;
   readonly onQuorumLoss: OnQuorumLoss;
 }
 
 export interface ClusterContext {
   name: string;
   size: number;
+  /** From the daemon's settings, like `image`. A rollout overrides both. */
   need: Need;
+  image: string;
   onQuorumLoss: OnQuorumLoss;
   frameworkId: string | null;
   stored: StoredCluster;
@@ -61,6 +67,10 @@ export interface ClusterContext {
   /** Agents on which launches failed lately. */
   troubles: LaunchTroubles;
   orders: Orders;
+  /** As stored. */
+  rollout: Rollout | undefined;
+  /** The container that the rollout wants replaced. */
+  retiring: string | null;
   /** Of the cluster's etcd, newest first. */
   snapshots: readonly Snapshot[];
 }
@@ -75,15 +85,19 @@ export type ClusterEvent =
   | SnapshotsToCluster
   | { type: 'daemon.deposed'; why: string }
   | { type: 'cluster.tearDown' }
+  | RolloutToCluster
+  | RolloutCommand
+  | { type: 'daemon.logLevel'; level: string }
   | Order
   | { type: 'quorum.lost' };
 
 /** The context before the daemon has taken charge. */
-export function beginning({ name, size, need, onQuorumLoss }: ClusterInput): ClusterContext {
+export function beginning({ name, size, need, image, onQuorumLoss }: ClusterInput): ClusterContext {
   return {
     name,
     size,
     need,
+    image,
     onQuorumLoss,
     frameworkId: null,
     stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), exposure: nothingExposed, orders: noOrders },
@@ -101,6 +115,8 @@ export function beginning({ name, size, need, onQuorumLoss }: ClusterInput): Clu
     shortage: '',
     troubles: {},
     orders: noOrders,
+    rollout: undefined,
+    retiring: null,
     snapshots: [],
   };
 }
@@ -112,6 +128,7 @@ export function takeOver(before: ClusterContext, stored: StoredCluster): Cluster
     ...beginning({ ...before, size }),
     stored,
     orders: stored.orders,
+    rollout: stored.rollout,
     frameworkId: stored.frameworkId,
     names: resizeNames(stored.names, size),
     exposed: { epoch: stored.exposure.epoch, container: stored.exposure.container },
@@ -126,6 +143,15 @@ function sizeToServe(before: number, { orders, intents }: StoredCluster): number
 /** How many containers there are to be. */
 export function wantedSize({ orders, size }: ClusterContext): number {
   return orders.size ?? size;
+}
+
+export function rolloutView({ size, reports, leader, exposed, shortage }: ClusterContext): RolloutView {
+  const isServing = leader !== null && exposed.container === leader.taskId;
+  return { size, containers: Object.values(reports), leader: leader?.taskId ?? null, isServing, shortage };
+}
+
+export function specToLaunch(context: ClusterContext): ContainerSpec {
+  return launchSpec({ ...context.need, image: context.image }, context.rollout, rolloutView(context));
 }
 
 export function containerId(slot: number): string {

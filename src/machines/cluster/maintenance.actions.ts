@@ -3,33 +3,59 @@ import { reportOfTask, type ContainerReport } from '../../domain/container-repor
 import { createEvent } from '../../domain/events/catalog.ts';
 import { distrustOf } from '../../domain/launch-troubles.ts';
 import { fits, type PlacementOffer } from '../../domain/placement.ts';
+import { isActive, replacementOrder } from '../../domain/rollout.ts';
 import { isCrowded, nextMove, type Move } from '../../domain/spreading.ts';
 import { reported } from '../report.ts';
-import { containerId, wantedSize, type ClusterContext, type ClusterEvent } from './context.ts';
+import { containerId, rolloutView, specToLaunch, wantedSize, type ClusterContext, type ClusterEvent } from './context.ts';
 import { cluster } from './setup.ts';
 
-/** Whether nothing is missing, so that one container may go: each is a healthy member, and Jupyter serves on the leader. */
-function isAllWell({ reports, size, healthy, listed, leader, exposed }: ClusterContext): boolean {
+/** Whether each container is a healthy voter, so that etcd can spare one. */
+function isEtcdWell({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
   const all = Object.values(reports);
   return (
     all.length === size &&
     all.every(({ phase, taskId }) => phase === 'member' && healthy.includes(taskId)) &&
     listed.length === size &&
     listed.every(({ isLearner }) => !isLearner) &&
-    leader !== null &&
-    exposed.container === leader.taskId
+    leader !== null
   );
+}
+
+function isAllWell(context: ClusterContext): boolean {
+  return isEtcdWell(context) && context.exposed.container === context.leader?.taskId;
+}
+
+type LeavingStep = { readonly kind: 'none' } | { readonly kind: 'handOver' | 'move'; readonly taskId: string };
+
+function outdatedContainers(context: ClusterContext): readonly string[] {
+  return context.rollout === undefined ? [] : replacementOrder(context.rollout, rolloutView(context));
+}
+
+/** A rollout may be the fix for a Jupyter that does not start, so only an updated leader has to serve. */
+function rolloutStep(context: ClusterContext): LeavingStep {
+  const { retiring: taskId, leader } = context;
+  if (taskId === null || leader === null) return { kind: 'none' };
+  const outdated = outdatedContainers(context);
+  const isReady = outdated.includes(leader.taskId) ? isEtcdWell(context) : isAllWell(context);
+  if (!isReady || !outdated.includes(taskId)) return { kind: 'none' };
+  if (taskId !== leader.taskId) return { kind: 'move', taskId };
+  return outdated.length < context.size ? { kind: 'handOver', taskId } : { kind: 'none' };
+}
+
+/** Task ids of the containers that must not take over as leader. */
+export function unfitToLead(context: ClusterContext): readonly string[] {
+  const leaving = leavingContainers(context);
+  return leaving.length > 0 ? leaving.map(({ taskId }) => taskId) : outdatedContainers(context);
 }
 
 /**
  * What brings the drained agents nearer to being empty, and a cluster that is to be smaller nearer to its size: another container leads, or
  * one that does not lead goes. One step at a time, and none while anything is missing.
  */
-export function leavingStep(
-  context: ClusterContext,
-): { readonly kind: 'none' } | { readonly kind: 'handOver' | 'move'; readonly taskId: string } {
+export function leavingStep(context: ClusterContext): LeavingStep {
   const leaving = leavingContainers(context);
-  if (leaving.length === 0 || !isAllWell(context) || hasNowhereToGo(context)) return { kind: 'none' };
+  if (leaving.length === 0) return rolloutStep(context);
+  if (!isAllWell(context) || hasNowhereToGo(context)) return { kind: 'none' };
   const leader = leaving.find(({ taskId }) => taskId === context.leader?.taskId);
   if (leader !== undefined && leaving.length < context.size) return { kind: 'handOver', taskId: leader.taskId };
   const next = leaving.find((report) => report !== leader);
@@ -43,7 +69,7 @@ function hasNowhereToGo({ reports, leaving, size }: ClusterContext): boolean {
 }
 
 /** Containers that are too many, and those on agents that are to be empty; the last slot comes first, because slots have no gaps. */
-export function leavingContainers(context: ClusterContext): readonly ContainerReport[] {
+function leavingContainers(context: ClusterContext): readonly ContainerReport[] {
   return Object.values(context.reports)
     .filter((report) => report.slot >= wantedSize(context) || isToBeEmpty(context, report))
     .toSorted((a, b) => b.slot - a.slot);
@@ -64,13 +90,14 @@ export function isSmaller({ reports, size, orders }: ClusterContext): boolean {
 
 /** Whether containers share an agent, and nothing else is to be done. */
 export function isToSpread(context: ClusterContext): boolean {
-  return isCrowded(context.reports) && isAllWell(context) && leavingStep(context).kind === 'none';
+  return !isActive(context.rollout) && isCrowded(context.reports) && isAllWell(context) && leavingStep(context).kind === 'none';
 }
 
 /** Which container one of these offers is for; `null` where none is better than the agent that it is on. */
 export function spreadStep(context: ClusterContext, event: ClusterEvent): Move | null {
   if (event.type !== 'offers.received' || !isToSpread(context)) return null;
-  const { need, troubles, reports, leader } = context;
+  const { troubles, reports, leader } = context;
+  const need = specToLaunch(context);
   const isUsable = (offer: PlacementOffer): boolean =>
     fits(offer, need) && offer.isLeaving !== true && !isToBeEmpty(context, offer) && distrustOf(troubles, offer.agentId) === 0;
   return nextMove(reports, event.offers.filter(isUsable), leader?.taskId ?? null);
@@ -82,6 +109,8 @@ export const maintenanceActions = {
     const step = leavingStep(context);
     const report = step.kind === 'move' ? reportOfTask(context.reports, step.taskId) : undefined;
     if (report === undefined) return;
+    if (leavingContainers(context).length === 0)
+      return enqueue.sendTo(containerId(report.slot), { type: 'condemn', why: 'a rollout replaces it', cause: 'rollout' });
     const isTooMany = report.slot >= wantedSize(context);
     const isDrained = report.hostname !== null && context.orders.drained.includes(report.hostname);
     const cause = isTooMany ? 'scale_down' : isDrained ? 'drain' : 'maintenance';

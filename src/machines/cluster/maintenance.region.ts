@@ -1,4 +1,4 @@
-/** Planned changes: draining, scaling and rebalancing. */
+/** Planned changes: draining, scaling, rebalancing and the steps of a rollout. */
 import { assign, cancel, not, raise } from 'xstate';
 import { reportOfTask } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
@@ -8,7 +8,7 @@ import { reportError, reportTimeout, reportWriteError } from '../report.ts';
 import { clusterWords as words } from '../words.ts';
 import { chart } from './chart.ts';
 import { wantedSize } from './context.ts';
-import { leavingContainers, leavingStep } from './maintenance.actions.ts';
+import { leavingStep, unfitToLead } from './maintenance.actions.ts';
 
 /** An order to scale that came too early; a later order takes its place. */
 const waitingScale = 'waitingScale';
@@ -46,6 +46,10 @@ export const maintenance = chart.createStateConfig({
         ],
       },
     ],
+    'daemon.logLevel': {
+      target: '.recording',
+      actions: assign({ orders: ({ context, event }) => ({ ...context.orders, logLevel: event.level }) }),
+    },
     'agent.undrain': {
       target: '.recording',
       actions: [
@@ -98,7 +102,7 @@ export const maintenance = chart.createStateConfig({
             taskId: context.leader?.taskId ?? '',
             address: reportOfTask(context.reports, context.leader?.taskId ?? '')?.address ?? '',
           },
-          avoid: leavingContainers(context).map(({ taskId }) => taskId),
+          avoid: unfitToLead(context),
         }),
         onDone: 'pausing',
         onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },

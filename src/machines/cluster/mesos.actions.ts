@@ -4,9 +4,10 @@ import { reportOfTask } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { distrustedAgents, distrustOf, noteOutcome, troubleEvent } from '../../domain/launch-troubles.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
+import { isOnTrial } from '../../domain/rollout.ts';
 import { limits } from '../limits.ts';
 import { reported } from '../report.ts';
-import { containerId } from './context.ts';
+import { containerId, specToLaunch } from './context.ts';
 import { isToBeEmpty } from './maintenance.actions.ts';
 import { cluster } from './setup.ts';
 
@@ -48,11 +49,12 @@ export const mesosActions = {
       enqueue.sendTo('mesosSession', { type: 'offers.decline', offerIds: drained, refuseSeconds: limits.refuseSeconds });
     const offers = made.filter((offer) => !isDrained(offer));
     if (offers.length === 0) return;
-    const { chosen, tooSmall, idle, shortage } = allotOffers(context.reports, context.need, offers, (agentId) =>
+    const spec = specToLaunch(context);
+    const { chosen, tooSmall, idle, shortage } = allotOffers(context.reports, spec, offers, (agentId) =>
       distrustOf(context.troubles, agentId),
     );
     for (const { slot, offer } of chosen) {
-      enqueue.sendTo(containerId(slot), { type: 'offer.assigned', offer });
+      enqueue.sendTo(containerId(slot), { type: 'offer.assigned', offer, spec });
     }
     if (chosen.length > 0) enqueue.assign({ reports: afterAllotment(context.reports, chosen) });
     if (tooSmall.length > 0) {
@@ -75,6 +77,8 @@ export const mesosActions = {
     const before = context.reports[report.slot];
     // A container that cannot join a cluster without a leader says nothing about its agent.
     if (before?.phase === 'joining' && report.phase !== 'member' && context.leader === null) return;
+    // Nor does one whose image may be broken.
+    if (isOnTrial(context.rollout, report)) return;
     const troubles = noteOutcome(context.troubles, before, report);
     if (troubles === context.troubles) return;
     enqueue.assign({ troubles });

@@ -30,6 +30,7 @@ export const session = chart.createStateConfig({
           actions: [
             'reconcile',
             'placeOffers',
+            'updateRollout',
             { type: 'say', params: ({ context }) => createEvent('mesos.subscribed', { frameworkId: context.frameworkId ?? '?' }) },
           ],
         },
@@ -77,7 +78,7 @@ export const session = chart.createStateConfig({
     subscribed: {
       meta: words.subscribed,
       on: {
-        'offers.received': { actions: 'placeOffers' },
+        'offers.received': { actions: ['placeOffers', 'updateRollout'] },
         'session.subscribed': { target: 'recording', actions: assign({ frameworkId: ({ event }) => event.frameworkId }) },
       },
     },

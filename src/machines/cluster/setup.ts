@@ -14,6 +14,7 @@ import { leaderWatchMachine } from '../leader-watch.machine.ts';
 import { membershipMachine } from '../membership.machine.ts';
 import { mesosSessionMachine } from '../mesos-session.machine.ts';
 import { reported, type Reported } from '../report.ts';
+import { rolloutMachine } from '../rollout.machine.ts';
 import { callbackSlot, promiseSlot } from '../slots.ts';
 import { snapshotsMachine } from '../snapshots.machine.ts';
 import { storageMachine } from '../storage.machine.ts';
@@ -52,6 +53,7 @@ export const cluster = setup({
     gateway: gatewayMachine,
     storage: storageMachine,
     snapshots: snapshotsMachine,
+    rollout: rolloutMachine,
     certificates: certificatesMachine,
     takeCharge: promiseSlot<void, Record<string, never>>('takeCharge'),
     watchCharge: callbackSlot<Record<string, never>>('watchCharge'),

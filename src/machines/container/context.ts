@@ -3,6 +3,7 @@ import type { ContainerReport } from '../../domain/container-reports.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
+import type { ContainerSpec } from '../../domain/rollout.ts';
 import { taskIdOf } from '../../domain/task-id.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { limits } from '../limits.ts';
@@ -29,6 +30,7 @@ export interface ContainerContext {
   replaces: string | null;
   keepsJupyter: boolean;
   offer: PlacementOffer | null;
+  spec: ContainerSpec | undefined;
   agentId: string | null;
   hostname: string | null;
   address: string | null;
@@ -59,6 +61,7 @@ export function beginning(input: ContainerInput): ContainerContext {
     replaces: adopt?.replaces ?? input.replaces,
     keepsJupyter: input.keepsJupyter,
     offer: null,
+    spec: adopt?.spec,
     agentId: adopt?.agentId ?? null,
     hostname: adopt?.hostname ?? null,
     address: adopt?.address ?? null,
@@ -82,6 +85,7 @@ export function nextIncarnation(context: ContainerContext): Partial<ContainerCon
     taskId: taskIdOf(context.clusterName, context.slot, context.generation, context.incarnation + 1),
     replaces: context.taskId,
     offer: null,
+    spec: undefined,
     agentId: null,
     hostname: null,
     address: null,
@@ -117,10 +121,24 @@ export function intentOf(context: ContainerContext): LaunchIntent {
     hostKeyFingerprint: context.hostKeyFingerprint,
     etcdStarted: context.etcdStarted,
     initialCluster: context.initialCluster,
+    ...(context.spec && { spec: context.spec }),
   };
 }
 
 export function reportOf(context: ContainerContext, phase: ContainerReport['phase']): ContainerReport {
-  const { slot, taskId, agentId, hostname, address, containerId, replaces, etcdStarted, why } = context;
-  return { slot, taskId, phase, agentId, hostname, address, containerId, replaces, etcdStarted, why };
+  const { slot, taskId, agentId, hostname, address, containerId, replaces, etcdStarted, why, spec } = context;
+  return {
+    slot,
+    taskId,
+    phase,
+    agentId,
+    hostname,
+    address,
+    containerId,
+    replaces,
+    etcdStarted,
+    why,
+    ...(spec && { spec }),
+    ...(context.cause !== 'failure' && { isEvicted: true }),
+  };
 }

@@ -28,7 +28,10 @@ export const container = setup({
     launch: promiseSlot<void, { intent: LaunchIntent; offer: PlacementOffer | null }>('launch'),
     killTask: promiseSlot<void, { taskId: string; agentId: string | null }>('killTask'),
     provision: promiseSlot<Provisioned, { node: ReachableNode } & ProvisionOptions>('provision'),
-    startEtcd: promiseSlot<void, { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing' }>('startEtcd'),
+    startEtcd: promiseSlot<
+      void,
+      { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number }
+    >('startEtcd'),
     nodeWatch: nodeWatchMachine,
     cleanUp: promiseSlot<void, { taskId: string; node: ReachableNode | null; containerId: string | null }>('cleanUp'),
   },

@@ -87,7 +87,12 @@ for (const [etcdFsync, fsync] of [
   test(`etcd is started under the task's id, with the membership that was given; fsync ${etcdFsync}`, async () => {
     const { port, calls } = writtenDown<NodeShell>({ startEtcd: () => Promise.resolve(null) });
     await ask(
-      defineStartEtcdActor(port, 'token', { heartbeatMs: 50, electionMs: 500, etcdFsync, limits: etcdLimits(512) }, new EtcdOrigin()),
+      defineStartEtcdActor(
+        port,
+        { clusterName: 'token', memMillis: 512_000 },
+        { heartbeatMs: 50, electionMs: 500, etcdFsync },
+        new EtcdOrigin(),
+      ),
       {
         node: nodes[0],
         initialCluster: 'a=https://10.0.0.1:2380',

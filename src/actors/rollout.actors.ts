@@ -1,0 +1,19 @@
+/** The effects of a rollout. */
+import type { ReachableNode } from '../domain/observations.ts';
+import type { Rollout } from '../domain/rollout.ts';
+import type { ClusterStore } from '../ports/cluster-store.ts';
+import type { NodeShell } from '../ports/node-shell.ts';
+import { effect } from './effect.ts';
+
+export function defineRolloutActors(store: ClusterStore, shell: NodeShell) {
+  return {
+    saveRollout: effect<void, { rollout: Rollout | undefined }>(async ({ rollout }) => {
+      if (rollout !== undefined) await store.saveRollout(rollout);
+    }),
+    checkContainer: effect<void, { node: ReachableNode }>(async ({ node }, signal) => {
+      await shell.probeStorage(node, signal);
+      signal.throwIfAborted();
+      await shell.checkJupyter(node, signal);
+    }),
+  };
+}

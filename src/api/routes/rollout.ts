@@ -1,0 +1,53 @@
+/** Changes to a running cluster. */
+import type { AppliedSettings, Change, ChangePlan, ContainerSettings, RolloutStatus } from '../../domain/changes.ts';
+import { rolloutPhases } from '../../domain/rollout.ts';
+import { route } from '../route.ts';
+import * as s from '../schema.ts';
+
+interface ChangeRequest extends Change {
+  readonly dryRun?: boolean;
+  readonly expected?: Readonly<Record<string, string>> | undefined;
+}
+
+const container = { image: s.string(), cpus: s.number(), memMib: s.integer() };
+
+export const appliedSchema = s.object<AppliedSettings>({ ...container, logLevel: s.string() });
+
+export const rolloutSchema = s.object<RolloutStatus>({
+  id: s.integer(),
+  phase: s.oneOf(...rolloutPhases),
+  from: s.object<ContainerSettings>(container),
+  to: s.object<ContainerSettings>(container),
+  reason: s.string('The cause of the rollback; otherwise empty'),
+});
+
+export const applyChange = route({
+  id: 'applyChange',
+  method: 'POST',
+  path: '/v1/apply',
+  summary: 'Change settings of the running cluster. Responds once the change is stored; the status reports its rollout',
+  request: s.object<ChangeRequest>({
+    image: s.optional(s.string('Must be available to every agent')),
+    cpus: s.optional(s.number()),
+    memMib: s.optional(s.integer()),
+    logLevel: s.optional(s.string()),
+    dryRun: s.optional(s.boolean('Only return the plan')),
+    expected: s.optional(s.described(s.record(s.string()), "Other settings. The plan warns of those that differ from the daemon's")),
+  }),
+  response: s.object<ChangePlan>({
+    rolloutId: s.nullable(s.integer('null if no container changes')),
+    isResumed: s.boolean('The rollout was already in progress'),
+    from: appliedSchema,
+    to: appliedSchema,
+    replace: s.array(s.object({ taskId: s.string(), name: s.nullable(s.string()), isLeader: s.boolean() })),
+    warnings: s.array(s.string()),
+  }),
+});
+
+export const abortRollout = route({
+  id: 'abortRollout',
+  method: 'POST',
+  path: '/v1/rollout/abort',
+  summary: 'Roll back the rollout in progress',
+  response: s.object({ rolloutId: s.integer() }),
+});

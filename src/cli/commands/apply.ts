@@ -1,0 +1,37 @@
+import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { deploymentRequest } from '../change-request.ts';
+import type { Options } from '../cluster-selection.ts';
+import { findCluster, type Cluster } from '../find-cluster.ts';
+import { sayWhenInterrupted } from '../interrupted.ts';
+import type { Output } from '../output.ts';
+import { describePlan, followRollout, rollOut } from '../rollout.ts';
+
+export async function apply(options: Options, output: Output): Promise<number> {
+  const cluster = await findCluster(options);
+  if (options['abort'] === true) return abort(cluster, options, output);
+  const { change, expected, execute } = cluster.isLocal
+    ? await (await import('../local-cluster/change-request.ts')).localRequest(cluster, options, output)
+    : deploymentRequest(options);
+  const isDryRun = options['dryRun'] === true;
+  const plan = await cluster.api.call(applyChange, { ...change, expected, dryRun: true });
+  const hasChanges = plan.rolloutId !== null || plan.from.logLevel !== plan.to.logLevel;
+  if (!output.json) output.out(`${[hasChanges ? 'Plan:' : 'Nothing to change.', ...describePlan(plan)].join('\n  ')}\n`);
+
+  sayWhenInterrupted(output.err, 'A rollout that has started continues. Repeat the command, or roll back with `./regent apply --abort`.');
+  const done = isDryRun ? plan : await execute((prepared) => rollOut(cluster.api, prepared, output));
+  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, isDryRun, ...done, warnings: plan.warnings })}\n`);
+  else if (hasChanges) output.out(isDryRun ? 'Dry run: nothing was changed.\n' : 'Applied.\n');
+  return 0;
+}
+
+async function abort({ name, api }: Cluster, options: Options, output: Output): Promise<number> {
+  if (['dryRun', 'unset', 'cpus', 'mem', 'image', 'notebook', 'requirements', 'logLevel'].some((key) => options[key] !== undefined))
+    throw new UsageError('--abort cannot be combined with a setting or --dry-run');
+  const { rolloutId } = await api.call(abortRollout, undefined);
+  const rollout = await followRollout(api, rolloutId, output);
+  const isRolledBack = rollout.phase === 'rolledBack';
+  const text = isRolledBack ? 'Rolled back.' : 'The rollout completed before it could be aborted.';
+  output.out(`${output.json ? JSON.stringify({ name, rollout }) : text}\n`);
+  return isRolledBack ? 0 : 1;
+}

@@ -1,0 +1,112 @@
+/** `apply` on a local cluster: builds and loads the image, and saves the settings for the next `up`. */
+import { rmSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
+import { unsupportedByDaemon } from '../../api/errors.ts';
+import type { Change } from '../../domain/changes.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { isActive } from '../../domain/rollout.ts';
+import { memoryByDefault, memoryOnForeignMesosMib, settingSpecs } from '../../domain/settings.ts';
+import { recordPendingChange, saveSettings, settlePendingChange, type SettingsUpdate } from '../../local/apply/pending-change.ts';
+import { rigPaths, type RigDescription } from '../../local/description.ts';
+import { keepImageArchive, keptArchive } from '../../local/image-archives.ts';
+import { addImage } from '../../local/images.ts';
+import { readSavedSettings, type SavedSettings, type SettingValues } from '../../local/saved-settings.ts';
+import { readUpgradeRecord } from '../../local/upgrade/record.ts';
+import { requireSameVersion } from '../../local/versions/running.ts';
+import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
+import type { ChangeRequest } from '../change-request.ts';
+import { readCluster } from '../cluster-files.ts';
+import type { Options } from '../cluster-selection.ts';
+import type { Cluster } from '../find-cluster.ts';
+import { mergeSettings, type MergedSettings } from '../merge-settings.ts';
+import { phasesOf, type Output } from '../output.ts';
+import { imageArchive, rigSettings } from '../rig-settings.ts';
+import { planRollout } from '../rollout.ts';
+import { sourcesOf } from '../settings-sources.ts';
+import { readImageInputs, valuesInEffect } from '../start-plan.ts';
+
+const changeable = settingSpecs.filter(({ commands }) => commands.includes('apply')).map(({ flag }) => flag);
+const imageFlags = ['image', 'notebook', 'requirements'];
+
+export async function localRequest({ name, api }: Cluster, options: Options, output: Output): Promise<ChangeRequest> {
+  if (readUpgradeRecord(name) !== null)
+    throw new RegentError('REGENT_NOT_NOW', 'an upgrade is unfinished', { next: 'Finish it with `./regent upgrade` first.' });
+  const { rollout, applied, size } = await api.status();
+  if (applied === undefined) throw unsupportedByDaemon();
+  await settlePendingChange(name);
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
+  const { rig, settings: config } = readCluster(name);
+  const saved = readSavedSettings(rigPaths(name), rig);
+  const fixed = Object.entries(valuesInEffect(rig, config)).filter(([flag]) => !changeable.includes(flag));
+  const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
+  const merged = mergeSettings(sources, options, { saved: saved.settings, running: Object.fromEntries(fixed) });
+  const { settings, explicit, inherited } = merged;
+  const isNamed = (flag: string): boolean => !(flag in inherited) && (flag in explicit || flag in saved.settings);
+
+  // Without any setting, `apply` follows the rollout in progress, or picks up a changed requirements file.
+  const readsImage = imageFlags.some(isNamed) || (!changeable.some(isNamed) && !isActive(rollout));
+  const imageInputs = readsImage ? readImageInputs(merged, saved, warn) : saved.imageInputs;
+  const isSameImage = isDeepStrictEqual(imageInputs, saved.imageInputs) && settings.notebook === config['notebook'];
+  const defaultMib = rig.mesos === 'embedded' ? memoryByDefault(totalmem() / 1024 ** 2, size) : memoryOnForeignMesosMib;
+  const change: Change = {
+    ...(readsImage && { image: isSameImage ? rig.image : newImageTag(rig, merged, imageInputs, saved) }),
+    ...(isNamed('cpus') && { cpus: settings.cpus }),
+    ...(isNamed('mem') && { memMib: settings.mem ?? defaultMib }),
+    ...(isNamed('log-level') && { logLevel: settings.logLevel }),
+  };
+  const savedValues = (flags: readonly string[]): SettingsUpdate['saved'] =>
+    Object.fromEntries(flags.filter(isNamed).map((flag) => [flag, explicit[flag] ?? null]));
+
+  async function loadImage(): Promise<string> {
+    const phase = phasesOf(output);
+    const { imageTag: tag, imagePath } = await rigSettings({ settings, imageInputs, runningImage: null }, phase, warn);
+    if (tag === rig.image) return tag;
+    // An interrupted attempt may have left other content under this tag.
+    rmSync(keptArchive(name, tag), { force: true });
+    await phase('loading the image', async () => addImage(rig, { tag, path: await keepImageArchive(name, { tag, path: imagePath }) }));
+    return tag;
+  }
+
+  return {
+    change,
+    async execute(rollOut) {
+      const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
+      const prepared = isLoaded ? change : { ...change, image: await loadImage() };
+      const { rolloutId, isResumed, to } = await planRollout(api, prepared);
+      const update: SettingsUpdate = {
+        saved: savedValues(['cpus', 'mem', ...imageFlags]),
+        daemon: {
+          image: to.image,
+          cpus: String(to.cpus),
+          mem: String(to.memMib),
+          notebook: settings.notebook,
+          requirements: settings.requirements ?? null,
+        },
+        imageInputs,
+      };
+      if (rolloutId === null && !isActive(rollout)) await saveSettings(name, update);
+      if (rolloutId !== null && !isResumed) await recordPendingChange(name, { ...update, rolloutId, to });
+      if (change.logLevel !== undefined)
+        await saveSettings(name, { saved: savedValues(['log-level']), daemon: { 'log-level': change.logLevel } });
+      try {
+        return await rollOut(prepared);
+      } finally {
+        await settlePendingChange(name);
+      }
+    },
+  };
+}
+
+function newImageTag(rig: RigDescription, { settings }: MergedSettings, inputs: SettingValues, saved: SavedSettings): string {
+  if (settings.image === undefined) {
+    requireSameVersion(rig.name);
+    return nodeImage(cacheDirectory(), { kind: settings.notebook, requirements: inputs['requirements'] ?? '' }).tag;
+  }
+  const { tag, id } = imageArchive(settings.image);
+  if (tag === rig.image && id !== (saved.imageInputs['image'] ?? imageArchive(keptArchive(rig.name, tag)).id))
+    throw new UsageError(`--image: the archive has new content under the running tag "${tag}", so a rollback would be impossible`, {
+      next: 'Save the image under a new tag.',
+    });
+  return tag;
+}

@@ -1,0 +1,19 @@
+import type { Command } from 'commander';
+import { settingSpecs } from '../../domain/settings.ts';
+import type { Act } from './action.ts';
+import { common, withCluster } from './options.ts';
+
+export function addApplyCommand(program: Command, act: Act): void {
+  const command = program.command('apply').optionsGroup('Settings (an omitted one keeps its value):');
+  for (const { flag, placeholder, help, allowed, commands } of settingSpecs)
+    if (commands.includes('apply') && flag !== 'name') command.option(`--${flag} <${placeholder}>`, `${help}: ${allowed}`);
+  command.option('--unset <SETTING[,SETTING]>', 'return these settings to their defaults', (value, before?: string) =>
+    before === undefined ? value : `${before},${value}`,
+  );
+  common(withCluster(command))
+    .description('change memory, CPUs, image, packages or log level while Jupyter keeps serving')
+    .option('--dry-run', 'only show the plan')
+    .option('--abort', 'roll back the rollout in progress')
+    .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
+    .action(act(async (_, options, output) => (await import('../commands/apply.ts')).apply(options, output)));
+}

@@ -1,0 +1,89 @@
+/** Starts a rollout through the API and follows it. The daemon does the work, so an interrupted command stops nothing. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ApiClient } from '../api/client.ts';
+import { hasCode } from '../api/errors.ts';
+import { applyChange } from '../api/routes/rollout.ts';
+import { differences, type Change, type ChangePlan, type RolloutStatus } from '../domain/changes.ts';
+import { RegentError } from '../domain/errors.ts';
+import { isActive } from '../domain/rollout.ts';
+import { isOperational, type ClusterStatus } from '../domain/status.ts';
+import type { Output } from './output.ts';
+
+const pollEveryMs = 250;
+/** Covers a restart or a failover of the daemon. */
+const daemonAbsenceMs = 60_000;
+/** Longer than the daemon's own deadline for a container, so this ends only a paused rollout or a stuck rollback. */
+const stalledMs = 600_000;
+/** Names and the route settle just after the last container. */
+const settleMs = 15_000;
+
+const resumeHint = 'The daemon continues the rollout. Repeat the command to follow it.';
+
+export function planRollout(client: ApiClient, change: Change): Promise<ChangePlan> {
+  return client.call(applyChange, { ...change, dryRun: true });
+}
+
+export function describePlan({ from, to, replace, warnings, isResumed }: ChangePlan): readonly string[] {
+  return [
+    ...(isResumed ? ['resume the rollout in progress'] : []),
+    ...differences(from, to).map((each) => `change ${each.flag} from ${each.from} to ${each.to}`),
+    ...replace.map(
+      ({ taskId, name, isLeader }) => `${isLeader ? 'move Jupyter, then replace the leader' : 'replace the follower'} ${name ?? taskId}`,
+    ),
+    ...warnings.map((warning) => `warning: ${warning}`),
+  ];
+}
+
+/**
+ * Resolves when every container has the change. Resumes a rollout of the same change.
+ *
+ * @throws {RegentError} `REGENT_ROLLED_BACK` once a failed rollout has been rolled back
+ */
+export async function rollOut(client: ApiClient, change: Change, output: Output): Promise<ChangePlan> {
+  const plan = await client.call(applyChange, change);
+  const rollout = plan.rolloutId === null ? null : await followRollout(client, plan.rolloutId, output);
+  if (rollout?.phase === 'rolledBack')
+    throw new RegentError('REGENT_ROLLED_BACK', `the change was rolled back: ${rollout.reason}`, {
+      next: 'The containers have their previous image and resources. Fix the cause, then repeat the command.',
+    });
+  return plan;
+}
+
+/** Prints the rollout's events until it is complete or rolled back. */
+export async function followRollout(client: ApiClient, id: number, output: Output): Promise<RolloutStatus> {
+  let printedMs: number | undefined;
+  let deadlineMs = performance.now() + stalledMs;
+  for (;;) {
+    const { rollout, decisions, waitingFor } = await patientStatus(client);
+    for (const { atMs, code, sentence } of decisions) {
+      if (atMs <= (printedMs ?? Infinity)) continue;
+      if (code === 'rollout.check_passed' || code === 'rollout.failed') deadlineMs = performance.now() + stalledMs;
+      const isRelevant = code.startsWith('rollout.') || code === 'container.launching' || code === 'route.opened';
+      if (isRelevant && !output.quiet && !output.json) output.err(`  ${sentence}\n`);
+    }
+    printedMs = decisions.at(-1)?.atMs ?? printedMs ?? 0;
+    if (rollout !== undefined && rollout.id !== id)
+      throw new RegentError('REGENT_ROLLOUT_REPLACED', `rollout ${id} was superseded by rollout ${rollout.id}`, {
+        next: 'Run `./regent status`.',
+      });
+    if (rollout !== undefined && !isActive(rollout)) {
+      await client.until(isOperational, { timeoutMs: settleMs }).catch(() => undefined);
+      return rollout;
+    }
+    if (performance.now() > deadlineMs)
+      throw new RegentError('REGENT_TIMEOUT', `the rollout makes no progress: ${waitingFor[0] ?? 'cause unknown'}`, { next: resumeHint });
+    await delay(pollEveryMs);
+  }
+}
+
+async function patientStatus(client: ApiClient): Promise<ClusterStatus> {
+  const deadlineMs = performance.now() + daemonAbsenceMs;
+  for (;;) {
+    try {
+      return await client.status();
+    } catch (error) {
+      if (!hasCode(error, 'REGENT_NO_DAEMON') || performance.now() > deadlineMs) throw error;
+      await delay(pollEveryMs);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+/** Changes settings of the running cluster, and reports the ones in effect. */
+import { waitFor } from 'xstate';
+import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
+import { planChange } from '../../domain/change-plan.ts';
+import { differences, fromSpec, toSpec, type AppliedSettings, type Change } from '../../domain/changes.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import { nameAt } from '../../domain/naming.ts';
+import { isActive, isAdvancing, isSameSpec, settledSpec } from '../../domain/rollout.ts';
+import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
+import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
+import { limits } from '../../machines/limits.ts';
+import type { ClusterActor } from '../cluster-logic.ts';
+import type { Feature } from '../context.ts';
+
+type Snapshot = ReturnType<ClusterActor['getSnapshot']>;
+
+export const apply: Feature = ({ actor, api, log, settings, emit, extendStatus }) => {
+  const context = (): ClusterContext => actor.getSnapshot().context;
+  const configured: AppliedSettings = { ...fromSpec({ ...context().need, image: settings.image }), logLevel: settings.logLevel };
+  const logLevel = ({ orders: { logLevel: level = '' } }: ClusterContext): string =>
+    level === 'silent' || Object.hasOwn(log.levels.values, level) ? level : settings.logLevel;
+  const applied = (): AppliedSettings => ({
+    ...fromSpec(settledSpec(toSpec(configured), context().rollout)),
+    logLevel: logLevel(context()),
+  });
+
+  let isLoaded = false;
+  actor.subscribe({
+    next: (snapshot) => {
+      if (log.level !== logLevel(snapshot.context)) log.level = logLevel(snapshot.context);
+      if (isLoaded || !snapshot.matches('serving')) return;
+      isLoaded = true;
+      const overridden = differences(configured, applied()).map(({ flag, to }) => `${flag} ${to}`);
+      if (overridden.length > 0) emit(createEvent('settings.overridden', { settings: overridden }));
+    },
+    // The daemon's own subscription reports it.
+    error: () => undefined,
+  });
+
+  extendStatus(() => {
+    const { rollout } = context();
+    return { applied: applied(), ...(rollout && { rollout: { ...rollout, from: fromSpec(rollout.from), to: fromSpec(rollout.to) } }) };
+  });
+
+  api.handle(applyChange, async ({ dryRun = false, expected = {}, ...requested }) => {
+    const change = validated(requested);
+    await requireServing(actor);
+    const { rollout, names } = context();
+    const nameOf = (taskId: string): string | null => (names.includes(taskId) ? nameAt(settings.name, names.indexOf(taskId)) : null);
+    const plan = planChange(change, {
+      applied: applied(),
+      rollout,
+      view: rolloutView(context()),
+      etcdQuotaMib: settings.etcdQuota,
+      nameOf,
+    });
+    const to = toSpec(plan.to);
+    if (!dryRun && plan.rolloutId !== null && !plan.isResumed) {
+      await command(actor, { type: 'rollout.start', from: toSpec(plan.from), to }, () => context().rollout?.id !== rollout?.id);
+      if (!isSameSpec(context().rollout?.to, to)) throw notNow('another rollout started at the same time');
+    }
+    if (!dryRun && plan.to.logLevel !== plan.from.logLevel)
+      await command(actor, { type: 'daemon.logLevel', level: plan.to.logLevel }, (snapshot) => !isSavingOrders(snapshot));
+    return { ...plan, warnings: [...plan.warnings, ...unapplied(expected, { ...settings, nodes: context().size })] };
+  });
+
+  api.handle(abortRollout, async () => {
+    await requireServing(actor);
+    const { rollout } = context();
+    if (rollout === undefined || !isActive(rollout)) throw notNow('no rollout is in progress');
+    await command(actor, { type: 'rollout.abort' }, () => !isAdvancing(context().rollout));
+    return { rolloutId: rollout.id };
+  });
+};
+
+const notNow = (message: string, next = 'Run `./regent status`.'): RegentError => new RegentError('REGENT_NOT_NOW', message, { next });
+
+const isSavingOrders = (snapshot: Snapshot): boolean =>
+  snapshot.matches({ serving: { maintenance: 'recording' } }) || snapshot.matches({ serving: { maintenance: 'recordingAgain' } });
+
+/** Applies the limits of the settings with the same meaning. */
+function validated(change: Change): Change {
+  const values = { image: change.image, cpus: change.cpus?.toString(), mem: change.memMib?.toString(), 'log-level': change.logLevel };
+  const { logLevel } = readSettings([{ place: (flag) => flag, values }]);
+  return change.logLevel === undefined ? change : { ...change, logLevel };
+}
+
+function unapplied(expected: Readonly<Record<string, string>>, settings: Settings): readonly string[] {
+  return settingSpecs
+    .filter(({ flag, key, read }) => expected[flag] !== undefined && JSON.stringify(read(expected[flag])) !== JSON.stringify(settings[key]))
+    .map(({ flag }) => `${flag} is not applied: ${flag === 'nodes' ? 'run `./regent scale`' : 'restart the daemon to change it'}`);
+}
+
+/** Gives a daemon that has just started time to find the leader, which the plan names. */
+async function requireServing(actor: ClusterActor): Promise<void> {
+  const isKnown = (snapshot: Snapshot): boolean => snapshot.matches('paused') || snapshot.context.leader !== null;
+  await waitFor(actor, isKnown, { timeout: limits.adoptMs }).catch(() => undefined);
+  if (actor.getSnapshot().matches('paused')) throw notNow('the cluster is paused', 'Run `./regent resume` first.');
+  if (!actor.getSnapshot().matches('serving')) throw notNow('the daemon is not managing the cluster');
+}
+
+async function command(actor: ClusterActor, event: ClusterEvent, isStored: (snapshot: Snapshot) => boolean): Promise<void> {
+  actor.send(event);
+  await waitFor(actor, isStored, { timeout: limits.storeMs }).catch((cause: unknown) => {
+    throw new RegentError('REGENT_STORE_UNREACHABLE', 'the infra etcd has not stored the change yet, but it may still take effect', {
+      cause,
+      next: 'Check `./regent status`, then repeat the command.',
+    });
+  });
+}

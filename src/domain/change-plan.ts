@@ -1,0 +1,55 @@
+/** Turns a requested change into a plan. */
+import { fromSpec, toSpec, type AppliedSettings, type Change, type ChangePlan } from './changes.ts';
+import { RegentError } from './errors.ts';
+import { etcdLimits } from './etcd-limits.ts';
+import { describeSpec, isActive, isAdvancing, isSameSpec, replacementOrder, type Rollout, type RolloutView } from './rollout.ts';
+
+export interface RunningCluster {
+  readonly applied: AppliedSettings;
+  readonly rollout: Rollout | undefined;
+  readonly view: RolloutView;
+  readonly etcdQuotaMib: number | undefined;
+  readonly nameOf: (taskId: string) => string | null;
+}
+
+/**
+ * A change that agrees with the rollout in progress, or is empty, resumes that rollout.
+ *
+ * @throws {RegentError} `REGENT_NOT_NOW` if a different rollout is in progress
+ */
+export function planChange(change: Change, cluster: RunningCluster): ChangePlan {
+  const { applied, rollout: latest, view, etcdQuotaMib, nameOf } = cluster;
+  const rollout = rolloutFor(change, cluster);
+  const from = { ...applied, ...(rollout && fromSpec(rollout.from)) };
+  const to = { ...applied, ...(rollout && fromSpec(rollout.to)), logLevel: change.logLevel ?? applied.logLevel };
+  const order = rollout === null ? [] : replacementOrder(rollout, view);
+  const replace = order.map((taskId) => ({ taskId, name: nameOf(taskId), isLeader: taskId === view.leader }));
+  const quotaBefore = etcdLimits(from.memMib, etcdQuotaMib).quotaMib;
+  const quotaAfter = etcdLimits(to.memMib, etcdQuotaMib).quotaMib;
+  const warnings = [
+    ...(replace.some(({ isLeader }) => isLeader) ? ['kernels and terminals stop when the leader is replaced'] : []),
+    ...(quotaAfter < quotaBefore ? [`the etcd quota follows the memory, and drops from ${quotaBefore} to ${quotaAfter} MiB`] : []),
+  ];
+  return { rolloutId: rollout?.id ?? null, isResumed: rollout === latest, from, to, replace, warnings };
+}
+
+function rolloutFor({ image, cpus, memMib, logLevel }: Change, { applied, rollout: latest, view }: RunningCluster): Rollout | null {
+  const changesContainers = (image ?? cpus ?? memMib) !== undefined;
+  if (!changesContainers && (logLevel !== undefined || !isActive(latest))) return null;
+  const target = (base: Omit<AppliedSettings, 'logLevel'>): Rollout['to'] =>
+    toSpec({ image: image ?? base.image, cpus: cpus ?? base.cpus, memMib: memMib ?? base.memMib });
+
+  if (latest !== undefined && isActive(latest)) {
+    if (isSameSpec(target(fromSpec(latest.to)), latest.to)) return latest;
+    if (isAdvancing(latest))
+      throw new RegentError('REGENT_NOT_NOW', `another rollout is in progress: ${describeSpec(latest.to)}`, {
+        next: 'Wait for it with `./regent apply`, or roll it back with `./regent apply --abort`.',
+      });
+  }
+  const current = toSpec(applied);
+  // A daemon may have been restarted with untested settings, so the first rollout falls back to what the leader runs.
+  const proven = latest === undefined ? view.containers.find(({ taskId }) => taskId === view.leader)?.spec : undefined;
+  const next: Rollout = { id: (latest?.id ?? 0) + 1, from: proven ?? current, to: target(applied), phase: 'canary', reason: '' };
+  const launched = { ...view, containers: view.containers.filter(({ phase }) => phase !== 'wanted') };
+  return isSameSpec(next.to, current) && replacementOrder(next, launched).length === 0 ? null : next;
+}

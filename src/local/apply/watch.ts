@@ -1,0 +1,22 @@
+/** Lets the upkeep save the outcome of a rollout whose `apply` was interrupted. */
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { rigPaths } from '../description.ts';
+
+const checkEveryMs = 5_000;
+
+/** In the run folder: `down` and a reboot discard it, as they discard the rollout. */
+export const pendingChangeFile = (name: string): string => join(rigPaths(name).run, 'pending-change.json');
+
+/** A child process does the work, so that its modules do not stay in memory. */
+export function watchPendingChange(name: string): void {
+  const later = (): unknown => setTimeout(check, checkEveryMs);
+  const check = (): unknown =>
+    existsSync(pendingChangeFile(name))
+      ? spawn(process.execPath, [join(import.meta.dirname, 'main.ts'), name], { stdio: 'inherit' })
+          .on('error', () => undefined)
+          .on('close', later)
+      : later();
+  later();
+}
