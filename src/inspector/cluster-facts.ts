@@ -117,6 +117,14 @@ export function createClusterFacts({
       lost.length === 0 &&
       alarms.size === 0 &&
       context.exposed.container === context.leader?.taskId;
+    const blockers = [
+      ...(context.shortage === '' ? [] : [context.shortage]),
+      ...(isEtcdFull ? ['etcd is over its quota and refuses puts. Delete keys, or restart with a larger --etcd-quota.'] : []),
+      ...[...alarms].map(
+        (alarm) =>
+          `etcd refuses writes because of its alarm ${alarm}. Remove the cause, then run \`etcdctl alarm disarm\` as root in a container`,
+      ),
+    ];
     return {
       name: context.name,
       size: context.size,
@@ -143,16 +151,10 @@ export function createClusterFacts({
           [snapshot, children['gateway']?.getSnapshot()].flatMap((part) => wordsIn(part).flatMap(({ waitsFor }) => waitsFor ?? [])),
         ),
       ],
+      blockers,
       waitingFor: [
-        ...(context.shortage === '' ? [] : [context.shortage]),
-        ...lost.map(
-          ({ taskId }) => `etcd in ${nameOf(context.name, context.names, taskId) ?? taskId} does not answer, or follows no leader`,
-        ),
-        ...(isEtcdFull ? ['etcd is over its quota and refuses puts. Delete keys, or restart with a larger --etcd-quota.'] : []),
-        ...[...alarms].map(
-          (alarm) =>
-            `etcd refuses writes because of its alarm ${alarm}. Remove the cause, then run \`etcdctl alarm disarm\` as root in a container`,
-        ),
+        ...lost.map(({ taskId }) => `etcd in ${nameOf(context.name, context.names, taskId) ?? taskId} is unresponsive or has no leader`),
+        ...blockers,
       ],
     };
   };
@@ -165,7 +167,7 @@ function distrustedIn(troubles: LaunchTroubles, agentId: string): Pick<AgentFact
 
 function drainedIn({ drained }: Orders, hostname: string): Pick<AgentFacts, 'distrusted'> {
   return drained.includes(hostname)
-    ? { distrusted: `no container is launched on ${hostname}, because it is drained; \`./regent undrain ${hostname}\` ends that` }
+    ? { distrusted: `${hostname} is drained; \`./regent undrain ${hostname}\` makes it schedulable again` }
     : {};
 }
 

@@ -41,6 +41,8 @@ export interface ClusterFacts {
   readonly waits?: readonly string[];
   /** What is waited for and why; empty when nothing is. */
   readonly waitingFor: readonly string[];
+  /** `waitingFor` without the unresponsive members. Absent in recordings of earlier releases. */
+  readonly blockers?: readonly string[];
 }
 
 export interface AgentFacts {

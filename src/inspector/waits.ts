@@ -22,9 +22,9 @@ interface Wait extends Words {
 
 /** In the order of cause and effect: without the first none of the others goes on. */
 const parts: readonly (readonly [child: string, subject: string])[] = [
-  ['mesosSession', 'the subscription to Mesos'],
-  ['membership', "the list of etcd's members"],
-  ['gateway', 'the exposure of Jupyter'],
+  ['mesosSession', 'the Mesos subscription'],
+  ['membership', 'the etcd membership'],
+  ['gateway', 'the Jupyter route'],
 ];
 
 /**

@@ -41,7 +41,7 @@ test('it is all there, compressed as the browser can read it, and a link to a mo
     if (/\.(js|css)$/.test(path)) encodings.set(path, response.headers()['content-encoding'] ?? 'none');
   });
   await probe.goto(url);
-  await probe.getByText('All is whole').waitFor();
+  await probe.getByText('Healthy').waitFor();
   assert.equal(await probe.evaluate('isSecureContext'), false);
   assert.ok(encodings.size >= 2, [...encodings.keys()].join());
   assert.deepEqual([...new Set(encodings.values())], ['gzip']);
@@ -52,8 +52,8 @@ test('it is all there, compressed as the browser can read it, and a link to a mo
   const { page } = visitor;
   await visitor.show('Statechart');
   await page.getByRole('application').waitFor();
-  await page.getByRole('button', { name: 'One event back' }).click();
+  await page.getByRole('button', { name: 'Previous event' }).click();
   await page.getByRole('button', { name: 'Copy a link to this moment' }).click();
-  await page.getByText('The link is copied.').waitFor();
+  await page.getByText('Link copied.').waitFor();
   visitor.assertClean();
 });

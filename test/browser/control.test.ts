@@ -16,7 +16,7 @@ test('without leave there is no way to send anything', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   await visitor.show('Statechart');
-  await visitor.page.getByText('What could happen next').waitFor();
+  await visitor.page.getByText('Possible transitions').waitFor();
   assert.equal(await visitor.page.getByRole('button', { name: /Send an event/ }).count(), 0);
 });
 
@@ -31,7 +31,7 @@ test('with leave an event is chosen from those allowed, confirmed, sent, and tol
   await page.getByRole('button', { name: /Send an event/ }).click();
   const dialog = page.getByRole('dialog', { name: `Send an event to container-${slot}` });
   await dialog.getByRole('radio', { name: 'leader.gained' }).check();
-  await dialog.getByRole('button', { name: 'Go on' }).click();
+  await dialog.getByRole('button', { name: 'Continue' }).click();
   await dialog
     .getByRole('alert')
     .getByText(/Send "leader\.gained" to container-/)
@@ -39,7 +39,7 @@ test('with leave an event is chosen from those allowed, confirmed, sent, and tol
   await dialog.getByRole('button', { name: 'Send it' }).click();
   await dialog.getByRole('status').waitFor();
   await page.keyboard.press('Escape');
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await page.locator('.story-line', { hasText: /"leader\.gained" was sent to container-\d from the inspector/ }).waitFor();
   visitor.assertClean();
 });

@@ -17,17 +17,17 @@ test('the button kills the leader, the page shows the new one, and a paused worl
     await using visitor = await Visitor.open(browser, demo.url);
     await visitor.ready();
     const { page } = visitor;
-    await page.getByText('All is whole').waitFor();
+    await page.getByText('Healthy').waitFor();
     await page.getByRole('button', { name: 'Kill leader' }).click();
     await page.locator('.toast', { hasText: /^SIGKILL to the leader demo-0 \(s\d-i1\)$/ }).waitFor();
     await page
       .getByText(/Jupyter on demo-0 \(s\d-i1\) \(epoch [34]\)/)
       .first()
       .waitFor();
-    await page.getByText('All is whole').waitFor();
+    await page.getByText('Healthy').waitFor();
 
     await page.getByRole('button', { name: 'Pause' }).click();
-    await page.getByText('Time stands still.').waitFor();
+    await page.getByText('Paused.').waitFor();
     assert.equal(await page.getByRole('button', { name: 'Pause' }).getAttribute('aria-pressed'), 'true');
     assert.equal(demo.world.speed, 0);
 
@@ -64,12 +64,12 @@ test('nothing is shown as true that is not known any more: without a daemon, wit
   await using visitor = await Visitor.open(browser, demo.url);
   const { page } = visitor;
   const port = Number(new URL(demo.url).port);
-  const wholeAgain = page.locator('.headline', { hasText: 'All is whole' });
+  const wholeAgain = page.locator('.headline', { hasText: 'Healthy' });
   try {
     await visitor.ready();
     await wholeAgain.waitFor();
     await page.getByRole('button', { name: 'Kill daemon', exact: true }).click();
-    await page.getByText('No daemon is in charge').waitFor();
+    await page.getByText('No daemon is active').waitFor();
     assert.equal(await page.locator('[data-container]').count(), 3, 'the containers run on');
     await wholeAgain.waitFor();
     assert.ok((await page.locator('.lane').last().locator('.block').count()) > 1, 'what was before the restart is still seen');
@@ -77,12 +77,12 @@ test('nothing is shown as true that is not known any more: without a daemon, wit
   } finally {
     await demo.close();
   }
-  await page.getByText('The daemon does not answer').waitFor();
+  await page.getByText('The daemon is not responding').waitFor();
   assert.equal(await wholeAgain.count(), 0);
   // Another one at the same address, with another token.
   const other = await startDemo({ speed: 1, size: 3, seed: 22, port });
   try {
-    await page.locator('.headline', { hasText: 'This page is not let in any more' }).waitFor();
+    await page.locator('.headline', { hasText: 'Access to this page has expired' }).waitFor();
   } finally {
     await other.close();
   }

@@ -60,9 +60,9 @@ test('the whole ring, exported and opened again: the same story, and every momen
   await visitor.ready();
   const victim = inspector.killFollower();
   await inspector.whole();
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await visitor.page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
-  const file = await exported(visitor, /Everything that is kept/);
+  const file = await exported(visitor, /Full history/);
   const told = await visitor.page.locator('.story-line strong').allInnerTexts();
   visitor.assertClean();
 
@@ -72,8 +72,8 @@ test('the whole ring, exported and opened again: the same story, and every momen
     await reader.ready();
     const { page } = reader;
     await page.getByText('Recording', { exact: true }).waitFor();
-    await page.getByText('All is whole').waitFor();
-    await reader.show('Story');
+    await page.getByText('Healthy').waitFor();
+    await reader.show('Event log');
     await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
     const again = await page.locator('.story-line strong').allInnerTexts();
     for (const sentence of again) assert.ok(told.includes(sentence), sentence);
@@ -100,7 +100,7 @@ test('one moment, exported and opened again', async () => {
   await visitor.ready();
   const victim = inspector.killFollower();
   await inspector.whole();
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await visitor.page
     .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
     .getByTitle('Go to this moment')
@@ -125,11 +125,11 @@ for (const release of ['8e28db5', 'ebfde5d']) {
       await using reader = await Visitor.open(browser, opened.url);
       await reader.ready();
       const { page } = reader;
-      await page.getByText('All is whole').waitFor();
+      await page.getByText('Healthy').waitFor();
       await page.locator('.container', { hasText: /hosting Jupyter/i }).waitFor();
       await reader.show('Incidents');
       await page.locator('.view').getByText('SIGKILL to the leader').first().waitFor();
-      await reader.show('Story');
+      await reader.show('Event log');
       await page.locator('.story-line', { hasText: '(s0-i1) is lost' }).getByTitle('Go to this moment').click();
       await reader.show('Cluster');
       await page.getByText('2 of 3 containers are members').waitFor();

@@ -24,19 +24,19 @@ test('every view, time and the help are reached by keys, and the help names them
   for (const [key, name] of [
     ['2', 'Statechart'],
     ['3', 'Sequence'],
-    ['4', 'Story'],
+    ['4', 'Event log'],
     ['1', 'Cluster'],
   ] as const) {
     await page.keyboard.press(key);
     await page.getByRole('tab', { name, selected: true }).waitFor();
   }
   await page.getByRole('button', { name: 'epoch', exact: true }).press('Enter');
-  await page.getByText('the number under which one Jupyter is served').waitFor();
+  await page.getByText('the version of the route to Jupyter').waitFor();
   await page.keyboard.press('Escape');
-  await page.getByText('the number under which one Jupyter is served').waitFor({ state: 'hidden' });
+  await page.getByText('the version of the route to Jupyter').waitFor({ state: 'hidden' });
   await page.keyboard.press('?');
-  const help = page.getByRole('dialog', { name: 'Keys' });
-  for (const text of ['One event back', 'The oldest moment', 'Failures only', 'Fold or unfold the chosen state', 'Export'])
+  const help = page.getByRole('dialog', { name: 'Keyboard shortcuts' });
+  for (const text of ['Previous event', 'Oldest event', 'Failures only', 'Collapse or expand the selected state', 'Export'])
     await help.getByText(text).waitFor();
   await page.keyboard.press('Escape');
   await help.waitFor({ state: 'detached' });
@@ -132,7 +132,7 @@ test('axe finds no fault in names, roles, landmarks and contrasts: at a desk, on
   const desk = {
     colorScheme: 'light',
     viewport: { width: 1440, height: 900 },
-    views: ['Cluster', 'Statechart', 'Sequence', 'Story', 'Incidents'],
+    views: ['Cluster', 'Statechart', 'Sequence', 'Event log', 'Incidents'],
   } as const;
   const phone = { colorScheme: 'dark', viewport: { width: 390, height: 844 }, views: ['Cluster', 'Statechart', 'Sequence'] } as const;
   for (const { views, ...options } of [desk, phone]) {

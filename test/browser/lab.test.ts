@@ -26,7 +26,7 @@ test('the election is played by the button, a leader is crashed and a message lo
     const { page } = visitor;
     const next = page.getByRole('button', { name: 'Next step' });
     for (let step = 2; step <= 4; step += 1) await next.click();
-    await page.getByRole('tab', { name: 'Story' }).click();
+    await page.getByRole('tab', { name: 'Event log' }).click();
     await page
       .getByText(/C leads term 1 with the votes of A, C/)
       .first()

@@ -41,7 +41,7 @@ test('a container that was killed is shown as lost within 300 ms after the daemo
   context.diagnostic(`shown ${tookMs} ms after the daemon knew; the machine stalled for up to ${stalledMs.toFixed(0)} ms`);
   assert.ok(tookMs <= 300 + 2 * stalledMs, `${tookMs} ms, with stalls of ${stalledMs} ms`);
   await inspector.whole();
-  await page.getByText('All is whole').waitFor();
+  await page.getByText('Healthy').waitFor();
   const successor = page.locator('.container', { hasText: victim.replace(/\d+$/, '2') });
   await successor.getByText('Follower', { exact: true }).waitFor();
   const troubles = await page.locator('.lane .block.bad').allTextContents();
@@ -61,7 +61,7 @@ test('the containers are seen before the past has been read', async () => {
     page.route('**/recording', (route) => void isSeen.then(() => route.continue())),
   );
   await visitor.page.locator('[data-container]').nth(2).waitFor();
-  assert.match(await visitor.text('.time-now'), /reading/);
+  assert.match(await visitor.text('.time-now'), /loading/);
   seen();
   await visitor.ready();
   visitor.assertClean();
@@ -74,10 +74,10 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   const { page } = visitor;
   const victim = inspector.killFollower();
   await inspector.whole();
-  await page.getByText('All is whole').waitFor();
+  await page.getByText('Healthy').waitFor();
 
   // The last failure before now that is the loss itself.
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await page
     .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
     .getByTitle('Go to this moment')
@@ -129,7 +129,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
   assert.doesNotMatch(page.url(), /at=/);
   await visitor.show('Cluster');
-  await page.getByText('All is whole').waitFor();
+  await page.getByText('Healthy').waitFor();
   visitor.assertClean();
 });
 
@@ -140,7 +140,7 @@ test('with failures only, steps lead from failure to failure; the slider leads a
   const { page } = visitor;
   const victim = inspector.killFollower();
   await inspector.whole();
-  await page.getByText('All is whole').waitFor();
+  await page.getByText('Healthy').waitFor();
   await page.keyboard.press('f');
   await page.getByRole('button', { name: 'Failures only', pressed: true }).waitFor();
   const told: string[] = [];
@@ -175,7 +175,7 @@ test('a page whose connection broke goes on where it was', async () => {
   const victim = inspector.killFollower();
   await inspector.whole();
   await page.context().setOffline(false);
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
   await visitor.show('Sequence');
   assert.equal(await page.getByText('left out').count(), 0, 'nothing is missing');

@@ -65,7 +65,7 @@ test('pictures of each view, light and dark', async () => {
       await using visitor = await Visitor.open(browser, inspector.url, { colorScheme, reducedMotion: 'reduce' });
       await visitor.ready();
       const { page } = visitor;
-      await visitor.show('Story');
+      await visitor.show('Event log');
       await page.locator('.story-line', { hasText: 'to replace' }).first().getByTitle('Go to this moment').click();
       for (const [name, key, arrange] of pictures) {
         await page.keyboard.press(key);

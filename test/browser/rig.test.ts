@@ -60,7 +60,7 @@ test(
     // What it must not wait for is tested in live.test.ts: the time itself is the machine's, which still builds what stands by.
     context.diagnostic(`first view after ${firstMs.toFixed(0)} ms`);
     await visitor.ready();
-    await page.getByText('All is whole').waitFor();
+    await page.getByText('Healthy').waitFor();
     for (const { name: node, address, agent } of cluster.nodes) {
       const card = page
         .getByRole('region', { name: new RegExp(agent) })
@@ -70,7 +70,7 @@ test(
     for (const [view, sign] of [
       ['Statechart', '.sc-state.innermost'],
       ['Sequence', '.sequence .row'],
-      ['Story', '.story-line'],
+      ['Event log', '.story-line'],
     ] as const) {
       await visitor.show(view);
       await page.locator(sign).first().waitFor();
@@ -85,11 +85,11 @@ test(
     const same = page.locator(`[data-container="${slot}"]`);
     await same.getByText(/Lost/).first().waitFor();
     context.diagnostic(`shown as lost ${(performance.now() - killedMs).toFixed(0)} ms after the kill was asked for`);
-    await page.getByText('All is whole').waitFor();
+    await page.getByText('Healthy').waitFor();
     context.diagnostic(`shown as mended ${(performance.now() - killedMs).toFixed(0)} ms after the kill was asked for`);
     await same.getByText('Follower', { exact: true }).waitFor();
 
-    await visitor.show('Story');
+    await visitor.show('Event log');
     await page
       .locator('.story-line', { hasText: / is lost/ })
       .first()
@@ -98,7 +98,7 @@ test(
     await visitor.show('Cluster');
     await page.getByText('2 of 3 containers are members').waitFor();
     await page.keyboard.press('l');
-    await page.getByText('All is whole').waitFor();
+    await page.getByText('Healthy').waitFor();
     visitor.assertClean();
   },
 );

@@ -29,15 +29,15 @@ test('a program that says nothing any more, though its socket stays open, is tol
   });
   await page.clock.install();
   await page.goto(inspector.url);
-  await page.locator('.headline', { hasText: 'All is whole' }).waitFor();
+  await page.locator('.headline', { hasText: 'Healthy' }).waitFor();
   // This one, and the first with which it tries again.
   silent = 2;
   await page.clock.fastForward(8_000);
-  await page.locator('.headline', { hasText: 'The daemon does not answer' }).waitFor();
+  await page.locator('.headline', { hasText: 'The daemon is not responding' }).waitFor();
   await page.getByText('Connection lost').waitFor();
   while (connections < 2) await page.waitForTimeout(50);
   await page.clock.fastForward(8_000);
-  await page.locator('.headline', { hasText: 'All is whole' }).waitFor();
+  await page.locator('.headline', { hasText: 'Healthy' }).waitFor();
   await context.close();
 });
 
@@ -55,10 +55,10 @@ test('a link to a moment of another run, or to one that has not come yet, leads 
   const link = await stepBack(page);
   await page.keyboard.press('l');
   await page.goto(link.replace(/run=[\w-]+/, 'run=another'));
-  await page.getByText('That moment is of another run').waitFor();
+  await page.getByText('That moment belongs to another run').waitFor();
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
   await page.goto(link.replace(/at=\d+/, 'at=99999999'));
-  await page.getByText('This run has not come as far as that moment').waitFor();
+  await page.getByText('This run has not reached that moment').waitFor();
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
   await page.goBack();
   await page.goBack();
@@ -106,7 +106,7 @@ test('a link that is followed while the page writes its own place is not lost', 
   await page.evaluate(
     `location.href = ${JSON.stringify(link)}; document.body.dispatchEvent(new KeyboardEvent('keydown', { key: '4', bubbles: true }))`,
   );
-  await page.getByRole('tab', { name: 'Story', selected: true }).waitFor();
+  await page.getByRole('tab', { name: 'Event log', selected: true }).waitFor();
   await page.getByRole('button', { name: 'Live', pressed: false }).waitFor();
   assert.equal(new URLSearchParams(new URL(page.url()).hash.slice(1)).get('at'), /at=(\d+)/.exec(link)?.[1]);
   visitor.assertClean();

@@ -22,7 +22,7 @@ test('the cluster: agents with their containers, the leader, where Jupyter is, a
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
-  await page.getByText('All is whole').waitFor();
+  await page.getByText('Healthy').waitFor();
   for (let k = 1; k <= 3; k += 1)
     assert.equal(
       await page
@@ -46,7 +46,7 @@ test('the cluster: agents with their containers, the leader, where Jupyter is, a
     assert.ok(await leading.getByText(text).first().isVisible(), `the leader shows ${String(text)}`);
   }
   const around = await visitor.text('.around');
-  for (const text of ['Mesos master', 'subscribed', 'Shared storage', 'available', 'Gateway', 'open', 'in charge'])
+  for (const text of ['Mesos master', 'subscribed', 'Shared storage', 'available', 'Gateway', 'open', 'active'])
     assert.ok(around.includes(text), text);
   const lanes = await visitor.text('.time-strip');
   for (const name of ['Incidents', 'Term', 'Epoch', 'sim-0', 'sim-1', 'sim-2', 'Follower', 'Leader']) assert.ok(lanes.includes(name), name);
@@ -70,7 +70,7 @@ test('a statechart: nested states, the active ones lit, the last transition, and
   assert.ok((await drawing.locator('.sc-edge').count()) > 30);
   assert.ok((await drawing.locator('.sc-edge.taken, .sc-note.taken').count()) > 0, 'the last transition is traced');
   const side = await visitor.text('.chart-side.right');
-  for (const text of ['alive › member', 'What happened last', 'What could happen next', 'only if isGone', 'What it knows', 'taskId'])
+  for (const text of ['alive › member', 'Last transition', 'Possible transitions', 'only if isGone', 'Context', 'taskId'])
     assert.ok(side.includes(text), text);
 
   await tree.getByRole('button', { name: /cluster/ }).click();
@@ -192,7 +192,7 @@ test('the story: each decision in a sentence, linked to the event that caused it
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
-  await visitor.show('Story');
+  await visitor.show('Event log');
   const line = page.locator('.story-line', { hasText: /leads etcd in term/ });
   await line.waitFor();
   await line.getByTitle('See it in the sequence').click();
@@ -213,14 +213,14 @@ test('on a desk and on a phone nothing is wider than the screen, and no words li
     await using visitor = await Visitor.open(browser, inspector.url, { viewport });
     await visitor.ready();
     const { page } = visitor;
-    for (const view of ['Cluster', 'Statechart', 'Sequence', 'Story'] as const) {
+    for (const view of ['Cluster', 'Statechart', 'Sequence', 'Event log'] as const) {
       await visitor.show(view);
       if (view === 'Statechart') await page.locator('.sc-state').first().waitFor();
       const { wide, screen } = await page.evaluate<{ wide: number; screen: number }>(
         '({ wide: document.documentElement.scrollWidth, screen: document.documentElement.clientWidth })',
       );
       assert.ok(wide <= screen, `${view} at ${viewport.width}: ${wide} wide`);
-      for (const name of ['Cluster', 'Statechart', 'Sequence', 'Story']) {
+      for (const name of ['Cluster', 'Statechart', 'Sequence', 'Event log']) {
         const box = await page.getByRole('tab', { name }).boundingBox();
         assert.ok(box !== null && box.x >= 0 && box.x + box.width <= viewport.width, `${name} can be reached at ${viewport.width}`);
       }
@@ -258,7 +258,7 @@ test('a view whose file cannot be had, or which fails, leaves the rest of the pa
   await visitor.show('Statechart');
   await page.getByText('Error: planted').waitFor();
   await visitor.show('Sequence');
-  await page.getByText('One moment …').waitFor();
+  await page.getByText('Loading …').waitFor();
   await page.getByRole('region', { name: 'Time' }).waitFor();
   await page.unroute('**/sequence-*.js');
   await page.locator('.sequence-head').first().waitFor();
@@ -273,7 +273,7 @@ test("only our own origin's files may run or be loaded, and the page has no inli
   assert.doesNotMatch(policy, /unsafe|https?:|\*/);
   const html = (await response?.text()) ?? '';
   assert.doesNotMatch(html, /<style|style=|<script>|onload=|https?:/);
-  for (const view of ['Statechart', 'Sequence', 'Story', 'Cluster'] as const) await visitor.show(view);
+  for (const view of ['Statechart', 'Sequence', 'Event log', 'Cluster'] as const) await visitor.show(view);
   visitor.assertClean();
 });
 
@@ -288,7 +288,7 @@ test('the page takes at most 400 kB before the layout engine, which is not asked
   const asked: string[] = [];
   visitor.page.on('request', (request) => asked.push(request.url()));
   await visitor.ready();
-  await visitor.show('Story');
+  await visitor.show('Event log');
   await until('the other views are there before they are looked at', () =>
     Promise.resolve(['chart-', 'sequence-'].every((name) => asked.some((url) => url.includes(name)))),
   );

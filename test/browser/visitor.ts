@@ -74,7 +74,7 @@ export class Visitor implements AsyncDisposable {
     await this.page.locator('.time-now', { hasNotText: 'reading' }).waitFor();
   }
 
-  async show(view: 'Cluster' | 'Statechart' | 'Sequence' | 'Story' | 'Incidents'): Promise<void> {
+  async show(view: 'Cluster' | 'Statechart' | 'Sequence' | 'Event log' | 'Incidents'): Promise<void> {
     await this.page.getByRole('tab', { name: view }).click();
   }
 

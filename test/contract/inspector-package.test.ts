@@ -79,7 +79,7 @@ describe('the package of the inspector', { skip: 'missing' in installed && insta
   test('the page is served, and the command says that it runs already where it does', async () => {
     assert.match(await (await ask('/')).text(), /<!doctype html>/i);
     const again = await run(process.execPath, [command, '--port', url.port]);
-    assert.match(again, new RegExp(`^It runs already:\n  ${url.href.replaceAll(/[?.]/g, '\\$&')}`));
+    assert.match(again, new RegExp(`^Already running:\n  ${url.href.replaceAll(/[?.]/g, '\\$&')}`));
   });
 
   test('a program with its client ends by itself, and all that it did was told: events, transitions, timers', async () => {

@@ -806,8 +806,8 @@ export const mutants: readonly Mutant[] = [
     'storage',
     'storage-never-back',
     'storage that was away once is away for ever',
-    "would say so in turn.',\n      after: { [limits.retryMs * 4]: 'probing' },",
-    "would say so in turn.',",
+    "does not flap.',\n      after: { [limits.retryMs * 4]: 'probing' },",
+    "does not flap.',",
   ),
   machine(
     'storage',

@@ -26,7 +26,7 @@ function headline({ feed }: LiveWorld): Headline | null {
 test('never is all told whole while a client outside is refused, second by second after each fault of the demo', async (context) => {
   const world = new LiveWorld({ name: 'demo', seed: 17, size: 3, speed: 0 });
   world.begin();
-  const isWhole = (): boolean => headline(world)?.title === 'All is whole' && world.isWhole();
+  const isWhole = (): boolean => headline(world)?.title === 'Healthy' && world.isWhole();
   const mended = async (): Promise<void> => {
     for (let passedMs = 0; !isWhole(); passedMs += 1_000) {
       assert.ok(passedMs < mendedWithinMs, `not whole: ${JSON.stringify(headline(world))}`);

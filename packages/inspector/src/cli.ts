@@ -31,8 +31,8 @@ async function main(): Promise<number> {
   if (values.version === true) return say(`${manifest.version}\n`);
   const port = Number(values.port ?? usualPort);
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
-    return complain(`--port: "${values.port}" is no port. Give a number up to 65535.`);
-  if (positionals.length > 1) return complain('one recording at a time is opened.');
+    return complain(`--port: "${values.port}" is not a port. Give a number up to 65535.`);
+  if (positionals.length > 1) return complain('only one recording can be opened at a time.');
   const [file] = positionals;
   const token = readHome()?.token ?? newToken();
   let server: InspectorServer;
@@ -45,7 +45,7 @@ async function main(): Promise<number> {
       if (await isInspector(url, token)) {
         // Programs may have been sent to another one since.
         writeHome({ token, programUrl: `ws://127.0.0.1:${port}/inspect/${token}` });
-        return say(`It runs already:\n  ${url}?token=${token}\n`);
+        return say(`Already running:\n  ${url}?token=${token}\n`);
       }
       return complain(`port ${port} is in use by another program. Give another one with --port.`);
     }

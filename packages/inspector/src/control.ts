@@ -46,14 +46,14 @@ export function createControls({ feed, clock, redactor, actorOf, schemas }: Cont
 
   const whyNot = (sessionId: string, event: InspectedEvent): string | null => {
     const snapshot = machineSnapshot(actorOf(sessionId));
-    if (snapshot === null) return 'There is no such statechart any more.';
-    if (!allowedEvents(snapshot).includes(event.type)) return `In its state it does not take "${event.type}".`;
+    if (snapshot === null) return 'That statechart no longer exists.';
+    if (!allowedEvents(snapshot).includes(event.type)) return `The current state does not accept "${event.type}".`;
     const wrong = misshapen(event);
-    if (wrong !== null) return `"${event.type}" is not whole: ${wrong}.`;
+    if (wrong !== null) return `"${event.type}" is invalid: ${wrong}.`;
     try {
-      return snapshot.can(event) ? null : `Its guards refuse "${event.type}" now.`;
+      return snapshot.can(event) ? null : `A guard rejects "${event.type}".`;
     } catch (error) {
-      return `Its guards cannot judge this event: ${error instanceof Error ? error.message : String(error)}`;
+      return `A guard threw on this event: ${error instanceof Error ? error.message : String(error)}`;
     }
   };
 
@@ -79,7 +79,7 @@ export function createControls({ feed, clock, redactor, actorOf, schemas }: Cont
     const request = asked.get(confirmation);
     asked.delete(confirmation);
     if (request === undefined || request.expiresMs < clock.now()) {
-      return { type: 'control.refused', id, why: 'That confirmation is not known, or came too late: ask again.' };
+      return { type: 'control.refused', id, why: 'The confirmation is unknown or has expired. Try again.' };
     }
     const { sessionId, event } = request;
     const ref = actorOf(sessionId);
@@ -95,7 +95,7 @@ export function createControls({ feed, clock, redactor, actorOf, schemas }: Cont
       outcome: why === null ? 'sent' : 'refused',
       sentence: why === null ? about : `${about}: ${why}`,
     });
-    if (why !== null || ref === undefined) return { type: 'control.refused', id, why: why ?? 'It has ended.' };
+    if (why !== null || ref === undefined) return { type: 'control.refused', id, why: why ?? 'The actor has stopped.' };
     ref.send(event);
     return { type: 'control.sent', id, seq };
   };
@@ -117,7 +117,7 @@ export function createControls({ feed, clock, redactor, actorOf, schemas }: Cont
         case 'control.confirmed':
           return send(message.id, message.confirmation);
         default:
-          return { type: 'control.refused', id: (message as { id: string }).id, why: 'There is no such message.' };
+          return { type: 'control.refused', id: (message as { id: string }).id, why: 'Unknown message type.' };
       }
     },
   };

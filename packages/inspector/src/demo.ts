@@ -32,7 +32,7 @@ export function createDemo(world: DemoWorld, clock: Pick<Clock, 'now'>): Demo {
   let told = JSON.stringify(world.faults());
   const strike = (id: string, fault: string): DemoMessage => {
     if (!world.faults().some(({ name }) => name === fault)) {
-      return { type: 'demo.refused', id, why: `"${fault}" cannot be done to this world now.` };
+      return { type: 'demo.refused', id, why: `"${fault}" cannot be injected now.` };
     }
     const did = world.strike(fault);
     const faults = world.faults();
@@ -43,11 +43,10 @@ export function createDemo(world: DemoWorld, clock: Pick<Clock, 'now'>): Demo {
     return did === null ? { type: 'demo.refused', id, why: world.refusal } : { type: 'demo.done', id, sentence: did };
   };
   const setSpeed = (id: string, speed: number): DemoMessage => {
-    if (!world.speeds.includes(speed))
-      return { type: 'demo.refused', id, why: `Its time goes at one of these: ${world.speeds.join(', ')}.` };
+    if (!world.speeds.includes(speed)) return { type: 'demo.refused', id, why: `The speed must be one of: ${world.speeds.join(', ')}.` };
     world.setSpeed(speed);
     tell({ type: 'demo.speed', speed, nowMs: clock.now() });
-    return { type: 'demo.done', id, sentence: speed === 0 ? 'Time stands still.' : `Time goes ${speed} times as fast as real time.` };
+    return { type: 'demo.done', id, sentence: speed === 0 ? 'Paused.' : `Speed: ${speed} times real time.` };
   };
   return {
     facts: () => ({ title: world.title, faults: world.faults(), speeds: world.speeds, speed: world.speed() }),

@@ -69,13 +69,13 @@ export function createPrograms(feed: Feed, redactor: Redactor, clock: Clock): Pr
       let why: string | undefined;
       socket.on('message', (data, isBinary) => {
         if (!isBinary && read(String(data as Buffer))) return;
-        why = 'it said what is of neither our own client, nor @statelyai/inspect, nor @xstate/inspect';
+        why = 'unsupported protocol: expected the native client, @statelyai/inspect or @xstate/inspect';
         socket.close(1003, 'neither @statelyai/inspect nor @xstate/inspect');
       });
       socket.on('error', (error) => {
         why =
           'code' in error && error.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH'
-            ? `it said more than ${longestForeign / 1024 / 1024} MiB at once`
+            ? `a message exceeded ${longestForeign / 1024 / 1024} MiB`
             : 'its connection broke';
       });
       socket.on('close', () => {

@@ -125,7 +125,7 @@ export async function openRecording(path: string, onCut?: (says: string) => void
       if (line === '') continue;
       const entry: RecordingLine = format === 1 ? fromVersion1(entryOf(line)) : entryOf(line);
       if (header === undefined) {
-        if (entry.type !== 'recording') throw new Unreadable('it does not begin as a recording does');
+        if (entry.type !== 'recording') throw new Unreadable('the recording header is missing');
         format = entry.format;
         if (format !== 1 && format !== feedVersion)
           throw new Unreadable(
@@ -139,9 +139,9 @@ export async function openRecording(path: string, onCut?: (says: string) => void
       } else if (entry.type === 'frame') {
         feed ??= begin(header, entry, definitions);
       } else if (entry.type !== 'recording') {
-        if (feed === undefined) throw new Unreadable('an event comes before the state that it changes');
+        if (feed === undefined) throw new Unreadable('an event precedes the first state');
         if (!Number.isInteger(entry.seq) || entry.seq <= feed.state.seq || typeof entry.atMs !== 'number')
-          throw new Unreadable('that is no event after the one before');
+          throw new Unreadable('the event is out of order');
         feed.replay(entry);
       }
     }
@@ -150,7 +150,7 @@ export async function openRecording(path: string, onCut?: (says: string) => void
   } catch (error) {
     const isCut = (error as NodeJS.ErrnoException).code === 'Z_BUF_ERROR' || (error instanceof NoJson && text?.readableEnded === true);
     if (isCut && feed !== undefined && onCut !== undefined) {
-      onCut(`${path} is cut off after line ${number}; shown is what is before that.`);
+      onCut(`${path} is truncated after line ${number}; showing the events before it.`);
       return feed;
     }
     throw new UnreadableRecording(
@@ -160,7 +160,7 @@ export async function openRecording(path: string, onCut?: (says: string) => void
   }
 }
 
-const whatToGive = 'Give a file that Export in the inspector, or a simulated run, has written.';
+const whatToGive = 'Use a file exported from the inspector or recorded by a simulation.';
 
 export class UnreadableRecording extends Error {
   /** What to do now. */
@@ -209,10 +209,10 @@ function entryOf(line: string): RecordingLine {
     entry = JSON.parse(line);
   } catch {
     // What was not meant to be read is not shown either.
-    throw new NoJson('that is no JSON');
+    throw new NoJson('invalid JSON');
   }
   if (typeof entry !== 'object' || entry === null || !('type' in entry) || typeof entry.type !== 'string')
-    throw new Unreadable('that is no line of a recording');
+    throw new Unreadable('not a recording entry');
   return entry as RecordingLine;
 }
 
@@ -224,18 +224,18 @@ function sayTrouble(error: unknown, line: number): string {
     case 'EISDIR':
       return 'it is a folder';
     case 'EACCES':
-      return 'it may not be read';
+      return 'permission denied';
     case 'Z_BUF_ERROR':
-      return `it is cut off after line ${line}`;
+      return `it is truncated after line ${line}`;
     default:
       // Of the right kind, but without what belongs to it.
-      return line === 0 ? message : `line ${line}: ${error instanceof TypeError ? 'something in it is missing' : message}`;
+      return line === 0 ? message : `line ${line}: ${error instanceof TypeError ? 'a field is missing' : message}`;
   }
 }
 
 function nextOf(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
-  return code === 'ENOENT' || code === 'EACCES' ? 'Look whether the path is right, and whether you may read it.' : whatToGive;
+  return code === 'ENOENT' || code === 'EACCES' ? 'Check the path and its permissions.' : whatToGive;
 }
 
 function begin(

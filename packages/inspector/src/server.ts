@@ -144,8 +144,8 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     if (tls !== undefined) response.setHeader('strict-transport-security', `max-age=${30 * 24 * 3600}`);
     // Browsers take this header only over https or at loopback; elsewhere they ignore it, with a complaint in the console.
     if (request.headers['sec-fetch-site'] !== undefined) response.setHeader('cross-origin-opener-policy', 'same-origin');
-    if (!access.isForUs(request)) return say(response, 421, 'This is not the address of this inspector.');
-    if (request.method !== 'GET' && request.method !== 'HEAD') return say(response, 405, 'Only GET is answered here.');
+    if (!access.isForUs(request)) return say(response, 421, 'Unknown host name.');
+    if (request.method !== 'GET' && request.method !== 'HEAD') return say(response, 405, 'Only GET is allowed.');
     const nonce = url.searchParams.get('nonce');
     if (url.pathname === '/healthz')
       return say(
@@ -162,8 +162,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       );
     const given = url.searchParams.get('token');
     if (given !== null) {
-      if (!access.isToken(given))
-        return say(response, 401, `That token is not the one of this inspector. "${printer}" prints its address.`);
+      if (!access.isToken(given)) return say(response, 401, `Invalid token. "${printer}" prints the current URL.`);
       url.searchParams.delete('token');
       response.writeHead(303, {
         'set-cookie': access.cookie(given),
@@ -173,14 +172,14 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       response.end();
       return;
     }
-    if (!access.isAllowed(request)) return say(response, 401, `Open the address that "${printer}" prints: it holds the token.`);
+    if (!access.isAllowed(request)) return say(response, 401, `A token is required. Open the URL that "${printer}" prints.`);
     if (url.pathname === '/recording') {
-      if (!access.isSameOrigin(request)) return say(response, 403, 'Only for pages of this inspector.');
+      if (!access.isSameOrigin(request)) return say(response, 403, 'Cross-origin requests are not allowed.');
       return record(url, request, response);
     }
     if (options.pageFolder !== null && (await serveAsset(options.pageFolder, url.pathname, request, response))) return;
     if (url.pathname === '/') return say(response, 503, 'The page is not built. The feed is at /feed, a recording at /recording.');
-    say(response, 404, 'There is nothing here.');
+    say(response, 404, 'Not found.');
   }
 
   async function record(url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -189,7 +188,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     const toSeq = at ?? wholeNumber(url.searchParams.get('to')) ?? feed.state.seq;
     const span: RecordedSpan = { toSeq, ...(fromSeq !== undefined && { fromSeq }) };
     const lines = recordingLines(feed, span);
-    if (lines === null) return say(response, 404, `The ring goes from ${feed.oldestSeq()} to ${feed.state.seq}.`);
+    if (lines === null) return say(response, 404, `Available events: ${feed.oldestSeq()} to ${feed.state.seq}.`);
     const isFile = url.searchParams.has('download');
     const isPacked = isFile || accepts(request, 'gzip');
     response.writeHead(200, {
@@ -238,7 +237,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     close: async () => {
       for (const stop of watched) stop();
       const clients = [...sockets.clients, ...others.clients];
-      for (const socket of clients) socket.close(1001, 'the inspector ends');
+      for (const socket of clients) socket.close(1001, 'the inspector is shutting down');
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       server.closeAllConnections();
       for (const socket of clients) socket.terminate();

@@ -110,15 +110,13 @@ export function serveViewer({ feed, clock, socket, since, live, command, control
     // A page that goes on asking and never reads the answers.
     if (socket.bufferedAmount > 2 * behindBytes) return socket.terminate();
     if (message.type === 'demo.strike' || message.type === 'demo.setSpeed') {
-      return send(
-        demo?.answer(message) ?? { type: 'demo.refused', id: message.id, why: 'Only the world of a demo can be struck or made faster.' },
-      );
+      return send(demo?.answer(message) ?? { type: 'demo.refused', id: message.id, why: 'Faults and speed are available only in a demo.' });
     }
     if (controls === null)
       return send({
         type: 'control.refused',
         id: message.id,
-        why: `This address is for looking only. Where the program allows acting, "${command} --control" prints one for that.`,
+        why: `This URL is read-only. If the program allows control, "${command} --control" prints a URL for it.`,
       });
     send(controls.answer(message));
   });

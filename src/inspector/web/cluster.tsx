@@ -21,9 +21,7 @@ export const ClusterView = memo(function ClusterView({ moment }: { readonly mome
     return (
       <div className="empty">
         <strong>No cluster yet</strong>
-        <p>
-          What is watched has said nothing of a cluster up to this moment. Its statecharts, messages and decisions are in the other views.
-        </p>
+        <p>The program has not reported a cluster yet. The other views show its statecharts, messages and event log.</p>
       </div>
     );
   }
@@ -38,7 +36,7 @@ export const ClusterView = memo(function ClusterView({ moment }: { readonly mome
         <div className="cluster-main">
           <Agents facts={facts} moment={moment} />
         </div>
-        <aside className="cluster-side" aria-label="Around the containers">
+        <aside className="cluster-side" aria-label="Infrastructure">
           <Compared moment={moment} valueAt={(position) => comparable(clusterAt(moment.store, position))} />
           <Around facts={facts} moment={moment} />
           <Lately moment={moment} />
@@ -54,7 +52,7 @@ function comparable(facts: ClusterFacts | null): Json | undefined {
   if (facts === null) return undefined;
   const regions = facts.state.split('; ').map((path) => [path.slice(0, path.lastIndexOf('.')), path.slice(path.lastIndexOf('.') + 1)]);
   const text = JSON.stringify({ ...facts, state: Object.fromEntries(regions) as Json }, (key, value: unknown) =>
-    ['words', 'waits', 'waitingFor', 'sinceMs'].includes(key) ? undefined : value,
+    ['words', 'waits', 'waitingFor', 'blockers', 'sinceMs'].includes(key) ? undefined : value,
   );
   return JSON.parse(text) as Json;
 }
@@ -65,13 +63,13 @@ function Silence({ isRefused, atMs }: { readonly isRefused: boolean; readonly at
     <header className="headline">
       <div className="headline-words">
         <p className="headline-title">
-          <Mark tone="bad" size={18} /> {isRefused ? 'This page is not let in any more' : 'The daemon does not answer'}
+          <Mark tone="bad" size={18} /> {isRefused ? 'Access to this page has expired' : 'The daemon is not responding'}
         </p>
         <p className="headline-why">
-          What is shown is how it stood at {sayTime(atMs).slice(0, 8)}.{' '}
+          Showing the state at {sayTime(atMs).slice(0, 8)}.{' '}
           {isRefused
             ? `Get a new URL from “${session.hello?.command}”, or from the program that serves this page.`
-            : 'The containers run on without it; this page tries again by itself.'}
+            : 'The containers keep running. Reconnecting.'}
         </p>
       </div>
     </header>
@@ -156,7 +154,7 @@ function Agents({ facts, moment }: { readonly facts: ClusterFacts; readonly mome
         );
       })}
       {nowhere.length > 0 && (
-        <Frame title="On no agent yet" note={sayCount(nowhere.length, 'container')} isNowhere>
+        <Frame title="Unscheduled" note={sayCount(nowhere.length, 'container')} isNowhere>
           {nowhere.map((container) => (
             <Container key={container.slot} container={container} facts={facts} moment={moment} />
           ))}
@@ -188,7 +186,7 @@ function Frame({
       </h2>
       {trouble !== undefined && (
         <p className="why agent-trouble">
-          <Mark tone="busy" size={11} /> Passed over while others have room: {trouble}
+          <Mark tone="busy" size={11} /> Not preferred: {trouble}
         </p>
       )}
       {children}
@@ -278,7 +276,7 @@ function Container({
             <progress
               max={timer.delayMs}
               value={Math.max(0, timer.delayMs - (timer.dueMs - moment.atMs))}
-              aria-label="Part of the waiting time that has passed"
+              aria-label="Elapsed part of the timeout"
             />
           )}
         </p>
@@ -293,7 +291,7 @@ function Container({
         </p>
       )}
       {tone === 'bad' && container.why !== '' && <p className="why">{container.why}</p>}
-      {isFirst && !leads && facts.leader !== null && <p className="why">Still carries the first name; the leader is to take it over.</p>}
+      {isFirst && !leads && facts.leader !== null && <p className="why">Still holds the first hostname, which moves to the leader.</p>}
     </article>
   );
 }
@@ -328,11 +326,11 @@ function whyOf(context: unknown): string {
 }
 
 function sayEtcd({ etcd }: ContainerFacts, { leader }: ClusterFacts): string {
-  if (etcd.role === 'none') return 'no member yet';
+  if (etcd.role === 'none') return 'not a member yet';
   // Without a leader there is no follower.
   const parts: string[] = [etcd.role === 'follower' && leader === null ? 'member' : etcd.role];
   if (etcd.raftTerm !== null) parts.push(`term ${etcd.raftTerm}`);
-  if (!etcd.healthy) parts.push('does not answer');
+  if (!etcd.healthy) parts.push('unresponsive');
   else if (etcd.lag !== null) parts.push(etcd.lag === 0 ? 'no lag' : `${sayCount(etcd.lag, 'entry', 'entries')} behind`);
   return parts.join(', ');
 }
@@ -350,17 +348,17 @@ function Around({ facts, moment }: { readonly facts: ClusterFacts; readonly mome
         title="Mesos master"
         actor="mesosSession"
         moment={moment}
-        state={!isLed ? 'no daemon asks' : isSubscribed ? 'subscribed' : sayWords(facts.masters.state.split('.').at(-1) ?? '')}
+        state={!isLed ? 'no active daemon' : isSubscribed ? 'subscribed' : sayWords(facts.masters.state.split('.').at(-1) ?? '')}
         notes={mastersOf(facts)}
       />
-      {!isLed && facts.daemons.length === 0 && <Part tone="bad" title="Daemon" moment={moment} state="none runs" notes={[]} />}
+      {!isLed && facts.daemons.length === 0 && <Part tone="bad" title="Daemon" moment={moment} state="not running" notes={[]} />}
       {facts.daemons.map((daemon) => (
         <Part
           key={daemon.id}
           tone={daemon.leads ? 'good' : 'idle'}
           title={`Daemon ${daemon.id}`}
           moment={moment}
-          state={daemon.leads ? 'in charge' : 'standing by'}
+          state={daemon.leads ? 'active' : 'standing by'}
           notes={daemon.pid === null ? [] : [`process ${daemon.pid}`]}
         />
       ))}
@@ -369,7 +367,7 @@ function Around({ facts, moment }: { readonly facts: ClusterFacts; readonly mome
         title="Shared storage"
         actor="storage"
         moment={moment}
-        state={!isLed ? 'no daemon asks' : storage === 'unknown' ? 'not asked yet' : storage}
+        state={!isLed ? 'no active daemon' : storage === 'unknown' ? 'not checked yet' : storage}
         notes={[]}
       />
       <Part
@@ -377,7 +375,7 @@ function Around({ facts, moment }: { readonly facts: ClusterFacts; readonly mome
         title="Gateway"
         actor="gateway"
         moment={moment}
-        state={refusing.length > 0 ? 'does not answer' : facts.exposure.container === null ? 'closed' : 'open'}
+        state={refusing.length > 0 ? 'unresponsive' : facts.exposure.container === null ? 'closed' : 'open'}
         notes={[
           `epoch ${facts.exposure.epoch}`,
           ...refusing.map(({ address, sinceMs }) => `${address}: no answer ${saySince(moment.atMs - sinceMs)}`),

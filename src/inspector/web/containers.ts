@@ -9,7 +9,7 @@ export type Tone = StateWords['tone'];
 export function standingOf({ phase, state, words, etcd, hostsJupyter }: ContainerFacts): Standing {
   const standing = standingIn(words ?? wordsOfPhase(phase, hostsJupyter), state);
   if (phase !== 'member') return standing;
-  if (!etcd.healthy) return { tone: 'busy', word: `${etcd.role === 'leader' ? 'Leader' : 'Follower'}, does not answer` };
+  if (!etcd.healthy) return { tone: 'busy', word: `${etcd.role === 'leader' ? 'Leader' : 'Follower'}, unresponsive` };
   // Who leads is being found out, and it led before.
   if (hostsJupyter && etcd.role !== 'leader') return { tone: 'busy', word: 'Hosting Jupyter' };
   return standing;
@@ -19,7 +19,7 @@ const phaseTones: Readonly<Record<string, Tone>> = { wanted: 'idle', member: 'go
 
 /** Recordings of format 1 have no labels on their states. */
 function wordsOfPhase(phase: string, hostsJupyter: boolean): StateWords {
-  const name = phase === 'member' && hostsJupyter ? 'hosting Jupyter' : phase === 'outOfReach' ? 'out of reach' : phase;
+  const name = phase === 'member' && hostsJupyter ? 'hosting Jupyter' : phase === 'outOfReach' ? 'unreachable' : phase;
   return { name, tone: phaseTones[phase] ?? 'busy' };
 }
 

@@ -19,16 +19,16 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
     return containers.length === 0
       ? {
           tone: 'busy',
-          title: 'This daemon is not in charge',
-          why: 'It waits until it may take charge. Where another is, its inspector shows the cluster.',
+          title: 'This daemon is not active',
+          why: 'It is waiting for the lease. The inspector of the active daemon shows the cluster.',
         }
       : {
           tone: 'bad',
-          title: 'No daemon is in charge',
+          title: 'No daemon is active',
           why:
-            'What is shown is what the last one knew. ' +
-            `${refusingIn(facts).length === 0 ? 'The containers run on' : 'Clients get no answer'}; ` +
-            'nothing is mended until a daemon takes charge.',
+            'Showing the last known state. ' +
+            `${refusingIn(facts).length === 0 ? 'The containers keep running' : 'Jupyter is unreachable'}; repairs resume when a daemon ` +
+            'is active.',
         };
   }
   const members = membersIn(facts).length;
@@ -39,7 +39,7 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
       `${nameIn(containers.find(({ taskId }) => taskId === facts.leader?.taskId))} leads and serves Jupyter.`;
     const amiss = amissIn(facts);
     return amiss.length === 0
-      ? { tone: 'good', title: 'All is whole', why: serving }
+      ? { tone: 'good', title: 'Healthy', why: serving }
       : {
           tone: amiss.some(({ tone }) => tone === 'bad') ? 'bad' : 'busy',
           title: amiss.map(({ title }) => title).join(' · '),
@@ -54,7 +54,7 @@ export function headlineOf(facts: ClusterFacts, isLed: boolean): Headline {
       amissIn(facts).some(({ tone }) => tone === 'bad')
         ? 'bad'
         : 'busy',
-    title: members === facts.size ? (sayingNothing(facts) ?? 'Settling') : `${members} of ${facts.size} containers are members`,
+    title: members === facts.size ? (sayingNothing(facts) ?? 'Converging') : `${members} of ${facts.size} containers are members`,
     why: missingIn(facts),
   };
 }
@@ -78,7 +78,7 @@ function sayingNothing(facts: ClusterFacts): string | null {
   const silent = membersIn(facts)
     .filter(({ etcd }) => !etcd.healthy)
     .map(nameIn);
-  return silent.length === 0 ? null : `etcd in ${silent.join(', ')} does not answer`;
+  return silent.length === 0 ? null : `etcd in ${silent.join(', ')} is unresponsive`;
 }
 
 /** Outside addresses at which clients get no answer. */
@@ -96,17 +96,17 @@ function amissIn(facts: ClusterFacts): { readonly tone: Tone; readonly title: st
       : [
           {
             tone: 'bad' as const,
-            title: 'Clients outside get no answer',
+            title: 'Jupyter is unreachable',
             means: `${refusing.map(({ address, why }) => `${address}: ${why}`).join('; ')}.`,
           },
         ]),
     ...(facts.storage === 'unavailable'
-      ? [{ tone: 'bad' as const, title: 'The shared storage is away', means: 'Files cannot be reached until it is back.' }]
+      ? [{ tone: 'bad' as const, title: 'The shared storage is unavailable', means: 'Files cannot be opened or saved.' }]
       : []),
-    ...(silence === null ? [] : [{ tone: 'busy' as const, title: silence, means: 'The others carry on meanwhile.' }]),
+    ...(silence === null ? [] : [{ tone: 'busy' as const, title: silence, means: 'The other members keep serving.' }]),
     ...(isHeard(facts)
       ? []
-      : [{ tone: 'busy' as const, title: 'No Mesos master is heard', means: 'What dies now is replaced once one is heard again.' }]),
+      : [{ tone: 'busy' as const, title: 'The Mesos master is unreachable', means: 'Failed containers are replaced when it is back.' }]),
   ];
 }
 
@@ -124,9 +124,9 @@ function missingIn(facts: ClusterFacts): string {
   );
   const rest =
     facts.leader === null
-      ? [facts.names.some((holder) => holder !== null) ? 'etcd elects a leader' : 'etcd is not formed yet']
+      ? [facts.names.some((holder) => holder !== null) ? 'etcd is electing a leader' : 'etcd has not bootstrapped yet']
       : facts.exposure.container !== facts.leader.taskId
-        ? ['Jupyter moves to the leader']
+        ? ['Jupyter is moving to the leader']
         : [];
   const silence = sayingNothing(facts);
   // That is the title, or the cluster itself waits for it.
@@ -135,8 +135,8 @@ function missingIn(facts: ClusterFacts): string {
     .filter((title) => title !== silence);
   // A missing container explains the rest.
   const doing = standing.length > 0 ? [] : (facts.waits ?? []).map((what) => `waiting for ${what}`);
-  const waited = facts.waitingFor.filter((text) => silence === null || !text.startsWith(silence));
+  const waited = silence === null ? facts.waitingFor : (facts.blockers ?? facts.waitingFor);
   const all = [...new Set([...said, ...rest, ...amiss, ...doing, ...waited])];
   if (all.length > 0) return all.join(' · ');
-  return silence === null ? 'Names are being given.' : 'The others carry on meanwhile; it is replaced where it does not come back.';
+  return silence === null ? 'Assigning hostnames.' : 'The other members keep serving. It is replaced unless it recovers.';
 }

@@ -14,14 +14,14 @@ const words: Readonly<Record<Step['what'], string>> = {
   fault: 'fault',
   lost: 'container lost',
   elected: 'leader elected',
-  exposed: 'Jupyter exposed',
-  whole: 'whole',
+  exposed: 'route opened',
+  whole: 'healthy',
 };
 
 const orders = {
   startMs: 'When',
-  silentMs: 'Silent outside',
-  wholeMs: 'Whole after',
+  silentMs: 'Downtime',
+  wholeMs: 'Recovery time',
 } as const;
 type Order = keyof typeof orders;
 
@@ -40,15 +40,15 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
     <div className="incidents-view">
       <header className="view-head">
         <h2>Incidents</h2>
-        <span className="quiet">{sayCount(incidents.length, 'time')} all was not whole, as far back as is kept</span>
+        <span className="quiet">{sayCount(incidents.length, 'incident')}</span>
         <span className="grow" />
-        <Spark title="Silent outside" values={inTime.map(({ silentMs }) => silentMs)} say={sayDuration} />
-        <Spark title="Whole after" values={inTime.map((incident) => lastedMs(incident, store.atMs))} say={sayDuration} />
-        <Spark title="Failures on the way" values={inTime.map(({ failures }) => failures)} say={String} />
-        <Spark title="Behind in etcd’s log" values={inTime.map(({ lag }) => lag)} say={(lag) => sayCount(lag, 'entry', 'entries')} />
+        <Spark title="Downtime" values={inTime.map(({ silentMs }) => silentMs)} say={sayDuration} />
+        <Spark title="Recovery time" values={inTime.map((incident) => lastedMs(incident, store.atMs))} say={sayDuration} />
+        <Spark title="Failures" values={inTime.map(({ failures }) => failures)} say={String} />
+        <Spark title="Replication lag" values={inTime.map(({ lag }) => lag)} say={(lag) => sayCount(lag, 'entry', 'entries')} />
       </header>
       {incidents.length === 0 ? (
-        <Empty title="No incident">Since it was whole first the cluster has stayed so.</Empty>
+        <Empty title="No incident">The cluster has been healthy since it started.</Empty>
       ) : (
         // eslint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reached by keyboard
         <section className="scroller panel" tabIndex={0} aria-label="Incidents">
@@ -63,7 +63,7 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
                     </button>
                   </th>
                 ))}
-                <th scope="col">Cause and course</th>
+                <th scope="col">Cause and timeline</th>
               </tr>
             </thead>
             <tbody>
@@ -116,7 +116,7 @@ function Row({ incident, moment, isOpen }: { readonly incident: Incident; readon
     <tr aria-current={isOpen}>
       <td>{sayTime(startMs).slice(0, 8)}</td>
       <td className={silentMs > 0 ? 'bad' : ''}>{silentMs === 0 ? '–' : sayDuration(silentMs)}</td>
-      <td>{endMs === null ? `${sayDuration(lastedMs(incident, store.atMs))}, not yet` : sayDuration(endMs - startMs)}</td>
+      <td>{endMs === null ? `${sayDuration(lastedMs(incident, store.atMs))}, ongoing` : sayDuration(endMs - startMs)}</td>
       <td>
         <button type="button" className="inline cause" aria-expanded={isOpen} onClick={() => session.go({ incident: isOpen ? null : seq })}>
           <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} /> {sayNamed(store, { seq, sentence: cause })}

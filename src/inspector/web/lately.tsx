@@ -11,8 +11,8 @@ const shown = 12;
 export function Lately({ moment }: { readonly moment: Moment }) {
   const lines = decisionsUntil(moment, shown);
   return (
-    <section className="lately panel" aria-label="Latest decisions">
-      <h2>What was decided lately</h2>
+    <section className="lately panel" aria-label="Recent events">
+      <h2>Recent events</h2>
       {lines.length === 0 && <p className="quiet">Nothing yet.</p>}
       <ol>
         {lines.map((line) => (
@@ -31,7 +31,7 @@ export function Lately({ moment }: { readonly moment: Moment }) {
         ))}
       </ol>
       <button type="button" className="button plain" onClick={() => session.show('story')}>
-        The whole story
+        Show all
       </button>
     </section>
   );

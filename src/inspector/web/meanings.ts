@@ -1,10 +1,10 @@
 /** What a newcomer may not know, as docs/glossary.md has it. */
 export const meanings: Readonly<Record<string, string>> = {
-  term: 'Term: the number of the time in which one member leads etcd. Each election begins a new one.',
-  epoch: 'Epoch: the number under which one Jupyter is served at the outside address. It only grows.',
+  term: 'Term: the number of a period with at most one etcd leader. Each election starts a new one.',
+  epoch: 'Epoch: the version of the route to Jupyter. It increases with every change.',
   learner: 'Learner: a new member of etcd, which has no vote yet.',
-  quorum: 'Quorum: the least number of members that can decide, a majority.',
-  slot: 'Slot: one of the places for containers that the cluster is to have. A replacement takes the place of the dead one.',
+  quorum: 'Quorum: the majority of members that etcd needs to commit a write.',
+  slot: 'Slot: the position of a container in the cluster. A replacement reuses it.',
 };
 
 const known = new RegExp(`\\b(${Object.keys(meanings).join('|')})\\b`, 'i');

@@ -94,7 +94,7 @@ test("the page's socket lists the faults, strikes the leader, and tells how the 
 
     viewer.send({ type: 'demo.strike', id: 'two', fault: 'earthquake' });
     const refused = await viewer.find((told) => told.find((message) => message.type === 'demo.refused' && message.id === 'two'));
-    assert.match('why' in refused ? refused.why : '', /"earthquake" cannot be done to this world now/);
+    assert.match('why' in refused ? refused.why : '', /"earthquake" cannot be injected now/);
   } finally {
     viewer.close();
     await demo.close();

@@ -128,7 +128,7 @@ test('a cluster is whole only when members, leader, names, service, storage and 
   const healthy = ['c-s0-g1-i1', 'c-s1-g1-i1', 'c-s2-g1-i1'];
   assert.equal(facts(snapshotOf({ reports, healthy })).whole, true);
   const alone = facts(snapshotOf({ reports }));
-  assert.deepEqual([alone.whole, alone.waitingFor], [false, ['etcd in c-s2-g1-i1 does not answer, or follows no leader']]);
+  assert.deepEqual([alone.whole, alone.waitingFor], [false, ['etcd in c-s2-g1-i1 is unresponsive or has no leader']]);
   const full = facts(
     snapshotOf(
       { reports, healthy },

@@ -156,6 +156,6 @@ test('an inspector whose port is taken leaves its program alone, tells it once, 
     await new Promise(setImmediate);
   }
   assert.equal(inspector.address(), `http://127.0.0.1:${port}/`);
-  assert.deepEqual(troubles, [`the inspector cannot listen at 127.0.0.1:${port}, and tries again`]);
+  assert.deepEqual(troubles, [`the inspector cannot listen on 127.0.0.1:${port}, retrying`]);
   await inspector.close();
 });

@@ -84,23 +84,19 @@ test('a file that is no recording says what is wrong with it, and where', async 
   const lines = String(gunzipSync(recordingOf(recorder.feed))).split('\n');
   const packed = gzipSync(lines.join('\n'));
   const cases: [name: string, content: string | Buffer, says: RegExp][] = [
-    ['words.jsonl', 'hello', /words\.jsonl cannot be opened: line 1: that is no JSON$/],
-    ['noise.jsonl', Buffer.from([7, 27, 255, 10, 0]), /noise\.jsonl cannot be opened: line 1: that is no JSON$/],
+    ['words.jsonl', 'hello', /words\.jsonl cannot be opened: line 1: invalid JSON$/],
+    ['noise.jsonl', Buffer.from([7, 27, 255, 10, 0]), /noise\.jsonl cannot be opened: line 1: invalid JSON$/],
     ['other.jsonl', '{"type":"other"}\n', /does not begin as a recording/],
     ['newer.jsonl', (lines[0] ?? '').replace(`"format":${feedVersion}`, '"format":9'), /its format is 9, this version reads 1 and 2/],
     ['headless.jsonl', [lines[0], ...lines.slice(3)].join('\n'), /line 2: an event comes before the state/],
     ['stateless.jsonl', `${lines[0]}\n`, /it holds no state/],
     ['empty.jsonl', '', /it is empty/],
     ['empty.jsonl.gz', '', /it is empty/],
-    ['cut.jsonl.gz', packed.subarray(0, packed.length - 20), /cut\.jsonl\.gz cannot be opened: it is cut off after line \d+/],
+    ['cut.jsonl.gz', packed.subarray(0, packed.length - 20), /cut\.jsonl\.gz cannot be opened: it is truncated after line \d+/],
     ['broken.jsonl.gz', Buffer.concat([packed.subarray(0, 30), Buffer.alloc(40, 255)]), /broken\.jsonl\.gz cannot be opened: /],
-    ['plain.jsonl.gz', 'not gzip', /that is no JSON/],
-    ['odd-line.jsonl', [...lines.slice(0, -1), 'null'].join('\n'), /line \d+: that is no line of a recording$/],
-    [
-      'odd-event.jsonl',
-      [...lines.slice(0, -1), '{"type":"@xstate.event","seq":"5"}'].join('\n'),
-      /line \d+: that is no event after the one before$/,
-    ],
+    ['plain.jsonl.gz', 'not gzip', /invalid JSON/],
+    ['odd-line.jsonl', [...lines.slice(0, -1), 'null'].join('\n'), /line \d+: not a recording entry$/],
+    ['odd-event.jsonl', [...lines.slice(0, -1), '{"type":"@xstate.event","seq":"5"}'].join('\n'), /line \d+: the event is out of order$/],
     ['odd-state.jsonl', `${lines[0]}\n{"type":"frame"}`, /line 2: something in it is missing$/],
   ];
   for (const [name, content, says] of cases) {

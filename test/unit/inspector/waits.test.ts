@@ -22,17 +22,17 @@ test('each wait is told with its reason and with what an operator does, what all
     },
   };
   assert.deepEqual(waitsOf(snapshot, nameOf), [
-    'the subscription to Mesos waits for a master (connection refused). Look at a master.',
+    'the Mesos subscription waits for a master (connection refused). Look at a master.',
     'n-0, n-1 wait for Mesos. Look at Mesos.',
-    "the list of etcd's members waits for etcd (authentication is on). Look at etcd.",
-    'the exposure of Jupyter waits for a pause (no module). Look at a pause.',
+    'the etcd membership waits for etcd (authentication is on). Look at etcd.',
+    'the Jupyter route waits for a pause (no module). Look at a pause.',
   ]);
 });
 
 test('of a state in a state the inner one is told, and nothing where nothing is waited for', () => {
   const inner = part({ 'gateway.ending': words('it to end'), 'gateway.ending.fencing': words('Mesos to end it') });
   assert.deepEqual(waitsOf({ children: { gateway: inner } }, nameOf), [
-    'the exposure of Jupyter waits for Mesos to end it. Look at Mesos to end it.',
+    'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',
   ]);
   assert.deepEqual(waitsOf({ getMeta: () => ({}), children: {} }, nameOf), []);
 });

@@ -17,8 +17,8 @@ import { chosenView, loadViews, viewsNow } from './views.ts';
 const connections: Readonly<Record<Connection, { readonly tone: Tone; readonly word: string }>> = {
   connecting: { tone: 'idle', word: 'Connecting' },
   live: { tone: 'good', word: 'Connected' },
-  lost: { tone: 'bad', word: 'Connection lost, trying again' },
-  refused: { tone: 'bad', word: 'Not let in any more' },
+  lost: { tone: 'bad', word: 'Connection lost, reconnecting' },
+  refused: { tone: 'bad', word: 'Access denied' },
   recording: { tone: 'accent', word: 'Recording' },
 };
 
@@ -43,7 +43,7 @@ export function App() {
           document.getElementById('main')?.focus();
         }}
       >
-        To the view
+        Skip to content
       </a>
       <header className="top">
         <div className="brand">
@@ -83,7 +83,7 @@ export function App() {
               switchTheme();
               session.say('');
             }}
-            aria-label={theme() === 'dark' ? 'Light colours' : 'Dark colours'}
+            aria-label={theme() === 'dark' ? 'Light theme' : 'Dark theme'}
             title="Light or dark (T)"
           >
             {theme() === 'dark' ? <Sun /> : <Moon />}
@@ -92,8 +92,8 @@ export function App() {
             type="button"
             className="button icon"
             onClick={() => session.open('help')}
-            aria-label="Help: all keys"
-            title="All keys (?)"
+            aria-label="Help: keyboard shortcuts"
+            title="Keyboard shortcuts (?)"
           >
             <Help />
           </button>
@@ -103,7 +103,7 @@ export function App() {
         {moment.isLive || connection === 'recording' ? (
           <Welcome />
         ) : (
-          <aside className="past-banner" aria-label="The moment that is shown">
+          <aside className="past-banner" aria-label="Selected moment">
             <span>
               All views show <strong>{sayTime(moment.atMs).slice(0, 8)}</strong>, {sayAgo(moment.store.atMs - moment.atMs)}
             </span>
@@ -112,11 +112,11 @@ export function App() {
               className="button"
               aria-pressed={place.pin !== null}
               onClick={() => session.go({ pin: place.pin === null ? moment.seq : null })}
-              title="Others are compared with it (P)"
+              title="Compare other moments with this one (P)"
             >
               {place.pin === null ? 'Pin it to compare' : 'Unpin'}
             </button>
-            <button type="button" className="button" onClick={() => session.travel(null)} title="Live again (L)">
+            <button type="button" className="button" onClick={() => session.travel(null)} title="Go live (L)">
               Back to now
             </button>
           </aside>
@@ -124,9 +124,7 @@ export function App() {
         <div id="main" role="tabpanel" aria-labelledby={`tab-${shown.name}`} tabIndex={-1} className={`view view-${shown.name}`}>
           <Boundary again={[shown.name, connection, place.moment, place.actor].join(' ')}>
             <Suspense
-              fallback={
-                <Empty title="One moment …">This view is there as soon as the program answers. If it stays away, load the page anew.</Empty>
-              }
+              fallback={<Empty title="Loading …">This view loads when the program responds. If it does not, reload the page.</Empty>}
             >
               {moment.position < 0 ? <Waiting connection={connection} /> : <shown.Component moment={moment} place={place} />}
             </Suspense>
@@ -150,17 +148,17 @@ function Waiting({ connection }: { readonly connection: Connection }) {
     <div className="empty">
       <strong>
         {connection === 'refused'
-          ? 'This page is not let in any more'
+          ? 'Access to this page has expired'
           : connection === 'lost'
-            ? 'The program does not answer'
-            : 'Waiting for the first word'}
+            ? 'The program is not responding'
+            : 'Waiting for data'}
       </strong>
       <p>
         {connection === 'refused'
-          ? `Open the address anew that ${printer} prints.`
+          ? `Open the URL that ${printer} prints.`
           : connection === 'lost'
-            ? `This page tries again by itself. If that does not help, open the address that ${printer} prints.`
-            : 'The page is connected as soon as the program answers.'}
+            ? `Reconnecting. If this persists, open the URL that ${printer} prints.`
+            : 'The page connects when the program responds.'}
       </p>
     </div>
   );

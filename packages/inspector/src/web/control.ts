@@ -54,10 +54,10 @@ export function answered(message: ControlMessage): void {
       asked = { ...asked, confirm: { confirmation: message.confirmation, sentence: message.sentence } };
       break;
     case 'control.sent':
-      asked = { ...asked, confirm: null, outcome: 'It was sent; the story has it.' };
+      asked = { ...asked, confirm: null, outcome: 'Event sent and logged.' };
       break;
     case 'control.refused':
-      asked = { ...asked, confirm: null, outcome: `It was refused: ${message.why}` };
+      asked = { ...asked, confirm: null, outcome: `Event rejected: ${message.why}` };
       break;
   }
   session.open('control');

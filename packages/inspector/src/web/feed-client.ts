@@ -166,9 +166,9 @@ async function readPast(): Promise<void> {
     session.begin(store);
     const { moment } = session.place;
     if (moment !== null && moment < (store.entries.at(store.entries.first)?.seq ?? 0))
-      session.say('That moment is not kept any more. Shown is the oldest that is.');
+      session.say('That moment is no longer retained. Showing the oldest one.');
   } catch (error) {
-    session.say(`The past could not be read: ${error instanceof Error ? error.message : String(error)}. From here on all is kept.`);
+    session.say(`Cannot load the history: ${error instanceof Error ? error.message : String(error)}. New events are still recorded.`);
   } finally {
     waiting = null;
     readAtMs = performance.now();

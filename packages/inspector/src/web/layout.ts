@@ -17,7 +17,7 @@ const engineFile = later(async () => {
 });
 
 async function startEngine(): Promise<LayoutEngine> {
-  if (!(await engineFile()).ok) throw new Error('The program has no layout engine for this page any more: open the page anew.');
+  if (!(await engineFile()).ok) throw new Error('Cannot load the layout engine. Reload the page.');
   return new ELK({ workerFactory: () => new Worker(workerAddress) });
 }
 

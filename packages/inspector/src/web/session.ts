@@ -100,9 +100,9 @@ export class Session {
     this.go(here);
     // A link without a run is of an earlier version.
     const isOfAnother = this.hello !== null && run !== null && run !== this.hello.run;
-    if (isOfAnother && moment !== null) this.say('That moment is of another run, which is not shown here. Shown is now.');
-    else if (isOfAnother && pin !== null) this.say('The pinned moment is of another run, with which this one is not compared.');
-    else if (isAhead) this.say('This run has not come as far as that moment. Shown is now.');
+    if (isOfAnother && moment !== null) this.say('That moment belongs to another run. Showing the live view.');
+    else if (isOfAnother && pin !== null) this.say('The pinned moment belongs to another run and cannot be compared.');
+    else if (isAhead) this.say('This run has not reached that moment. Showing the live view.');
   }
 
   /** Another store: of another run, or of this one with its past. The chosen moment stays. */

@@ -18,7 +18,7 @@ const own: readonly View[] = [
   { name: 'chart', title: 'Statechart', isFor: () => true, Component: lazy(chart) },
   { name: 'sequence', title: 'Sequence', isFor: () => true, Component: lazy(sequence) },
   // Most programs never emit a sentence.
-  { name: 'story', title: 'Story', isFor: (_hello, store) => store.hasStory, Component: StoryView },
+  { name: 'story', title: 'Event log', isFor: (_hello, store) => store.hasStory, Component: StoryView },
 ];
 
 /** Those that can have something to show of this program. */

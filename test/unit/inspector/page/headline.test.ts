@@ -38,25 +38,26 @@ const whole: ClusterFacts = {
   masters: { state: 'connected.subscribed.hearing', addresses: [], leading: null },
   daemons: [],
   waitingFor: [],
+  blockers: [],
 };
 const silent = { role: 'follower', memberId: null, raftTerm: null, healthy: false, lag: null } as const;
 
 test('a whole cluster is called whole, with the container that serves it', () => {
   assert.deepEqual(headlineOf(whole, true), {
     tone: 'good',
-    title: 'All is whole',
+    title: 'Healthy',
     why: '3 containers, all members of etcd; n-0 leads and serves Jupyter.',
   });
 });
 
 test('all is not told whole while a member is silent, the storage is away, or no master is heard', () => {
   for (const [facts, said, wanted] of [
-    [{ ...whole, containers: { ...whole.containers, 1: container(1, { etcd: silent }) } }, 'etcd in n-1 does not answer', 'busy'],
-    [{ ...whole, storage: 'unavailable' }, 'The shared storage is away', 'bad'],
-    [{ ...whole, masters: { ...whole.masters, state: 'connected.subscribed.heartbeatMissed' } }, 'No Mesos master is heard', 'busy'],
+    [{ ...whole, containers: { ...whole.containers, 1: container(1, { etcd: silent }) } }, 'etcd in n-1 is unresponsive', 'busy'],
+    [{ ...whole, storage: 'unavailable' }, 'The shared storage is unavailable', 'bad'],
+    [{ ...whole, masters: { ...whole.masters, state: 'connected.subscribed.heartbeatMissed' } }, 'The Mesos master is unreachable', 'busy'],
     [
       { ...whole, masters: { ...whole.masters, state: 'searching' }, storage: 'unavailable' },
-      'The shared storage is away · No Mesos master is heard',
+      'The shared storage is unavailable · The Mesos master is unreachable',
       'bad',
     ],
   ] as const) {
@@ -65,16 +66,16 @@ test('all is not told whole while a member is silent, the storage is away, or no
     assert.equal(tone, wanted);
     assert.match(why, /n-0 leads and serves Jupyter\. \w/);
   }
-  assert.deepEqual(standingOf(container(1, { etcd: silent })), { tone: 'busy', word: 'Follower, does not answer' });
+  assert.deepEqual(standingOf(container(1, { etcd: silent })), { tone: 'busy', word: 'Follower, unresponsive' });
 });
 
 test('all is not told whole while clients outside get no answer, whatever the daemon knows', () => {
   const gateway = { address: '10.0.0.1:8888', answers: true, sinceMs: 0, why: '' };
-  assert.equal(headlineOf({ ...whole, gateways: [gateway] }, true).title, 'All is whole');
+  assert.equal(headlineOf({ ...whole, gateways: [gateway] }, true).title, 'Healthy');
   const silent = { ...whole, gateways: [gateway, { ...gateway, address: '10.0.0.2:8888', answers: false, why: 'connection refused' }] };
   assert.deepEqual(headlineOf(silent, true), {
     tone: 'bad',
-    title: 'Clients outside get no answer',
+    title: 'Jupyter is unreachable',
     why: '10.0.0.2:8888: connection refused.',
   });
   assert.equal(headlineOf({ ...silent, whole: false }, true).tone, 'bad');
@@ -89,7 +90,7 @@ test('while it settles it says what it is at', () => {
   };
   assert.deepEqual(headlineOf({ ...settling, containers: { ...whole.containers, 1: container(1, { etcd: silent }) } }, true), {
     tone: 'busy',
-    title: 'etcd in n-1 does not answer',
+    title: 'etcd in n-1 is unresponsive',
     why: "waiting for etcd's member list to match the running containers · waiting for the containers to take the new hosts table",
   });
 });
@@ -99,15 +100,15 @@ test('nothing is said twice', () => {
     ...whole,
     whole: false,
     state: 'serving.membership.whole',
-    waitingFor: ['etcd in n-1 does not answer, or follows no leader'],
+    waitingFor: ['etcd in n-1 is unresponsive or has no leader'],
     containers: { ...whole.containers, 1: container(1, { etcd: silent }) },
   };
   assert.deepEqual(headlineOf(settling, true), {
     tone: 'busy',
-    title: 'etcd in n-1 does not answer',
-    why: 'The others carry on meanwhile; it is replaced where it does not come back.',
+    title: 'etcd in n-1 is unresponsive',
+    why: 'The other members keep serving. It is replaced unless it recovers.',
   });
-  assert.equal(headlineOf({ ...settling, containers: whole.containers, waitingFor: [] }, true).title, 'Settling');
+  assert.equal(headlineOf({ ...settling, containers: whole.containers, waitingFor: [] }, true).title, 'Converging');
 });
 
 test('the container that served Jupyter when the leader was lost from sight is no follower', () => {
@@ -125,6 +126,6 @@ test('what is lost is told with what it waits for; without a daemon nothing is t
     title: '2 of 3 containers are members',
     why: 'n-1: lost, being replaced, waiting for the infra etcd to delete the record of the container that ended',
   });
-  assert.equal(headlineOf(whole, false).title, 'No daemon is in charge');
-  assert.equal(headlineOf({ ...whole, containers: {} }, false).title, 'This daemon is not in charge');
+  assert.equal(headlineOf(whole, false).title, 'No daemon is active');
+  assert.equal(headlineOf({ ...whole, containers: {} }, false).title, 'This daemon is not active');
 });

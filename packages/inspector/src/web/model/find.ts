@@ -34,7 +34,7 @@ export function find(store: Store, text: string): readonly Found[] {
   const untilMs = endOfClock(text.trim(), store.atMs);
   const then =
     untilMs === null || (entries.at(entries.first)?.atMs ?? Infinity) > untilMs ? undefined : entries.at(store.positionAt(untilMs));
-  if (then !== undefined) found.push({ kind: 'Time', text: sayTime(then.atMs), note: 'all views as they were then', moment: then.seq });
+  if (then !== undefined) found.push({ kind: 'Time', text: sayTime(then.atMs), note: 'jump to this time', moment: then.seq });
   const position = store.last;
   const actors = [...store.tracks.values()].filter(standsAlone).toReversed();
   for (const { id, name, gone, states } of actors) {

@@ -20,7 +20,7 @@ export function Compared({ moment, valueAt }: { readonly moment: Moment; readonl
           unpin
         </button>
       </h2>
-      {isForgotten && <p className="quiet">The pinned moment is not kept any more: this is the oldest that is.</p>}
+      {isForgotten && <p className="quiet">The pinned moment is no longer retained. Using the oldest one.</p>}
       <Differences before={valueAt(pinned)} after={valueAt(position)} />
     </section>
   );

@@ -16,9 +16,9 @@ export function ControlDialog() {
       {outcome === null &&
         question === null &&
         (events === null ? (
-          <p>Asking what may be sent …</p>
+          <p>Loading events …</p>
         ) : events.length === 0 ? (
-          <p>Nothing may be sent to it in its present state.</p>
+          <p>The current state accepts no events.</p>
         ) : (
           <div className="choices" role="radiogroup" aria-label="Events">
             {events.map((type) => (
@@ -35,7 +35,7 @@ export function ControlDialog() {
         </button>
         {outcome === null && question === null && (
           <button type="button" className="button primary" disabled={chosen === ''} onClick={() => askToSend(actor, { type: chosen })}>
-            Go on
+            Continue
           </button>
         )}
         {outcome === null && question !== null && (

@@ -24,7 +24,7 @@ export function Dialogs() {
 
 function HelpDialog() {
   return (
-    <Modal title="Keys">
+    <Modal title="Keyboard shortcuts">
       <dl className="keys">
         {keyTable().map(({ keys, shown, does }) => (
           <div key={does}>
@@ -63,9 +63,9 @@ function ExportDialog() {
         <label>
           <input type="radio" name="what" checked={what === 'ring'} onChange={() => setWhat('ring')} />
           <span>
-            <strong>Everything that is kept</strong>
+            <strong>Full history</strong>
             <br />
-            <span className="quiet">{moment.store.entries.size.toLocaleString('en')} events, with all that led to them</span>
+            <span className="quiet">{moment.store.entries.size.toLocaleString('en')} events and their initial state</span>
           </span>
         </label>
         <label>
@@ -73,7 +73,7 @@ function ExportDialog() {
           <span>
             <strong>This moment</strong>
             <br />
-            <span className="quiet">{sayTime(moment.atMs)}: how every actor stood, without the way there</span>
+            <span className="quiet">{sayTime(moment.atMs)}: the state of every actor, without history</span>
           </span>
         </label>
       </div>

@@ -26,7 +26,7 @@ export function Differences({
   readonly most?: number;
 }) {
   const changes = changesBetween(before ?? {}, after ?? {}, asItIs);
-  if (changes.length === 0) return <p className="quiet">Nothing is other than before.</p>;
+  if (changes.length === 0) return <p className="quiet">No differences.</p>;
   return (
     <dl className="differences">
       {changes.slice(0, most).map(([path, value]) => (

@@ -33,11 +33,11 @@ export function EventDetail({ moment }: { readonly moment: Moment }) {
       )}
       {came !== null && (
         <div className="side-block">
-          <h2>What came of it</h2>
+          <h2>Result</h2>
           {came.taken === undefined ? (
             <p className="quiet">{came.changes.length === 0 ? 'Nothing changed.' : 'Its state changed.'}</p>
           ) : came.taken.length === 0 ? (
-            <p className="quiet">Nothing: no transition of its state takes it.</p>
+            <p className="quiet">Ignored: no transition matches.</p>
           ) : (
             <ul className="detail-list">
               {came.taken.map(({ source, event, index, guard, targets }, place) => (
@@ -60,13 +60,13 @@ export function EventDetail({ moment }: { readonly moment: Moment }) {
       )}
       {changed !== null && (
         <div className="side-block">
-          <h2>What it changed</h2>
+          <h2>Changes</h2>
           <Differences {...changed} />
         </div>
       )}
       {payload !== undefined && (
         <div className="side-block">
-          <h2>What it said</h2>
+          <h2>Payload</h2>
           <Tree value={payload} />
         </div>
       )}

@@ -41,7 +41,7 @@ export function SearchDialog() {
         }}
         onKeyDown={onKeyDown}
       />
-      <div id="found" className="found" role="listbox" aria-label="What was found">
+      <div id="found" className="found" role="listbox" aria-label="Results">
         {found.map((one, index) => (
           // The keys are those of the field above.
           // oxlint-disable-next-line jsx-a11y/click-events-have-key-events
@@ -59,7 +59,7 @@ export function SearchDialog() {
           </div>
         ))}
       </div>
-      {text.trim() !== '' && found.length === 0 && <p role="status">Nothing that is kept has these words.</p>}
+      {text.trim() !== '' && found.length === 0 && <p role="status">No results.</p>}
     </Modal>
   );
 }

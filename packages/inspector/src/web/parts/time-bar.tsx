@@ -38,8 +38,8 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
           type="button"
           className="button icon"
           onClick={() => session.travel(store.entries.at(store.entries.first)?.seq ?? null)}
-          aria-label="The oldest moment"
-          title="The oldest moment (Home)"
+          aria-label="Oldest event"
+          title="Oldest event (Home)"
         >
           <First />
         </button>
@@ -47,8 +47,8 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
           type="button"
           className="button icon"
           onClick={() => session.step(-1)}
-          aria-label="One event back"
-          title="One event back (←)"
+          aria-label="Previous event"
+          title="Previous event (←)"
         >
           <Back />
         </button>
@@ -57,8 +57,8 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
           className="button icon"
           onClick={() => session.step(1)}
           disabled={moment.isLive}
-          aria-label="One event on"
-          title="One event on (→)"
+          aria-label="Next event"
+          title="Next event (→)"
         >
           <Forth />
         </button>
@@ -67,14 +67,14 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
           className="button live"
           aria-pressed={moment.isLive}
           onClick={() => session.travel(moment.isLive ? moment.seq : null)}
-          title={moment.isLive ? 'Stop at this moment (Space)' : 'Live again (L)'}
+          title={moment.isLive ? 'Pause (Space)' : 'Go live (L)'}
         >
           {session.connection === 'recording' ? 'End' : 'Live'}
         </button>
         {span !== null && (
-          <button type="button" className="button" onClick={() => session.go({ span: null })} title="Out of the zoom (double click)">
+          <button type="button" className="button" onClick={() => session.go({ span: null })} title="Reset zoom (double click)">
             <span>
-              All<span className="wide"> of it</span>
+              All<span className="wide"> time</span>
             </span>
           </button>
         )}
@@ -93,8 +93,8 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
                   ? `${sayDuration(span[1] - span[0])} from ${sayTime(span[0])}`
                   : sayEntry(entry, store) + sayAgain(entry, store)
                 : copied
-                  ? 'The link is copied.'
-                  : 'It could not be copied: the link is what the address bar shows.'}
+                  ? 'Link copied.'
+                  : 'Cannot copy the link. Use the address bar.'}
             </span>
             <button
               type="button"
@@ -113,7 +113,7 @@ export const TimeBar = memo(function TimeBar({ moment }: { readonly moment: Mome
         <span>
           {moment.isLive ? (
             session.readingPast ? (
-              'reading the past …'
+              'loading history …'
             ) : (
               sayCount(store.entries.size, 'event')
             )
@@ -148,22 +148,22 @@ export function sayEntry(entry: Entry | undefined, store: Store): string {
     case undefined:
       return 'nothing';
     case 'gap':
-      return entry.count === 0 ? 'here the ring begins' : `${entry.count} events are missing here`;
+      return entry.count === 0 ? 'start of the history' : `${entry.count} events are missing here`;
     case '@xstate.actor':
-      return `${nameOf(entry.sessionId)} begins`;
+      return `${nameOf(entry.sessionId)} started`;
     case '@xstate.event':
       return `${nameOf(entry.sourceId)} → ${nameOf(entry.sessionId)}: ${sayEventType(entry.event.type)}`;
     case '@xstate.snapshot':
       return entry.eventType === ''
-        ? `${nameOf(entry.sessionId)} has ended`
-        : `${nameOf(entry.sessionId)} has dealt with ${sayEventType(entry.eventType)}`;
+        ? `${nameOf(entry.sessionId)} stopped`
+        : `${nameOf(entry.sessionId)} processed ${sayEventType(entry.eventType)}`;
     case '@inspector.decision':
     case '@inspector.control':
       return sayings.saySentence(store, entry);
     case '@inspector.program':
-      return `${entry.program.label} is watched`;
+      return `${entry.program.label} connected`;
     case '@inspector.left':
-      return entry.why === undefined ? 'a program has left' : `a program was let go: ${entry.why}`;
+      return entry.why === undefined ? 'a program disconnected' : `a program was disconnected: ${entry.why}`;
     case '@inspector.facts':
       return 'its facts changed';
   }
@@ -220,7 +220,7 @@ const Filters = memo(function Filters({ names, filter }: { readonly names: reado
       />
       {(filter.failures || filter.about !== null || filter.kind !== null) && (
         <button type="button" className="button plain" onClick={() => session.filter({ ...noFilter, inner: filter.inner })}>
-          All again
+          Clear filters
         </button>
       )}
     </fieldset>

@@ -237,10 +237,10 @@ export function ChartCanvas({ chart, machine, name, active, taken, isOverview, c
           onKeyDown={lookFor}
         />
         {search.trim() !== '' && <span className="pill">{found.length === 0 ? 'none' : `${found.length} found`}</span>}
-        <button type="button" className="button icon" onClick={() => zoom(0.8)} aria-label="Smaller" title="Smaller (-)">
+        <button type="button" className="button icon" onClick={() => zoom(0.8)} aria-label="Zoom out" title="Smaller (-)">
           −
         </button>
-        <button type="button" className="button icon" onClick={() => zoom(1.25)} aria-label="Larger" title="Larger (+)">
+        <button type="button" className="button icon" onClick={() => zoom(1.25)} aria-label="Zoom in" title="Larger (+)">
           +
         </button>
         <button
@@ -248,15 +248,15 @@ export function ChartCanvas({ chart, machine, name, active, taken, isOverview, c
           className="button"
           aria-pressed={!isOverview}
           onClick={onDetails}
-          title="With guards, actions and what is invoked, or the names of states alone"
+          title="Show guards, actions and invoked actors"
         >
           Details
         </button>
-        <button type="button" className="button" onClick={() => fit()} title="The whole statechart (0)">
+        <button type="button" className="button" onClick={() => fit()} title="Fit the statechart (0)">
           Fit
         </button>
-        <button type="button" className="button" onClick={() => zoomToActive(chart, active, fit)} title="To the active states">
-          To the active
+        <button type="button" className="button" onClick={() => zoomToActive(chart, active, fit)} title="Scroll to the active states">
+          Show active
         </button>
       </div>
       <svg

@@ -61,8 +61,8 @@ export function ChartSide({
           {condition === null ? '' : `${condition}, `}
           {definition?.machineId ?? actor.src ?? 'effect'}
         </p>
-        {condition === 'left' && <p className="quiet">Its program has left; this is how it stood.</p>}
-        {condition === 'not started' && <p className="quiet">It was made and never started, as React’s StrictMode does with one of two.</p>}
+        {condition === 'left' && <p className="quiet">The program disconnected. This is its last state.</p>}
+        {condition === 'not started' && <p className="quiet">Created but never started, as happens under React’s StrictMode.</p>}
         <ul className="now-list">
           {leafPaths(snapshot.value).map((path) => {
             const since = sinceOf(path);
@@ -83,11 +83,11 @@ export function ChartSide({
       <Compared moment={moment} valueAt={(place) => comparable(store.stateAt(actor.sessionId, place))} />
       {last !== null && (
         <div className="side-block">
-          <h2>What happened last</h2>
+          <h2>Last transition</h2>
           <p>
             {lastEvent === undefined ? (
               <>
-                <code>{sayEventType(last.eventType)}</code> <span className="quiet">before all that is kept</span>
+                <code>{sayEventType(last.eventType)}</code> <span className="quiet">before the retained history</span>
               </>
             ) : (
               <>
@@ -123,7 +123,7 @@ export function ChartSide({
       )}
       {next.length > 0 && (
         <div className="side-block">
-          <h2>What could happen next</h2>
+          <h2>Possible transitions</h2>
           <ul className="next-list">
             {next.slice(0, mostPossible).map((possible) => (
               <Next
@@ -138,7 +138,7 @@ export function ChartSide({
       )}
       {effects.length > 0 && (
         <div className="side-block">
-          <h2>What it has under way</h2>
+          <h2>Running actors</h2>
           <ul className="detail-list">
             {effects.slice(0, mostPossible).map(({ id, name }) => {
               const effect = store.stateAt(id, position);
@@ -154,19 +154,19 @@ export function ChartSide({
       )}
       {snapshot.context !== undefined && (
         <div className="side-block">
-          <h2>What it knows</h2>
+          <h2>Context</h2>
           <Json value={snapshot.context} />
         </div>
       )}
       {snapshot.output !== undefined && (
         <div className="side-block">
-          <h2>Its output</h2>
+          <h2>Output</h2>
           <Json value={snapshot.output} />
         </div>
       )}
       {snapshot.error !== undefined && (
         <div className="side-block">
-          <h2>Its error</h2>
+          <h2>Error</h2>
           <Json value={snapshot.error} />
         </div>
       )}
@@ -176,9 +176,9 @@ export function ChartSide({
 
 /** Of an event that no transition was taken for. */
 function sayNothingTaken(eventType: string, hasThrown: boolean): string {
-  if (hasThrown) return 'The machine threw an error at it, and has ended.';
-  if (eventType === 'xstate.init') return 'The machine began, in its initial state.';
-  return 'It was ignored: no transition of its state takes it.';
+  if (hasThrown) return 'The machine threw an error and stopped.';
+  if (eventType === 'xstate.init') return 'The machine started in its initial state.';
+  return 'Ignored: no transition matches.';
 }
 
 function comparable(state: ActorState | undefined): JsonValue | undefined {
@@ -193,7 +193,7 @@ function Beside({ event }: { readonly event: FeedEvent | undefined }) {
     <>
       {asked.map(({ guard, said }, place) => (
         <p key={`${guard}${place}`} className="quiet">
-          <code>{guard}</code> said {said ? 'yes' : 'no'}
+          <code>{guard}</code> returned {said ? 'yes' : 'no'}
         </p>
       ))}
       {emitted.map((one, place) => (
@@ -224,7 +224,7 @@ function Next({ possible: { transition, timer, isReckoned, state }, atMs }: { re
         {targets.length === 0 ? stays : `→ ${targets.map(shorten).join(', ')}`} <span className="next-guard">from {shorten(state.id)}</span>
       </div>
       {guard !== undefined && <div className="next-guard">only if {guard}</div>}
-      {timer !== null && <progress max={timer.delayMs} value={timer.delayMs - leftMs} aria-label="Part of the delay that has passed" />}
+      {timer !== null && <progress max={timer.delayMs} value={timer.delayMs - leftMs} aria-label="Elapsed part of the delay" />}
     </li>
   );
 }

@@ -55,7 +55,7 @@ const SequenceView = memo(function SequenceView({ moment, place }: { readonly mo
       <header className="view-head">
         <h2>Sequence</h2>
         <span className="quiet">
-          {sayCount(rows.length, 'row')}, idle time folded, what goes round counted{filter.inner ? '' : ', without what was ignored'}
+          {sayCount(rows.length, 'row')}, idle time and repetitions collapsed{filter.inner ? '' : ', ignored events hidden'}
         </span>
         <span className="grow" />
         <button
@@ -63,14 +63,14 @@ const SequenceView = memo(function SequenceView({ moment, place }: { readonly mo
           className="button"
           aria-pressed={filter.inner}
           onClick={() => session.filter({ inner: !filter.inner })}
-          title="Also starts, timers, what effects tell their own machine, and what was ignored"
+          title="Include starts, timers, results of effects and ignored events"
         >
-          Inner messages
+          Internal messages
         </button>
       </header>
       <div className="sequence-body">
         {rows.length === 0 ? (
-          <Empty title="No message">The filters let no message through, as far back as events are kept.</Empty>
+          <Empty title="No message">No messages match the filters.</Empty>
         ) : (
           <section className="sequence" ref={scroller} tabIndex={-1} aria-label="Messages, oldest first">
             <div className="sequence-heads" style={{ width: fullWidth }}>
@@ -95,7 +95,7 @@ const SequenceView = memo(function SequenceView({ moment, place }: { readonly mo
                 height={(sight.last - sight.first) * rowHeight}
                 style={{ top }}
                 role="list"
-                aria-label="Messages in sight"
+                aria-label="Visible messages"
               >
                 {shown.map((name) => (
                   <line key={name} className="lifeline" x1={x(name)} x2={x(name)} y1={0} y2={(sight.last - sight.first) * rowHeight} />
@@ -155,7 +155,7 @@ function RowOf({ row, store, y, x, width, seen, seq, isCurrent, isLater }: RowPr
   if (row.kind === 'idle' || row.kind === 'gap') {
     const text =
       row.kind === 'idle'
-        ? `${sayDuration(row.forMs)} idle${row.isBusy ? ', but for what goes round' : ''}`
+        ? `${sayDuration(row.forMs)} idle${row.isBusy ? ', except for polling' : ''}`
         : `${sayCount(row.count, 'event')} left out`;
     return (
       <g className={className} role="listitem" aria-label={text}>

@@ -33,22 +33,20 @@ export const StoryView = memo(function StoryView({ moment, place }: { readonly m
   return (
     <div className="story-view">
       <header className="view-head">
-        <h2>Story</h2>
+        <h2>Event log</h2>
         <span className="quiet">{sayCount(lines.length, 'decision')}</span>
         <span className="grow" />
         <input
           className="field search"
           type="search"
           placeholder="Search"
-          aria-label="Search in the story"
+          aria-label="Search the event log"
           value={search}
           onChange={({ target }) => setSearch(target.value)}
         />
       </header>
       {lines.length === 0 ? (
-        <Empty title="Nothing to tell">
-          {length === 0 ? 'No decision has been made as far back as is kept.' : 'No decision is as the filters and the search want it.'}
-        </Empty>
+        <Empty title="No entries">{length === 0 ? 'Nothing has been logged yet.' : 'No entries match the filters and the search.'}</Empty>
       ) : (
         // eslint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reached by keyboard
         <section className="scroller" ref={scroller} tabIndex={0} aria-label="Decisions, oldest first">
