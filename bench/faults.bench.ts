@@ -21,7 +21,7 @@ export default function measure(): Promise<readonly Row[]> {
         const failed = chaos.rounds.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
         return {
           what: fault,
-          measured: `silent ${silent}, whole after ${whole}, ${failed} failed requests`,
+          measured: `downtime ${silent}, healthy after ${whole}, ${failed} failed requests`,
           cells: [`\`${fault}\``, silent, whole, String(failed)],
         };
       }),

@@ -43,9 +43,9 @@ export function electionTimes({
 
 function timeoutFor(stallMs: number | undefined): { readonly ms: number; readonly because: string } {
   if (stallMs === undefined) return { ms: unmeasuredMs, because: 'stall-ms is not known' };
-  const because = `processes are held up for ${stallMs} ms at a time`;
+  const because = `processes stall for up to ${stallMs} ms`;
   const ms = stallMs * stallsInTimeout;
-  if (ms < shortestMs) return { ms: shortestMs, because: `${because}, and less is not worth an election too many` };
-  if (ms > longestMs) return { ms: longestMs, because: `${because}, and with more a dead leader would be missed for too long` };
+  if (ms < shortestMs) return { ms: shortestMs, because: `${because}; raised to the minimum, to avoid spurious elections` };
+  if (ms > longestMs) return { ms: longestMs, because: `${because}; capped at the maximum, to keep failover fast` };
   return { ms, because };
 }

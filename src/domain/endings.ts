@@ -1,7 +1,7 @@
 /** How the first program of a container ended, by its exit status: what the node image's own say (`/usr/lib/regent/init`), and signals. */
 const endings: Readonly<Record<string, string>> = {
-  70: 'its etcd had ended',
-  71: 'its supervisor had ended',
+  70: 'its etcd exited',
+  71: 'its supervisor exited',
   137: 'it was killed',
 };
 

@@ -21,12 +21,12 @@ export function lastWords(log: string, death: Death | null): string {
   const all = log.split('\n').map((line) => line.trim());
   const lines = all.slice(all.lastIndexOf(beginning) + 1).filter((line) => line !== '');
   const told = lines.findLast((line) => tellsWhy.test(line) && !line.startsWith('Traceback'));
-  return (told ?? endOf(death) ?? lines.at(-1) ?? 'it said nothing').slice(0, longestLine);
+  return (told ?? endOf(death) ?? lines.at(-1) ?? 'its log is empty').slice(0, longestLine);
 }
 
 function endOf(death: Death | null): string | null {
   if (death === null) return null;
-  if (death.signal === 9) return 'signal 9 ended it, as the kernel does where memory is short';
-  if (death.signal !== null) return `signal ${death.signal} ended it`;
-  return death.exitCode === null || death.exitCode === 0 ? null : `it ended with exit status ${death.exitCode}`;
+  if (death.signal === 9) return 'killed by signal 9, possibly out of memory';
+  if (death.signal !== null) return `killed by signal ${death.signal}`;
+  return death.exitCode === null || death.exitCode === 0 ? null : `exited with status ${death.exitCode}`;
 }

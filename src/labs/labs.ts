@@ -39,7 +39,7 @@ export const protocols: readonly Protocol[] = [
     mutants: anyGhost(raftMutants),
     instances: [
       {
-        says: 'three nodes that go on while no term is above 1, with at most one entry in a log',
+        says: 'three nodes, terms up to 1, at most one entry per log',
         instance: raftInstance({}, { terms: 1, entries: 1 }) as Instance,
       },
     ],
@@ -65,7 +65,7 @@ export const protocols: readonly Protocol[] = [
     mutants: anyGhost(exposureMutants),
     instances: [
       {
-        says: 'one daemon, a gateway whose questions may be late or lost, up to epoch 3',
+        says: 'one daemon, a gateway whose requests may be delayed or lost, up to epoch 3',
         instance: gatewayInstance({}, { epochs: 3, lost: 1, leases: 1 }) as Instance,
       },
       {
@@ -73,7 +73,7 @@ export const protocols: readonly Protocol[] = [
         instance: gatewayInstance({}, { epochs: 2, lost: 0, kills: 1, leases: 2 }) as Instance,
       },
       {
-        says: 'two daemons that crash, are deposed and ask in vain, a gateway, up to epoch 3',
+        says: 'two daemons that may crash, be deposed or time out, a gateway, up to epoch 3',
         instance: daemonsInstance({}, { epochs: 3, lost: 1, leases: 1 }) as Instance,
       },
     ],

@@ -36,7 +36,7 @@ test('the election is played by the button, a leader is crashed and a message lo
     await page.getByRole('button', { name: 'drop appendEntries C → A (term 1, heartbeat, after 0@0)' }).click();
     await page.getByRole('button', { name: 'C: crash' }).click();
     await page
-      .getByText(/C crashes: what was not on its disk is lost/)
+      .getByText(/C crashes and loses its volatile state/)
       .first()
       .waitFor();
     // The scenario was left: no step of it is offered any more.

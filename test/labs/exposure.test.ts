@@ -29,12 +29,12 @@ test('Jupyter moves by closing, letting go and ending, starting and opening, in 
     'opening',
     'open, looking',
   ]);
-  assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'lets nothing through', 'lets nothing through', 'serves b']);
+  assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'not forwarding', 'not forwarding', 'serves b']);
 });
 
 test('a gateway that is cut off lets nothing through while its lease still lives, and the daemon waits for the end of that lease', () => {
   const frames = framesOf('silent-gateway');
-  assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'lets nothing through', 'lets nothing through']);
+  assert.deepEqual(column(frames, 'gateway', 'what').slice(3), ['serves a', 'not forwarding', 'not forwarding']);
   assert.deepEqual(column(frames, 'daemon', 'what').slice(3), [
     'gateways: lettingGo, Jupyter: stopping',
     'gateways: lettingGo, Jupyter: stopping',
@@ -46,7 +46,7 @@ test('a daemon goes on from the epoch that the one before it has closed', () => 
   const frames = framesOf('takeover');
   assert.deepEqual(column(frames, 'infra etcd', 'epoch'), ['1: a', '1: a', '2: closed', '2: closed', '3: b']);
   const said = frames.at(-1)?.moves.flatMap(({ sentences }) => sentences) ?? [];
-  assert.ok(said.indexOf('daemon 2 has ended Jupyter on a.') < said.indexOf('daemon 2 has started Jupyter on b.'));
+  assert.ok(said.indexOf('daemon 2 has stopped Jupyter on a.') < said.indexOf('daemon 2 has started Jupyter on b.'));
 });
 
 test('a write that was given up is refused once what stands was read', () => {

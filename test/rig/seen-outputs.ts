@@ -36,7 +36,7 @@ export function outputOf(commands: string, name: string): string {
 /** A line without what differs from one run to the next: numbers, and which of several parts it was. */
 export function formOf(line: string): string {
   return line
-    .replaceAll(/ \(last: .*?\)(?=, )|, \d+ unasked elections?/g, '')
+    .replaceAll(/ \(last: .*?\)(?=, )|, \d+ unexpected elections?/g, '')
     .replaceAll(/\b(follows|leads)\b/g, 'is there')
     .replaceAll(/(-?\d+)+(\.\d+)?/g, '');
 }

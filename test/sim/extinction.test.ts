@@ -73,7 +73,7 @@ test('while an old member may live, no cluster is formed, and the member is name
     assert.deepEqual(world.violations, [], storyOf(world));
     assert.deepEqual(world.eventsOf('etcd.all_members_lost'), [], `seed ${seed}`);
     assert.ok(
-      world.eventsOf('quorum.lost').some(({ fields }) => fields.members.includes(first.taskId)),
+      world.eventsOf('quorum.force_failed').some(({ fields }) => fields.reason.includes(first.taskId)),
       `seed ${seed}\n${storyOf(world)}`,
     );
     world.kill(first.taskId);

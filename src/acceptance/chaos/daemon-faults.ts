@@ -16,7 +16,7 @@ const runs = ({ parts }: World, pid: number): boolean => parts.list().some((part
 async function daemonInCharge(world: World): Promise<{ readonly pid: number; readonly frameworkId: string | null }> {
   const { name } = world;
   const daemon = await nextAnswer(world);
-  if (daemon === null) throw new RegentError('REGENT_CHAOS', 'no daemon answers', { next: `Look at ${hint('logs daemon', name)}.` });
+  if (daemon === null) throw new RegentError('REGENT_CHAOS', 'no daemon responds', { next: `Check ${hint('logs daemon', name)}.` });
   return daemon;
 }
 
@@ -29,14 +29,14 @@ async function nextAnswer({ parts }: World): ReturnType<World['parts']['daemon']
 
 function succession(world: World, former: { readonly pid: number; readonly frameworkId: string | null }): NonNullable<Done['successor']> {
   return {
-    what: 'daemon in charge',
+    what: 'active daemon',
     async isThere() {
       const daemon = await world.parts.daemon();
       return daemon !== null && daemon.pid !== former.pid && isSubscribed(daemon.state);
     },
     async aftermath() {
       const frameworkId = (await nextAnswer(world))?.frameworkId ?? null;
-      return frameworkId === former.frameworkId ? [] : [`F8: the framework is ${frameworkId}, and was ${former.frameworkId}`];
+      return frameworkId === former.frameworkId ? [] : [`F8: the framework changed from ${former.frameworkId} to ${frameworkId}`];
     },
   };
 }
@@ -48,7 +48,7 @@ export const daemonFaults = {
       const victim = await daemonInCharge(world);
       world.parts.signal(victim.pid, 'SIGKILL');
       return {
-        did: `SIGKILL to the daemon in charge, process ${victim.pid}`,
+        did: `SIGKILL to the active daemon, process ${victim.pid}`,
         deed: { kind: 'partFailed', title: 'F8', part: 'the daemon' },
         hasTakenHold: () => Promise.resolve(!runs(world, victim.pid)),
         successor: succession(world, victim),
@@ -60,13 +60,13 @@ export const daemonFaults = {
     async inject({ world }) {
       const victim = await daemonInCharge(world);
       if (world.parts.list().filter(({ role, pid }) => role.startsWith('daemon') && pid !== null).length < 2)
-        throw new RegentError('REGENT_CHAOS', 'no other daemon stands by, so nothing would go on for the frozen one', {
+        throw new RegentError('REGENT_CHAOS', 'this fault needs a standby daemon', {
           next: `Run ${hint('down', world.name)}, then ${hint('up --standbys 1', world.name)}.`,
         });
       const next = succession(world, victim);
       world.parts.signal(victim.pid, 'SIGSTOP');
       return {
-        did: `SIGSTOP to the daemon in charge, process ${victim.pid}, and SIGCONT once another one was in charge`,
+        did: `SIGSTOP to the active daemon, process ${victim.pid}, and SIGCONT after the takeover`,
         deed: { kind: 'partFailed', title: 'F8', part: 'the daemon' },
         hasTakenHold: async () => (await world.parts.daemon())?.pid !== victim.pid,
         successor: {
@@ -77,10 +77,10 @@ export const daemonFaults = {
             const hasEnded = await waitUntil(() => !runs(world, victim.pid), endsWithinMs);
             const now = await nextAnswer(world);
             return [
-              ...(hasEnded ? [] : [`F8: the daemon that was frozen has not ended ${endsWithinMs / 1000} s after it woke up`]),
+              ...(hasEnded ? [] : [`F8: the frozen daemon did not exit within ${endsWithinMs / 1000} s of resuming`]),
               ...(now?.pid === heir?.pid
                 ? []
-                : [`F8: process ${now?.pid} is in charge, and ${heir?.pid} was when the frozen daemon woke up`]),
+                : [`F8: the active daemon changed from process ${heir?.pid} to ${now?.pid} after the frozen one resumed`]),
               ...(await next.aftermath()),
             ];
           },

@@ -102,7 +102,7 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
       const greedy = `echo 1000 > /proc/$(pidof etcd)/oom_score_adj; exec python3 -c 'x = [bytearray(1 << 20) for _ in range(1 << 20)]'`;
       world.asRoot(endpointOf(victim).address, greedy).catch(() => undefined);
       return {
-        ...death(world, victim, victim === leader, `memory of ${victim.taskId} used up, until the kernel ended its etcd`),
+        ...death(world, victim, victim === leader, `memory of ${victim.taskId} exhausted until the kernel killed its etcd`),
         reason: /memory/i,
       };
     },
@@ -115,11 +115,11 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
       await Promise.all(victims.map(({ id }) => world.engine.kill(id, 'SIGKILL')));
       const taskIds = victims.map((victim) => endpointOf(victim).taskId);
       return {
-        did: `SIGKILL to ${taskIds.join(' and ')}, without which the others are no quorum`,
+        did: `SIGKILL to ${taskIds.join(' and ')}, a majority of the members`,
         deed: { kind: 'majorityDied', taskIds },
         hasTakenHold: async () => (await Promise.all(victims.map(({ id }) => isGone(world, id)))).every(Boolean),
         successor: {
-          what: 'a member that goes on alone',
+          what: 'forced etcd cluster',
           async isThere() {
             const status = await world.parts.daemon();
             if (status?.state.includes('quorumLost.waiting') === true) await world.parts.confirmRecovery?.();
@@ -143,8 +143,8 @@ export async function setTheScene(world: World, random: () => number): Promise<S
   const leadership = await leadershipIn(world, containers.filter(({ address }) => address !== null).map(endpointOf));
   const leader = containers.find(({ taskId }) => taskId === leadership?.taskId);
   if (leadership === null || leader === undefined)
-    throw new RegentError('REGENT_CHAOS', 'etcd in the containers has no leader now', {
-      next: `Run ${hint('verify', world.name)}, and begin when all conditions hold.`,
+    throw new RegentError('REGENT_CHAOS', 'etcd has no leader', {
+      next: `Retry when ${hint('verify', world.name)} passes.`,
     });
   const followers = containers.filter((container) => container !== leader);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] as T;

@@ -28,12 +28,12 @@ async function running({ parts }: World, kind: PartKind, state: PartState['state
 /** @throws {RegentError} `REGENT_CHAOS` where there is none */
 async function oneOf(scene: Scene, kind: PartKind, state: PartState['state'], next: string): Promise<Running> {
   const found = await running(scene.world, kind, state);
-  if (found.length === 0) throw new RegentError('REGENT_CHAOS', `of the rig's own ${kind} programs none ${state}`, { next });
+  if (found.length === 0) throw new RegentError('REGENT_CHAOS', `no local ${kind} process ${state}`, { next });
   return scene.pick(found);
 }
 
 const withMasters = ({ name }: World): string =>
-  `Run ${hint('down', name)}, then ${hint('up --masters 3', name)}: masters and agents of a Mesos of yours are not touched.`;
+  `Run ${hint('down', name)}, then ${hint('up --masters 3', name)}. Faults are never injected into an external Mesos.`;
 
 const isSame = (part: Running) => (other: Running) => other.role === part.role && other.pid === part.pid;
 
@@ -49,8 +49,8 @@ async function frameworkSince(world: World, title: string, former: string | null
     settlesWithinMs,
     lookEveryMs,
   );
-  if (!isBack) return [`${title}: the daemon is not subscribed to Mesos again after ${settlesWithinMs / 1000} s`];
-  return now === former ? [] : [`${title}: the framework is ${now}, and was ${former}`];
+  if (!isBack) return [`${title}: the daemon did not resubscribe to Mesos within ${settlesWithinMs / 1000} s`];
+  return now === former ? [] : [`${title}: the framework changed from ${former} to ${now}`];
 }
 
 /** SIGKILL to one program, until another of its kind, or the same started again, is what it was. */

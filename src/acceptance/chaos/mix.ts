@@ -121,7 +121,7 @@ async function sceneFor(world: World, random: () => number, endsMember: boolean)
     lookEveryMs,
   );
   if (isReady && scene !== null) return scene;
-  throw new RegentError('REGENT_CHAOS', `etcd has not been mended within ${mendsWithinMs / 1_000} s`);
+  throw new RegentError('REGENT_CHAOS', `etcd did not recover within ${mendsWithinMs / 1_000} s`);
 }
 
 async function canLoseOne({ world, leader, followers }: Scene): Promise<boolean> {

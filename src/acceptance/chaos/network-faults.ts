@@ -49,7 +49,7 @@ interface Means {
 async function cutOffLeader({ world, leader, followers }: Scene, { cut, did, until, deed }: Means): Promise<Done> {
   const taskId = leader.taskId ?? '';
   const agent = (await world.tasks()).find((task) => task.taskId === taskId)?.hostname;
-  if (agent === undefined || leader.address === null) throw new RegentError('REGENT_CHAOS', `Mesos does not say where ${taskId} runs`);
+  if (agent === undefined || leader.address === null) throw new RegentError('REGENT_CHAOS', `Mesos reports no agent for ${taskId}`);
   const mend = await world.cutOff(cut(agent, leader.address));
   const isElsewhere = async (): Promise<boolean> => {
     const { container } = await world.exposure();
@@ -79,7 +79,7 @@ async function cutOffLeader({ world, leader, followers }: Scene, { cut, did, unt
 /** Looked at through the engine, which reaches it still. */
 async function twoJupyters(world: World, former: SeenContainer): Promise<readonly string[]> {
   const { exitCode } = await inside(world, former.id, answers);
-  return exitCode === 0 ? [`F9: the Jupyter of ${former.taskId} serves on, though another one is exposed`] : [];
+  return exitCode === 0 ? [`F9: Jupyter on ${former.taskId} still serves after the route moved`] : [];
 }
 
 /** `null` while no Mesos master leads. */
@@ -94,7 +94,7 @@ const isBackSoon = (): Promise<Awaited> => Promise.resolve({ broken: [], seen: n
 
 async function isGivenUp(world: World, _: string, agent: string): Promise<Awaited> {
   const isDone = await waitUntil(async () => (await isRegistered(world, agent)) === false, givenUpWithinMs);
-  return { broken: isDone ? [] : [`F4: Mesos has not given ${agent} up within ${givenUpWithinMs / 1_000} s`], seen: null };
+  return { broken: isDone ? [] : [`F4: Mesos did not mark ${agent} unreachable within ${givenUpWithinMs / 1_000} s`], seen: null };
 }
 
 async function isReplaced(world: World, taskId: string, agent: string): Promise<Awaited> {
@@ -108,8 +108,11 @@ async function isReplaced(world: World, taskId: string, agent: string): Promise<
     return statuses.filter(({ isLearner, leaderId }) => !isLearner && leaderId !== '0').length === world.size;
   }, replacedWithinMs);
   return isDone
-    ? { broken: [], seen: `whole without ${agent} ${Math.round(performance.now() - sinceMs)} ms after Mesos gave it up` }
-    : { broken: [`F4: ${replacedWithinMs / 1_000} s after Mesos gave ${agent} up, etcd has no member in place of ${taskId}`], seen: null };
+    ? { broken: [], seen: `recovered without ${agent} ${Math.round(performance.now() - sinceMs)} ms after Mesos marked it unreachable` }
+    : {
+        broken: [`F4: ${taskId} was not replaced within ${replacedWithinMs / 1_000} s after Mesos marked ${agent} unreachable`],
+        seen: null,
+      };
 }
 
 const statusMs = 1_000;
@@ -121,7 +124,7 @@ const partitions: readonly (readonly [words: string, rules: (address: string, po
     'cut off from the other containers',
     (address, pool) => ({ incoming: [`-s ${address} -d ${pool}`, `-s ${pool} -d ${address}`], outgoing: [] }),
   ],
-  ['cut off one way: it hears the others, and they do not hear it', (address) => ({ incoming: [`-s ${address}`], outgoing: [] })],
+  ['cut off one way: it can receive but not send', (address) => ({ incoming: [`-s ${address}`], outgoing: [] })],
 ];
 
 export const networkFaults = {
@@ -151,14 +154,14 @@ export const networkFaults = {
     changesLeader: false,
     async inject({ world, leader }) {
       const agent = (await world.tasks()).find((task) => task.taskId === leader.taskId)?.hostname;
-      if (agent === undefined) throw new RegentError('REGENT_CHAOS', `Mesos does not say where ${leader.taskId} runs`);
+      if (agent === undefined) throw new RegentError('REGENT_CHAOS', `Mesos reports no agent for ${leader.taskId}`);
       const mend = await world.cutOff({ agent, largest: largestThrough });
       return {
-        did: `packets of more than ${largestThrough} bytes from the leader ${leader.taskId} vanish without a word`,
-        deed: { kind: 'partFailed', title: 'F9', part: 'the way for large packets' },
+        did: `packets of more than ${largestThrough} bytes from the leader ${leader.taskId} are silently dropped`,
+        deed: { kind: 'partFailed', title: 'F9', part: 'path for large packets' },
         hasTakenHold: () => Promise.resolve(true),
         successor: {
-          what: 'a long answer over a new connection',
+          what: 'large response over a new connection',
           isThere: () => isAnsweredAtLength(world, leader),
           aftermath: async () => {
             await mend();

@@ -103,7 +103,7 @@ export async function play(
   const before = await readNamesWithin(world, means.takesHoldWithinMs);
   if (before === null)
     throw new RegentError('REGENT_CHAOS', 'the containers do not agree on their names', {
-      next: `Run ${hint('verify', world.name)}, and begin when all conditions hold.`,
+      next: `Retry when ${hint('verify', world.name)} passes.`,
     });
   const watch = await means.watch(world.outside, world.token);
   const { leader, leadership, followers } = scene;
@@ -123,13 +123,11 @@ export async function play(
     const leaders = elected.leaders().map(({ taskId }) => taskId);
     const reason = 'taskId' in deed ? await reasonOf(world, deed.taskId) : null;
     const sentences = [
-      ...('taskId' in deed && tookHold && reason === null ? [`the daemon does not say why ${deed.taskId} was lost`] : []),
-      ...(reason !== null && expected?.test(reason) === false
-        ? [`the daemon gives another reason than ${expected.source}: ${reason}`]
-        : []),
-      ...(tookHold ? [] : [`the fault took no hold within ${means.takesHoldWithinMs / 1000} s`]),
+      ...('taskId' in deed && tookHold && reason === null ? [`the daemon did not report why ${deed.taskId} was lost`] : []),
+      ...(reason !== null && expected?.test(reason) === false ? [`the reported reason does not match ${expected.source}: ${reason}`] : []),
+      ...(tookHold ? [] : [`the fault had no effect within ${means.takesHoldWithinMs / 1000} s`]),
       ...(successor !== undefined && tookHold && !succeeds
-        ? [`after ${means.repairWithinMs / 1000} s there is not yet ${successor.what}`]
+        ? [`timed out after ${means.repairWithinMs / 1000} s waiting for: ${successor.what}`]
         : []),
       ...broken,
       ...failed,
@@ -167,8 +165,8 @@ async function reasonOf({ parts }: World, taskId: string): Promise<string | null
 /** @throws {RegentError} `REGENT_CHAOS` where a condition does not hold: a fault would show nothing */
 export function requireWhole(world: World, conditions: readonly ConditionResult[]): void {
   if (!holds(conditions)) {
-    throw new RegentError('REGENT_CHAOS', `the cluster is not whole: ${sentencesOf(conditions).join('; ')}`, {
-      next: `Run ${hint('verify', world.name)}, and begin when all conditions hold.`,
+    throw new RegentError('REGENT_CHAOS', `the cluster is not healthy: ${sentencesOf(conditions).join('; ')}`, {
+      next: `Retry when ${hint('verify', world.name)} passes.`,
     });
   }
 }

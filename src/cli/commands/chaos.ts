@@ -10,7 +10,7 @@ import { generator, openRounds } from '../rounds.ts';
 export async function chaos(name: string, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const known = faultNames.find((each) => each === name);
   if (name === 'mix') return mix(options, output);
-  if (known === undefined) throw new UsageError(`no fault is called ${name}`, { next: `There are: ${faultNames.join(', ')}, mix.` });
+  if (known === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
   const count = wholeNumber(options['count'], 'count');
   const seed = wholeNumber(options['seed'], 'seed');
   const cluster = String(options['name']);
@@ -29,9 +29,10 @@ export async function chaos(name: string, options: Readonly<Record<string, unkno
   if (output.json) output.out(`${JSON.stringify({ fault: name, seed, ok, median, unaskedElections, rounds })}\n`);
   else
     output.out(
-      `${name}: median silent ${median.serviceGapMs} ms, whole after ${median.repairedMs} ms` +
-        `${closedText(median.closedAfterElectionMs)}${successorText(rounds[0]?.successor?.what, median.successorAfterMs)}` +
-        `${unaskedText(unaskedElections)} (${rounds.length} rounds, seed ${seed})\n`,
+      `${name}: median downtime ${median.serviceGapMs} ms, healthy after ${median.repairedMs} ` +
+        `ms${closedText(median.closedAfterElectionMs)}` +
+        `${successorText(rounds[0]?.successor?.what, median.successorAfterMs)}${unaskedText(unaskedElections)} (${rounds.length} rounds, ` +
+        `seed ${seed})\n`,
     );
   return ok ? 0 : 1;
 }
@@ -57,7 +58,7 @@ async function mix(options: Readonly<Record<string, unknown>>, output: Output): 
   else
     output.out(
       [
-        `mix: ${mixed.faults.length} faults, silent for ${mixed.serviceGapMs} ms at the longest, whole after ${mixed.repairedMs} ms`,
+        `mix: ${mixed.faults.length} faults, longest downtime ${mixed.serviceGapMs} ms, healthy after ${mixed.repairedMs} ms`,
         mixed.ok ? `Nothing was lost: ${mixed.used.join(', ')}.` : mixed.failed.map((sentence) => `✗ ${sentence}`).join('\n'),
         '',
       ].join('\n'),
@@ -103,7 +104,7 @@ function told(round: Round): string {
   const because = failedBecause.length === 0 ? '' : ` (${failedBecause.join('; ')})`;
   const head =
     `${did}${reason === null ? '' : ` (${reason})`}: ` +
-    `silent ${serviceGapMs} ms, whole after ${repairedMs} ms${lastText(heldLast)}${closedText(closedAfterElectionMs)}` +
+    `downtime ${serviceGapMs} ms, healthy after ${repairedMs} ms${lastText(heldLast)}${closedText(closedAfterElectionMs)}` +
     `${successorText(successor?.what, successor?.afterMs)}${successor?.seen == null ? '' : `, ${successor.seen}`}` +
     `${unaskedText(unaskedElections)}, ${failedRequests} failed requests${because}`;
   return [head, ...failed.map((sentence) => `     ${sentence}`)].join('\n');
@@ -117,12 +118,12 @@ const closedText = (closedAfterElectionMs: number | null): string =>
 const successorText = (what: string | undefined, afterMs: number | null | undefined): string =>
   what === undefined || afterMs == null ? '' : `, ${what} after ${afterMs} ms`;
 
-const unaskedText = (count: number): string => (count === 0 ? '' : `, ${count} unasked ${count === 1 ? 'election' : 'elections'}`);
+const unaskedText = (count: number): string => (count === 0 ? '' : `, ${count} unexpected ${count === 1 ? 'election' : 'elections'}`);
 
 function wholeNumber(value: unknown, flag: string): number {
   const text = String(value);
   if (!/^\d+$/.test(text) || Number(text) < 1)
-    throw new UsageError(`--${flag}: "${text}" is not allowed`, { next: 'Give a whole number from 1.' });
+    throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a positive integer.' });
   return Number(text);
 }
 

@@ -42,7 +42,7 @@ export async function startDemo({ speed, size, seed, port }: DemoOptions): Promi
         world.speed = value;
       },
       strike: (fault) => world.strike(fault),
-      refusal: 'Not now: etcd would lose its quorum, or there is nothing to do it to. Wait until the cluster is mended.',
+      refusal: 'Not now: etcd would lose its quorum, or the fault has no target. Wait until the cluster is healthy.',
     },
     world.clock,
   );
@@ -58,9 +58,9 @@ export async function startDemo({ speed, size, seed, port }: DemoOptions): Promi
     ...builtPage(),
     printer: `${commandName} demo`,
   }).catch((error: unknown) => {
-    throw new MachineError(`port ${port} of 127.0.0.1 cannot be listened on`, {
+    throw new MachineError(`cannot listen on 127.0.0.1:${port}`, {
       cause: error,
-      next: 'Give another with --port, or 0 for any that is free.',
+      next: 'Choose another port with --port, or 0 for any free port.',
     });
   });
   world.start();
@@ -89,7 +89,7 @@ export async function demo(options: Readonly<Record<string, unknown>>, { out, er
   if (json) out(`${JSON.stringify({ url: running.url, seed: running.world.feed.seed })}\n`);
   else out(`inspector: ${running.url}\n`);
   if (!quiet && !json) {
-    err('A simulated world: its faults are buttons in the page, its time goes as fast as you like. Ctrl-C ends it.\n');
+    err('This cluster is simulated. Inject faults and change its speed in the page. Press Ctrl-C to stop.\n');
   }
   await told;
   await running.close();
@@ -106,6 +106,6 @@ function oneOf(flag: string, value: unknown, allowed: readonly number[]): number
 function wholeNumber(flag: string, value: unknown, most: number): number {
   const number = Number(value);
   if (!Number.isInteger(number) || number < 0 || number > most)
-    throw new UsageError(`--${flag} ${String(value)}: a whole number from 0 to ${most} is wanted`, { next: 'Run: ./regent demo --help' });
+    throw new UsageError(`--${flag} ${String(value)}: expected an integer from 0 to ${most}`, { next: 'Run: ./regent demo --help' });
   return number;
 }

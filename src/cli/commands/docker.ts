@@ -21,7 +21,7 @@ export async function runDocker(
 ): Promise<number> {
   if (!(await enginePings(dockerHost, patienceMs))) {
     throw new MachineError(`the Docker engine of ${name} does not answer`, {
-      next: `It may be starting, or hang: try again, or look at ${hint('status', name)} and ${hint('logs dockerd', name)}.`,
+      next: `It may be starting. Try again, or check ${hint('status', name)} and ${hint('logs dockerd', name)}.`,
     });
   }
   return runInteractively('docker', ['-H', dockerHost, ...args]);

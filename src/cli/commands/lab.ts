@@ -27,7 +27,7 @@ export async function lab(name: string | undefined, options: Options, output: Ou
   for (const group of alternatives) {
     const [one, other] = group.filter((option) => options[option] !== undefined && options[option] !== false);
     if (one !== undefined && other !== undefined) {
-      throw new UsageError(`${flagOf(one)} and ${flagOf(other)} do not go together`, { next: 'Run: ./regent lab --help' });
+      throw new UsageError(`${flagOf(one)} and ${flagOf(other)} cannot be combined`, { next: 'Run: ./regent lab --help' });
     }
   }
   if (options['list'] === true) return list(protocol, output);
@@ -100,8 +100,8 @@ function check({ name, instances }: Protocol, { out, json }: Output): number {
     const tookMs = Math.round(performance.now() - startedMs);
     const ok = broken === null && isComplete && states === (published ?? states);
     const held = published === undefined ? 'every property holds in each of them' : `${published} states are published`;
-    const verdict = isComplete ? held : (broken?.sentence ?? 'not all were looked at');
-    if (!json) out(`${says}: ${states} states, ${steps} steps, at most ${depth} from the beginning, in ${tookMs} ms: ${verdict}\n`);
+    const verdict = isComplete ? held : (broken?.sentence ?? 'the search is incomplete');
+    if (!json) out(`${says}: ${states} states, ${steps} steps, depth ${depth}, in ${tookMs} ms: ${verdict}\n`);
     return { instance: says, ok, states, steps, depth, tookMs };
   });
   const ok = results.every((result) => result.ok);
@@ -114,7 +114,7 @@ async function counterexample({ name, mutants }: Protocol, wanted: string, optio
   const mutant = mutants.find((candidate) => candidate.name === wanted);
   if (mutant === undefined) {
     const names = mutants.map((candidate) => candidate.name).join(', ');
-    throw new UsageError(`${name} has no planted fault "${wanted}"; it has ${names}`, { next: `Run: ./regent lab ${name} --list` });
+    throw new UsageError(`${name} has no mutant "${wanted}"; it has ${names}`, { next: `Run: ./regent lab ${name} --list` });
   }
   if (!output.quiet && !output.json) output.err('searching …\n');
   const { counterexample: found, states } = search(mutant);
@@ -148,7 +148,7 @@ async function show(scenario: Scenario, options: Options, output: Output): Promi
 async function inspect(scenario: Scenario, { port }: Options, { out, err, json, quiet }: Output): Promise<number> {
   const number = Number(port);
   if (!Number.isInteger(number) || number < 0 || number > 65_535) {
-    throw new UsageError(`--port ${String(port)}: a whole number from 0 to 65535 is wanted`, { next: 'Run: ./regent lab --help' });
+    throw new UsageError(`--port ${String(port)}: expected an integer from 0 to 65535`, { next: 'Run: ./regent lab --help' });
   }
   const told = new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve());
@@ -156,7 +156,7 @@ async function inspect(scenario: Scenario, { port }: Options, { out, err, json, 
   const { startLab } = await import('../lab/live-lab.ts');
   const running = await startLab(scenario, number);
   out(json ? `${JSON.stringify({ url: running.url })}\n` : `inspector: ${running.url}\n`);
-  if (!quiet && !json) err('The steps, and every move that is possible, are buttons in the page. Ctrl-C ends it.\n');
+  if (!quiet && !json) err('Step through the scenario or choose any move in the page. Press Ctrl-C to stop.\n');
   await told;
   await running.close();
   return 0;
@@ -226,7 +226,7 @@ async function playFromInput(scenario: Scenario, { out }: Output): Promise<void>
     if (word === 'back') player = back(player);
     else if (word === 'next' || word === '') player = next(player);
     else if (choices(player)[Number(word) - 1] === undefined) {
-      out(`"${word}" is no move that is possible now: give a number, next, back or quit\n`);
+      out(`"${word}" is not a valid move: enter a number, next, back or quit\n`);
       continue;
     } else player = made(player, word);
     told();

@@ -145,7 +145,7 @@ export class LiveWorld {
 
   #refusalOf(gateway: SimGateway): string | null {
     if (this.#world.user.answering(gateway) !== null) return null;
-    return gateway.open === null ? 'it lets no client through' : 'Jupyter does not answer';
+    return gateway.open === null ? 'the route is closed' : 'Jupyter does not answer';
   }
 
   /** Says what was done; `null` where it cannot be done now. */

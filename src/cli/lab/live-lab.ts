@@ -53,9 +53,9 @@ export async function startLab(scenario: Scenario, port: number): Promise<LiveLa
       clock,
     ),
   }).catch((error: unknown) => {
-    throw new MachineError(`port ${port} of 127.0.0.1 cannot be listened on`, {
+    throw new MachineError(`cannot listen on 127.0.0.1:${port}`, {
       cause: error,
-      next: 'Give another with --port, or 0 for any that is free.',
+      next: 'Choose another port with --port, or 0 for any free port.',
     });
   });
   return {

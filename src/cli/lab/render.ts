@@ -45,11 +45,11 @@ export interface Size {
 /** What a person sees: the step, and what may be done next; its title stays in sight where the terminal is low. */
 export function screenText(player: Player, choices: readonly Choice[], typed: string, { rows, columns }: Size): string {
   const frame = frameAt(player);
-  const flying = frame.flying.length === 0 ? '' : `  on their way: ${frame.flying.length}\n`;
+  const flying = frame.flying.length === 0 ? '' : `  in flight: ${frame.flying.length}\n`;
   const free = choices.length === 0 ? '' : `${choices.map(({ label }, k) => `  ${String(k + 1).padStart(3)}  ${label}`).join('\n')}\n\n`;
   const keys =
     choices.length === 0
-      ? 'space or →: on   ←: back   a: all   f: any move   q: quit'
+      ? 'space or →: next   ←: back   a: all   f: any move   q: quit'
       : `a number and Enter: that move   ←: back   ${player.isFree ? '' : 'f: no move   '}s: the scenario again   q: quit   ${typed}`;
   const screen = (room: number): string =>
     `${headText(player.scenario)}${frameText(frame, lengthOf(player), room)}${flying}${free}${keys}\n`;

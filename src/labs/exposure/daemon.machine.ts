@@ -137,7 +137,7 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
     case 'charged': {
       const begun = initialTransition(core, { exposure: event.exposure });
       const outcome = settle(context, begun as never, false);
-      return { ...outcome, sentences: [`${id} is in charge and finds epoch ${event.exposure.epoch}.`, ...(outcome.sentences ?? [])] };
+      return { ...outcome, sentences: [`${id} is active and finds epoch ${event.exposure.epoch}.`, ...(outcome.sentences ?? [])] };
     }
     case 'done':
     case 'refused':
@@ -155,7 +155,9 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       const act = context.core === null ? null : actsOn(context.core);
       if (act === null) return { context: {} };
       const outcome = tell(context, { type: `xstate.done.actor.${act.slot}`, output: 'ended' } as EventObject);
-      const sentence = `${id} has ${act.slot === 'startJupyter' ? 'started' : 'ended'} Jupyter on ${act.node}.`;
+      const sentence =
+        `${id} has ${act.slot === 'startJupyter' ? 'started' : 'stopped'} Jupyter on ` +
+        `${act.slot === 'startJupyter' ? 'started' : 'ended'}.`;
       return { ...outcome, sentences: [sentence, ...(outcome.sentences ?? [])] };
     }
     case 'deadline': {
@@ -164,7 +166,7 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       return tell(context, type === undefined ? null : { type });
     }
     case 'lapse':
-      return { context: {}, sentences: [`The lease of ${id} may end any moment: it touches no container any more.`] };
+      return { context: {}, sentences: [`The lease of ${id} may have expired, so it stops acting on containers.`] };
     case 'crash':
       return { context: { core: null, asked: null, given: given + 1 }, sentences: [`${id} crashes.`] };
     case 'restart':

@@ -58,7 +58,7 @@ function take(rules: Rules, context: GatewayContext, input: FollowerInput): Outc
     sentences: commands.flatMap((command) => {
       if (command.type !== 'act') return [];
       const { epoch, container } = command.exposure;
-      return [container === null ? `${id} is closed under epoch ${epoch}.` : `${id} lets through to ${container} under epoch ${epoch}.`];
+      return [container === null ? `${id} is closed under epoch ${epoch}.` : `${id} forwards to ${container} under epoch ${epoch}.`];
     }),
   };
 }
@@ -93,10 +93,10 @@ function outcomeOf(rules: Rules, context: GatewayContext, event: GatewayEvent): 
           lives: context.lives + 1,
           given: { ask: context.given.ask + 1, put: context.given.put + 1 },
         },
-        sentences: [`${context.id} crashes: what it reported stays until its lease has run out.`],
+        sentences: [`${context.id} crashes. Its report remains until its lease expires.`],
       };
     case 'restart':
-      return { context: {}, sentences: [`${context.id} starts again and knows nothing.`] };
+      return { context: {}, sentences: [`${context.id} restarts with no state.`] };
   }
 }
 

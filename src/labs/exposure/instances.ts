@@ -131,14 +131,14 @@ const follow = shippedRules.follow;
 export const exposureMutants: readonly LabMutant<null>[] = [
   gateway(
     'trust-from-answer',
-    'A gateway trusts its lease from the answer on, not from when it asked.',
+    'A gateway times its lease from the response instead of the request.',
     'Let Go',
     { follow: (state, input, nowMs) => follow(input.type === 'lease.kept' ? { ...state, askedMs: nowMs } : state, input, nowMs) },
     { epochs: 2, lost: 0, leases: 1 },
   ),
   gateway(
     'read-before-report',
-    'A gateway reads what is exposed before etcd has taken its report.',
+    'A gateway reads the route before etcd has stored its report.',
     'Let Go',
     {
       follow: (state, input, nowMs) => {
@@ -151,34 +151,31 @@ export const exposureMutants: readonly LabMutant<null>[] = [
   ),
   gateway(
     'lease-unwatched',
-    'A gateway that was frozen lets through what comes before it looks at its lease.',
+    'A gateway resumes from a freeze and forwards before checking its lease.',
     'Let Go',
     { isOverdue: () => false },
     { epochs: 2, lost: 0, leases: 1 },
   ),
   gateway(
     'unconfirmed',
-    'A daemon goes on before the gateways have let go.',
+    'A daemon proceeds before the gateways have disconnected.',
     'Let Go',
     { isLetGo: () => true },
     { epochs: 2, lost: 0, leases: 1 },
   ),
-  daemons(
-    'deposed-writes',
-    'The infra etcd takes what a daemon writes that is not in charge any more.',
-    'Known Exposure',
-    { mayWrite: () => true },
-    2,
-    { epochs: 3, lost: 0, leases: 1 },
-  ),
-  daemons('deposed-acts', 'A daemon whose lease may have ended goes on with its containers.', 'One Jupyter', { mayAct: () => true }, 2, {
+  daemons('deposed-writes', 'The infra etcd accepts writes from a deposed daemon.', 'Known Exposure', { mayWrite: () => true }, 2, {
+    epochs: 3,
+    lost: 0,
+    leases: 1,
+  }),
+  daemons('deposed-acts', 'A daemon acts on containers although its lease may have expired.', 'One Jupyter', { mayAct: () => true }, 2, {
     epochs: 3,
     lost: 0,
     leases: 1,
   }),
   daemons(
     'doubt-only-read',
-    'A daemon in doubt only reads what stands: a write that it has given up may still be carried out after that.',
+    'After a write times out, a daemon only reads the route, so the write may still be applied later.',
     'Known Exposure',
     { isSettledByReading: false },
     1,

@@ -113,9 +113,9 @@ export function exposureLab({ daemons = 2, gateways = 1, rules = shippedRules, e
       broken(before, after) {
         const [was, is] = [storeOf(before).exposure, storeOf(after).exposure];
         if (was === is) return null;
-        if (is.epoch < was.epoch) return `Epoch ${is.epoch} stands after epoch ${was.epoch}.`;
+        if (is.epoch < was.epoch) return `Epoch ${is.epoch} follows epoch ${was.epoch}.`;
         if (is.epoch === was.epoch || was.container === null || is.container === null) return null;
-        return `Epoch ${is.epoch} exposes ${is.container}, and ${was.container} was never closed.`;
+        return `Epoch ${is.epoch} routes to ${is.container}, but the route to ${was.container} was never closed.`;
       },
     },
     {
@@ -127,7 +127,7 @@ export function exposureLab({ daemons = 2, gateways = 1, rules = shippedRules, e
         );
         if (wrong === undefined) return null;
         const { epoch, container } = wrong.exposure;
-        return `${wrong.id} takes ${container} for exposed under epoch ${epoch}, and epoch ${standing.epoch} stands.`;
+        return `${wrong.id} assumes a route to ${container} under epoch ${epoch}, but the current epoch is ${standing.epoch}.`;
       },
     },
   ];
@@ -224,7 +224,7 @@ function rowOf(
         node: id,
         state,
         epoch: toldExposure(following.acted),
-        what: served === null ? 'lets nothing through' : `serves ${served.container}`,
+        what: served === null ? 'not forwarding' : `serves ${served.container}`,
       };
     }
     default: {
@@ -234,7 +234,7 @@ function rowOf(
         node: id,
         state,
         epoch: toldExposure(exposure),
-        what: [`${inCharge ?? 'no daemon'} in charge`, ...heard].join(', reported: '),
+        what: [`${inCharge ?? 'no daemon'} active`, ...heard].join(', reported: '),
       };
     }
   }

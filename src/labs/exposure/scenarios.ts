@@ -18,58 +18,58 @@ const hears: Wanted = deliver('news', store, 'gateway');
 
 const move: Scenario<null> = {
   name: 'move',
-  about: 'The leader of etcd moves from a to b, and Jupyter after it: closed, let go and ended, started, opened.',
+  about: 'The etcd leadership moves from a to b, and Jupyter follows: close the route, disconnect, stop, start, open.',
   lab: exposureLab({ daemons: 1 }),
-  beginning: 'Epoch 1 exposes the Jupyter of a. The gateway has just started, and lets nothing through.',
+  beginning: 'Epoch 1 routes to a. The gateway has just started and forwards nothing.',
   beats: [
-    beat('The daemon takes charge. The gateway takes a lease, reports, reads the key, and opens.', takesCharge('daemon'), opens),
-    beat('b leads: the daemon closes the exposure under epoch 2.', leads('b', 'daemon'), writes('daemon')),
+    beat('The daemon becomes active. The gateway takes a lease, reports, reads the route, and opens.', takesCharge('daemon'), opens),
+    beat('b leads: the daemon closes the route under epoch 2.', leads('b', 'daemon'), writes('daemon')),
     beat('It waits: the gateway was reported open under epoch 1.', deliver('awaitGateways', 'daemon', store)),
-    beat('The gateway hears of epoch 2, lets go, and reports it. Now the daemon goes on.', hears, asks, deliver('done', store, 'daemon')),
-    beat('Jupyter is ended on a, then started on b.', done('daemon'), done('daemon')),
-    beat('Epoch 3 exposes b, and the gateway opens.', writes('daemon'), hears, asks),
+    beat('The gateway sees epoch 2, disconnects, and reports it. The daemon proceeds.', hears, asks, deliver('done', store, 'daemon')),
+    beat('Jupyter is stopped on a, then started on b.', done('daemon'), done('daemon')),
+    beat('Epoch 3 routes to b, and the gateway opens.', writes('daemon'), hears, asks),
   ],
 };
 
 const silentGateway: Scenario<null> = {
   name: 'silent-gateway',
-  about: 'A gateway that is cut off lets go by itself, before the daemon stops waiting for it.',
+  about: 'A partitioned gateway disconnects by itself, before the daemon stops waiting for it.',
   lab: exposureLab({ daemons: 1 }),
-  beginning: 'Epoch 1 exposes the Jupyter of a.',
+  beginning: 'Epoch 1 routes to a.',
   beats: [
     beat('The gateway opens.', takesCharge('daemon'), opens),
     beat(
-      'It is cut off. b leads, and the daemon closes the exposure: the gateway does not hear of it.',
+      'It is partitioned. b leads, and the daemon closes the route, which the gateway cannot see.',
       leads('b', 'daemon'),
       writes('daemon'),
       dropAll({ to: 'gateway' }),
     ),
     beat('The daemon waits.', deliver('awaitGateways', 'daemon', store)),
-    beat('Time passes: the gateway cannot trust its lease any more, and lets nothing through. The lease itself lives on.', timePasses),
-    beat('Time passes: the lease has run out, and the daemon goes on.', timePasses, deliver('done', store, 'daemon')),
+    beat('Time passes: the gateway stops forwarding shortly before its lease expires.', timePasses),
+    beat('Time passes: the lease expires, and the daemon proceeds.', timePasses, deliver('done', store, 'daemon')),
   ],
 };
 
 const takeover: Scenario<null> = {
   name: 'takeover',
-  about: 'A daemon crashes between closing and opening; the next one goes on from the epoch that stands.',
+  about: 'A daemon crashes between closing and opening; its successor resumes from the stored epoch.',
   lab: exposureLab(),
-  beginning: 'Epoch 1 exposes the Jupyter of a. Two daemons want to be in charge.',
+  beginning: 'Epoch 1 routes to a. Two daemons compete for the lease.',
   beats: [
-    beat('Daemon 1 is in charge, daemon 2 waits.', takesCharge('daemon 1'), deliver('takeCharge', 'daemon 2', store)),
+    beat('Daemon 1 is active, daemon 2 is on standby.', takesCharge('daemon 1'), deliver('takeCharge', 'daemon 2', store)),
     beat(
-      'b leads: daemon 1 closes the exposure, and crashes before it hears that it did.',
+      'b leads: daemon 1 closes the route, and crashes before the write is acknowledged.',
       leads('b', 'daemon 1'),
       deliver('replace', 'daemon 1', store),
       happens('daemon 1', { type: 'crash' }),
     ),
     beat(
-      'Its lease runs out. Daemon 2 finds epoch 2 closed, and whose Jupyter may still run.',
+      'Its lease expires. Daemon 2 reads the closed epoch 2, which names the Jupyter that may still run.',
       happens(store, { type: 'charge.ends' }),
       deliver('charged', store, 'daemon 2'),
     ),
     beat(
-      'It waits for the gateways, ends that Jupyter, starts the one of b, and exposes it.',
+      'It waits for the gateways, stops that Jupyter, starts one on b, and opens the route.',
       leads('b', 'daemon 2'),
       deliver('awaitGateways', 'daemon 2', store),
       deliver('done', store, 'daemon 2'),
@@ -82,27 +82,24 @@ const takeover: Scenario<null> = {
 
 const lateWrite: Scenario<null> = {
   name: 'late-write',
-  about: 'A write that was given up arrives after all, and changes nothing.',
+  about: 'A write that timed out arrives late and has no effect.',
   lab: exposureLab({ daemons: 1 }),
-  beginning: 'Epoch 1 exposes the Jupyter of a.',
+  beginning: 'Epoch 1 routes to a.',
   beats: [
     beat(
-      'b leads, and the daemon closes the exposure. The infra etcd does not answer in time.',
+      'b leads, and the daemon closes the route. The write to the infra etcd times out.',
       takesCharge('daemon'),
       leads('b', 'daemon'),
       happens('daemon', { type: 'deadline' }),
     ),
     beat(
-      'a leads again. The daemon reads what stands, epoch 1, and goes on exposing a.',
+      'a leads again. The daemon reads epoch 1 and keeps the route to a.',
       leads('a', 'daemon'),
       happens('daemon', { type: 'deadline' }),
       deliver('readExposure', 'daemon', store),
       deliverAll({ type: 'done', to: 'daemon' }),
     ),
-    beat(
-      'Now the old write arrives: it is refused, because the reading has written epoch 1 once more.',
-      deliver('replace', 'daemon', store),
-    ),
+    beat('The old write arrives and is refused, because the read also rewrote epoch 1.', deliver('replace', 'daemon', store)),
   ],
 };
 

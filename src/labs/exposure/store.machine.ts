@@ -65,11 +65,11 @@ function replace(rules: Rules, context: StoreContext, { from, given, expected, n
   const { id, exposure, gateways, inCharge, settled } = context;
   if (isSameExposure(exposure, next)) return { context: {}, messages: [{ type: 'done', from: id, to: from, given, exposure: next }] };
   const refusal = !rules.mayWrite(from, inCharge)
-    ? `${from} is not in charge`
+    ? `${from} is not active`
     : given < (settled[from] ?? 0)
-      ? `${from} has given this write up`
+      ? `${from} has abandoned this write`
       : !isSameExposure(exposure, expected) || !rules.mayReplace(exposure, next)
-        ? `epoch ${exposure.epoch} stands where epoch ${expected.epoch} was expected`
+        ? `expected epoch ${expected.epoch}, found epoch ${exposure.epoch}`
         : null;
   if (refusal !== null) {
     return {
@@ -84,7 +84,9 @@ function replace(rules: Rules, context: StoreContext, { from, given, expected, n
       { type: 'done', from: id, to: from, given, exposure: next },
       ...gateways.map((to): ExposureMessage => ({ type: 'news', from: id, to, epoch: next.epoch, value: valueOf(next) })),
     ],
-    sentences: [`Epoch ${next.epoch} stands: ${next.container === null ? 'nothing is exposed' : `${next.container} is exposed`}.`],
+    sentences: [
+      `Epoch ${next.epoch} is stored: ${next.container === null ? 'the route is closed' : `the route leads to ${next.container}`}.`,
+    ],
   };
 }
 
@@ -104,7 +106,7 @@ function outcomeOf(rules: Rules, context: StoreContext, event: StoreEvent): Outc
       return {
         context: { inCharge: next ?? null, waiting: others },
         messages: next === undefined ? [] : [{ type: 'charged', from: id, to: next, exposure }],
-        sentences: [`The lease of ${inCharge} has run out${next === undefined ? '' : `, and ${next} is in charge`}.`],
+        sentences: [`The lease of ${inCharge} has expired${next === undefined ? '' : `, and ${next} is active`}.`],
       };
     }
     case 'replace':
@@ -125,9 +127,7 @@ function outcomeOf(rules: Rules, context: StoreContext, event: StoreEvent): Outc
           leases: Object.fromEntries(living),
           reports: Object.fromEntries(Object.entries(reports).filter(([, { lease }]) => isLiving(lease))),
         },
-        sentences: Object.keys(leases).flatMap((lease) =>
-          isLiving(lease) ? [] : [`${lease} has run out, and with it what was reported.`],
-        ),
+        sentences: Object.keys(leases).flatMap((lease) => (isLiving(lease) ? [] : [`${lease} has expired, which deletes its report.`])),
       };
     }
   }
@@ -140,7 +140,7 @@ function tellFollowed(rules: Rules, context: StoreContext): Outcome<StoreContext
   return {
     context: over.length === 0 ? {} : { awaiting: context.awaiting.filter((question) => !over.includes(question)) },
     messages: over.map(({ from, given }) => ({ type: 'done', from: context.id, to: from, given, exposure: null })),
-    sentences: over.map(({ from, epoch }) => `${from} hears that no gateway is behind epoch ${epoch} any more.`),
+    sentences: over.map(({ from, epoch }) => `${from} learns that all gateways have reached epoch ${epoch}.`),
   };
 }
 

@@ -29,7 +29,7 @@ function titleOf(lab: Pick<LabMutant['lab'], 'label'>, step: Step): string {
     case 'deliver':
       return `${lab.label(step.message)} arrives.`;
     case 'timer':
-      return `The timer ${step.timer} of ${step.node} runs out.`;
+      return `The timer ${step.timer} of ${step.node} expires.`;
     case 'event':
       return `${happeningOf(lab, step)}.`;
   }

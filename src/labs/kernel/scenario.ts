@@ -129,7 +129,7 @@ export function happeningOf({ label }: Pick<Lab, 'label'>, { node, event }: Extr
 export function labelOf(lab: Pick<Lab, 'label'>, world: World, move: Move): string {
   switch (move.kind) {
     case 'timer':
-      return `${move.timer} of ${move.node} runs out`;
+      return `${move.timer} of ${move.node} expires`;
     case 'event':
       return happeningOf(lab, move);
     default: {

@@ -101,7 +101,7 @@ export const multiAcceptorMachine = setup({
       },
     },
     down: {
-      description: 'What is sent to it is lost.',
+      description: 'Messages to it are lost.',
       on: { restart: { target: 'up', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} starts again.` }) } } },
     },
   },

@@ -165,7 +165,7 @@ export const leaderMachine = setup({
             {
               type: 'say',
               params: ({ context, event }) => ({
-                sentence: `${context.id} leads no more: ${messageOf(event, 'nack').promised} was promised to another.`,
+                sentence: `${context.id} steps down: ${messageOf(event, 'nack').promised} was promised to another proposer.`,
               }),
             },
           ],

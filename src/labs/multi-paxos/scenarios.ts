@@ -38,7 +38,7 @@ export const multiPaxos: Scenario<MultiGhost> = {
       answered(2),
     ),
     beat(
-      'Proposer 1 starts again and asks under 20. Proposer 2 hears of it with its next command, and leads no more.',
+      'Proposer 1 restarts and prepares 20. Proposer 2 learns of it with its next command, and steps down.',
       happens('proposer 1', { type: 'restart' }),
       happens('proposer 1', { type: 'stand' }),
       answered(1),

@@ -132,7 +132,7 @@ export function acceptor(rules: AcceptorRules = paperAcceptor) {
         },
       },
       down: {
-        description: 'What is sent to it is lost.',
+        description: 'Messages to it are lost.',
         on: {
           restart: {
             target: 'up',

@@ -56,7 +56,7 @@ export const paxosMutants: readonly LabMutant<PaxosGhost>[] = [
     { proposer: { valueToPropose: (own) => own } },
     2,
   ),
-  mutant('one-promise', 'A proposer takes one promise for a majority.', { proposer: { majorityOf: () => 1 } }, 2),
+  mutant('one-promise', 'A proposer treats one promise as a majority.', { proposer: { majorityOf: () => 1 } }, 2),
   mutant(
     'acceptance-no-promise',
     'An acceptor that accepts a proposal under a number does not promise that number with it.',

@@ -129,8 +129,8 @@ export function proposer(rules: ProposerRules = paperProposer) {
         after: { backoff: { target: 'preparing', reenter: true } },
       },
       outbid: {
-        description: 'A majority has promised a higher number to another proposer. To begin anew at once would only outbid that one.',
-        entry: say(({ id, number, highest }) => `${id} can have no majority under ${number}: ${highest} was promised.`),
+        description: 'A majority has promised a higher number to another proposer. Retrying at once could cause a livelock.',
+        entry: say(({ id, number, highest }) => `${id} cannot reach a majority under ${number}: ${highest} was promised.`),
         after: { backoff: 'preparing' },
       },
       down: { on: { restart: [{ guard: 'wasAsked', target: 'preparing' }, { target: 'idle' }] } },

@@ -89,7 +89,7 @@ export const raftMutants: readonly LabMutant<RaftGhost>[] = [
   ),
   mutant(
     'previous-unchecked',
-    'A follower takes entries without looking at the entry before them.',
+    'A follower appends entries without checking the previous entry.',
     'Log Matching',
     { hasEntry: () => true },
     { terms: 2, entries: 2 },
@@ -103,7 +103,7 @@ export const raftMutants: readonly LabMutant<RaftGhost>[] = [
   ),
   mutant(
     'cut-always',
-    'A follower cuts off what follows, also when the message is an old one and nothing conflicts.',
+    'A follower truncates its log on a stale message, although nothing conflicts.',
     'Leader Completeness',
     { merge: (log, previousIndex, entries) => [...log.slice(0, previousIndex), ...entries] },
     { terms: 2, entries: 1 },

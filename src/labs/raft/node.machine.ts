@@ -237,7 +237,7 @@ export function raftNode(rules: Rules = paperRules) {
       up: {
         initial: 'follower',
         on: {
-          crash: { target: 'down', actions: ['forgetVolatile', say(({ id }) => `${id} crashes: what was not on its disk is lost.`)] },
+          crash: { target: 'down', actions: ['forgetVolatile', say(({ id }) => `${id} crashes and loses its volatile state.`)] },
           requestVote: [
             {
               guard: 'mayVote',
@@ -292,7 +292,7 @@ export function raftNode(rules: Rules = paperRules) {
             after: { electionTimeout: [{ guard: 'asksFirst', target: 'preCandidate' }, { target: 'candidate' }] },
           },
           preCandidate: {
-            description: 'Asks whether it would be elected; its term, and with it the others, stay as they are.',
+            description: 'Pre-vote: asks whether it would be elected, without raising its term.',
             entry: [
               'beginPreVote',
               ask('requestPreVote'),
@@ -358,11 +358,11 @@ export function raftNode(rules: Rules = paperRules) {
         },
       },
       down: {
-        description: 'What is sent to it is lost.',
+        description: 'Messages to it are lost.',
         on: {
           restart: {
             target: 'up',
-            actions: say(({ id, stable }) => `${id} starts again with what its disk holds: term ${stable.term}.`),
+            actions: say(({ id, stable }) => `${id} restarts from its disk, in term ${stable.term}.`),
           },
         },
       },

@@ -29,8 +29,8 @@ const election: Scenario<RaftGhost> = {
     beat("C's timer runs out first: C is a candidate in term 1, votes for itself and asks A and B.", timeout('C')),
     beat('A and B vote for C.', deliver('requestVote', 'C', 'A'), deliver('requestVote', 'C', 'B')),
     beat('C has the majority: it leads term 1 and sends heartbeats.', deliver('vote', 'A', 'C'), deliver('vote', 'B', 'C')),
-    beat('The heartbeats wind up the timers of A and B again; both answer.', replicated('C', 'A', 'B')),
-    beat('C crashes. No heartbeat comes any more, so the timers of A and B run down.', crash('C')),
+    beat('The heartbeats reset the election timers of A and B; both respond.', replicated('C', 'A', 'B')),
+    beat('C crashes. Without heartbeats, the timers of A and B run down.', crash('C')),
     beat("B's timer runs out: B is a candidate in term 2.", timeout('B')),
     beat(
       'B leads term 2 with the vote of A. C starts again and follows in term 2.',
@@ -58,7 +58,7 @@ const entry = (value: string, term: number) => ({ value, term });
 
 const logRepair: Scenario<RaftGhost> = {
   name: 'log-repair',
-  about: "A new leader makes the followers' logs as its own: what conflicts is found step by step, cut off and replaced.",
+  about: "A new leader repairs the followers' logs: it backtracks to the last match and replaces conflicting entries.",
   lab: raftLab({
     disks: {
       A: { term: 3, votedFor: null, log: [entry('x1', 1), entry('x2', 1), entry('x3', 3)] },
@@ -71,7 +71,7 @@ const logRepair: Scenario<RaftGhost> = {
     beat('A leads term 4: its last entry is of a later term than those of B and C.', timeout('A'), elected('A', 'B', 'C')),
     beat('B and C do not have the entry before: they refuse, and A goes one entry back for each.', replicated('A', 'B', 'C')),
     beat('Again for both: the entries at 2 are not there, or of another term.', replicated('A', 'B', 'C')),
-    beat('At entry 1 all agree: B cuts off its conflicting entries, C takes what it lacks.', replicated('A', 'B', 'C')),
+    beat('All agree on entry 1: B truncates its conflicting entries, and C appends the missing ones.', replicated('A', 'B', 'C')),
     beat(
       'A commits nothing yet: all three hold entries of earlier terms only. A command of term 4 commits them with itself.',
       command('A', 'x4'),
@@ -179,7 +179,7 @@ const figureEightOwnTerm: Scenario<RaftGhost> = {
 
 const partition: Scenario<RaftGhost> = {
   name: 'partition',
-  about: 'A leader that is cut off cannot commit; the others elect another, and what the old one took is replaced.',
+  about: 'A partitioned leader cannot commit. The others elect a new one, which overwrites its uncommitted entries.',
   lab: raftLab(),
   beginning: 'A, B and C are followers.',
   beats: [

@@ -87,21 +87,21 @@ describe('a round of chaos', () => {
   test('fails where the fault took no hold', async () => {
     // The engine says yes, and nothing dies.
     const { ok, failed } = await round(new FakeCluster(), 'kill-follower');
-    assert.deepEqual({ ok, failed }, { ok: false, failed: ['the fault took no hold within 0.2 s'] });
+    assert.deepEqual({ ok, failed }, { ok: false, failed: ['the fault had no effect within 0.2 s'] });
   });
 
   test('says why the container died, and fails where the daemon does not, or names another reason', async () => {
     assert.equal((await round(mendedCluster(), 'kill-process')).reason, 'TASK_FAILED');
     const silent = mendedCluster();
     silent.story.push = () => 0;
-    assert.deepEqual((await round(silent, 'kill-process')).failed, ['the daemon does not say why t1 was lost']);
+    assert.deepEqual((await round(silent, 'kill-process')).failed, ['the daemon did not report why t1 was lost']);
     const cluster = mendedCluster();
     cluster.answer = (address) => {
       cluster.onKill(cluster.containers.find((container) => container.address === address)?.id ?? '');
       return Promise.reject(new Error('the connection broke'));
     };
     const { failed } = await round(cluster, 'exhaust-memory');
-    assert.deepEqual(failed, ['the daemon gives another reason than memory: TASK_FAILED']);
+    assert.deepEqual(failed, ['the reported reason does not match memory: TASK_FAILED']);
   });
 
   test('fails where names are changed that should not', async () => {
@@ -141,7 +141,7 @@ describe('a round of chaos', () => {
   test('is not begun where the cluster is not whole', async () => {
     await assert.rejects(
       round(mendedCluster(), 'kill-follower', { verify: () => Promise.resolve(all(false)) }),
-      /the cluster is not whole: C1: C1 is broken/,
+      /the cluster is not healthy: C1: C1 is broken/,
     );
   });
 
@@ -245,7 +245,7 @@ describe('a leader that is cut off', () => {
   test('fails the round where its Jupyter serves on', async () => {
     const { cluster, mended } = cutCluster(true);
     const { failed } = await round(cluster, 'partition');
-    assert.deepEqual(failed, ['F9: the Jupyter of t1 serves on, though another one is exposed']);
+    assert.deepEqual(failed, ['F9: Jupyter on t1 still serves after the route moved']);
     assert.ok(mended());
   });
 });
@@ -265,7 +265,7 @@ describe('a fault of the daemon', () => {
     test(`${fault} is ok where another one goes on, and it says after how long`, async () => {
       const { failed, successor } = await round(withDaemons(), fault);
       assert.deepEqual(failed, []);
-      assert.equal(successor?.what, 'daemon in charge');
+      assert.equal(successor?.what, 'active daemon');
       assert.equal(typeof successor?.afterMs, 'number');
     });
 
@@ -276,7 +276,7 @@ describe('a fault of the daemon', () => {
         onSignal(pid, signal);
         cluster.frameworkId = 'G';
       };
-      assert.deepEqual((await round(cluster, fault)).failed, ['F8: the framework is G, and was F']);
+      assert.deepEqual((await round(cluster, fault)).failed, ['F8: the framework changed from F to G']);
     });
   }
 
@@ -284,7 +284,7 @@ describe('a fault of the daemon', () => {
     const cluster = new FakeCluster();
     cluster.onSignal = () => (cluster.daemons = []);
     const { failed } = await round(cluster, 'kill-daemon', { repairWithinMs: 100 });
-    assert.deepEqual(failed, ['after 0.1 s there is not yet daemon in charge', 'F8: the framework is null, and was F']);
+    assert.deepEqual(failed, ['timed out after 0.1 s waiting for: active daemon', 'F8: the framework changed from F to null']);
   });
 
   test('fails where requests failed or a name moved, though no container had anything to do with it', async () => {
@@ -313,13 +313,13 @@ describe('a fault of the daemon', () => {
     const cluster = withDaemons();
     cluster.onSignal = (pid, signal) => (cluster.frozen = signal === 'SIGSTOP' ? [pid] : []);
     const { failed } = await round(cluster, 'freeze-daemon');
-    assert.match(failed.join(), /has not ended.*process 11 is in charge, and 12 was/);
+    assert.match(failed.join(), /did not exit.*from process 12 to 11/);
   });
 
   test('none is frozen where no other one stands by', async () => {
     const cluster = withDaemons();
     cluster.daemons = [11];
-    await assert.rejects(round(cluster, 'freeze-daemon'), /no other daemon stands by/);
+    await assert.rejects(round(cluster, 'freeze-daemon'), /needs a standby daemon/);
   });
 });
 
@@ -368,7 +368,7 @@ describe("a fault of Mesos' own programs", () => {
     });
 
     test(`${fault} is not done to a Mesos of another operator`, async () => {
-      await assert.rejects(round(new FakeCluster(), fault), /of the rig's own/);
+      await assert.rejects(round(new FakeCluster(), fault), /no local \w+ process/);
     });
   }
 
@@ -376,7 +376,7 @@ describe("a fault of Mesos' own programs", () => {
     const cluster = withMasters();
     cluster.onSignal = () => (cluster.mesos = []);
     const { failed } = await round(cluster, 'kill-master', { repairWithinMs: 100 });
-    assert.deepEqual(failed, ['after 0.1 s there is not yet leading master']);
+    assert.deepEqual(failed, ['timed out after 0.1 s waiting for: leading master']);
   });
 
   test('two masters that lead at the same time are found out', async () => {

@@ -11,9 +11,9 @@ const silent = createOutput({ json: false, quiet: true, redraw: false }, { write
 
 test('options of which one would be left undone are refused, before anything is done', async () => {
   const refused = [
-    [{ mutant: 'two-votes', scenario: 'election' }, /--mutant and --scenario do not go together/],
-    [{ compareEtcd: true, inspect: true }, /--inspect and --compare-etcd do not go together/],
-    [{ auto: true, free: true }, /--auto and --free do not go together/],
+    [{ mutant: 'two-votes', scenario: 'election' }, /--mutant and --scenario cannot be combined/],
+    [{ compareEtcd: true, inspect: true }, /--inspect and --compare-etcd cannot be combined/],
+    [{ auto: true, free: true }, /--auto and --free cannot be combined/],
   ] as const;
   for (const [options, message] of refused) await assert.rejects(lab('raft', options, silent), { message });
 });

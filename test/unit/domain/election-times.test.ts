@@ -15,7 +15,7 @@ describe("etcd's election times", () => {
   test('follow from the stalls that were measured, within bounds, and say so', () => {
     const cases: readonly (readonly [stallMs: number | undefined, heartbeatMs: number, electionMs: number, because: RegExp])[] = [
       [undefined, 100, 1_000, /stall-ms is not known/],
-      [0, 50, 500, /for 0 ms at a time, and less/],
+      [0, 50, 500, /0 ms; raised to the minimum/],
       [83, 50, 500, /for 83 ms at a time, and less/],
       [84, 50, 504, /for 84 ms at a time$/],
       [166, 99, 996, /for 166 ms at a time$/],

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { explainEnding } from '../../../src/domain/endings.ts';
 
 test("a container's exit status is said in words, and others are left alone", () => {
-  assert.equal(explainEnding('Container exited with status 70'), 'Container exited with status 70, because its etcd had ended');
+  assert.equal(explainEnding('Container exited with status 70'), 'Container exited with status 70, because its etcd exited');
   assert.equal(explainEnding('Command exited with status 137'), 'Command exited with status 137, because it was killed');
   assert.equal(explainEnding('Container exited with status 1'), 'Container exited with status 1');
   assert.equal(explainEnding('Executor terminated'), 'Executor terminated');

@@ -57,7 +57,7 @@ test('the cluster goes on when it is sent an event without its fields, and no ev
     if (fields.length === 1) continue;
     const answer = controls.answer({ type: 'control.ask', id: '1', sessionId: 'x', event: { type } });
     assert.ok(answer.type === 'control.refused', type);
-    assert.match(answer.why, type === 'cluster.tearDown' ? /does not take/ : /is not whole: the event must have required property/);
+    assert.match(answer.why, type === 'cluster.tearDown' ? /does not accept/ : /is invalid: the event must have required property/);
   }
   cluster.stop();
 });

@@ -86,7 +86,7 @@ test('a file that is no recording says what is wrong with it, and where', async 
   const cases: [name: string, content: string | Buffer, says: RegExp][] = [
     ['words.jsonl', 'hello', /words\.jsonl cannot be opened: line 1: invalid JSON$/],
     ['noise.jsonl', Buffer.from([7, 27, 255, 10, 0]), /noise\.jsonl cannot be opened: line 1: invalid JSON$/],
-    ['other.jsonl', '{"type":"other"}\n', /does not begin as a recording/],
+    ['other.jsonl', '{"type":"other"}\n', /header is missing/],
     ['newer.jsonl', (lines[0] ?? '').replace(`"format":${feedVersion}`, '"format":9'), /its format is 9, this version reads 1 and 2/],
     ['headless.jsonl', [lines[0], ...lines.slice(3)].join('\n'), /line 2: an event comes before the state/],
     ['stateless.jsonl', `${lines[0]}\n`, /it holds no state/],

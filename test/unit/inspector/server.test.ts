@@ -364,7 +364,7 @@ test('nothing can be sent to an actor unless that was allowed at the start', asy
   const { value } = actor.getSnapshot();
   viewer.socket.send(JSON.stringify({ type: 'control.ask', id: '1', sessionId: actor.sessionId, event: { type: 'open' } }));
   const answer = await viewer.until((message) => message.type === 'control.refused' && message);
-  assert.match(answer.why, /for looking only/);
+  assert.match(answer.why, /read-only/);
   assert.equal(actor.getSnapshot().value, value);
   await viewer.close();
 });
@@ -373,7 +373,7 @@ test('a viewer with the token for looking cannot act, whatever the daemon allows
   const viewer = await openViewer(`ws://127.0.0.1:${withControl.port}/feed`, bearer);
   assert.equal((await viewer.until((message) => message.type === 'hello' && message)).control, false);
   viewer.socket.send(JSON.stringify({ type: 'control.ask', id: '1', sessionId: actor.sessionId, event: { type: 'open' } }));
-  assert.match((await viewer.until((message) => message.type === 'control.refused' && message)).why, /looking only/);
+  assert.match((await viewer.until((message) => message.type === 'control.refused' && message)).why, /read-only/);
   await viewer.close();
   for (const [given, control] of [
     [token, false],

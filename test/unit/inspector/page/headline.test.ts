@@ -79,7 +79,7 @@ test('all is not told whole while clients outside get no answer, whatever the da
     why: '10.0.0.2:8888: connection refused.',
   });
   assert.equal(headlineOf({ ...silent, whole: false }, true).tone, 'bad');
-  assert.match(headlineOf(silent, false).why, /Clients get no answer; nothing is mended/);
+  assert.match(headlineOf(silent, false).why, /Jupyter is unreachable; repairs resume/);
 });
 
 test('while it settles it says what it is at', () => {
@@ -124,7 +124,7 @@ test('what is lost is told with what it waits for; without a daemon nothing is t
   assert.deepEqual(headlineOf(facts, true), {
     tone: 'bad',
     title: '2 of 3 containers are members',
-    why: 'n-1: lost, being replaced, waiting for the infra etcd to delete the record of the container that ended',
+    why: 'n-1: lost, being replaced, waiting for the infra etcd to delete its record',
   });
   assert.equal(headlineOf(whole, false).title, 'No daemon is active');
   assert.equal(headlineOf({ ...whole, containers: {} }, false).title, 'This daemon is not active');
