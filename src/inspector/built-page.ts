@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { hint } from '../domain/hint.ts';
+import { withCommandName } from '../installation.ts';
 
 /** The inspector's page as the launcher built it, where it did, and the command that leads there. */
 export function builtPage(clusterName = 'regent'): { readonly pageFolder: string | null; readonly command: string } {
   const folder = resolve(import.meta.dirname, '../../node_modules/.regent-page');
-  return { pageFolder: existsSync(folder) ? folder : null, command: hint('inspect', clusterName).slice(1, -1) };
+  return { pageFolder: existsSync(folder) ? folder : null, command: withCommandName(hint('inspect', clusterName)).slice(1, -1) };
 }

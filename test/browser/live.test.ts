@@ -153,7 +153,7 @@ test('with failures only, steps lead from failure to failure; the slider leads a
     told.join('\n'),
   );
   assert.ok(
-    told.every((text) => /lost|gone|changed|failed|not|error|ended|died|waiting|cannot|away/i.test(text)),
+    told.every((text) => /lost|gone|changed|failed|not|error|stopped|died|waiting|cannot|away/i.test(text)),
     told.join('\n'),
   );
   const slider = page.getByRole('slider', { name: 'Moment' });

@@ -79,7 +79,7 @@ export function attachInspector({
     told.add(message);
     onTrouble(message, error);
   };
-  const factsTrouble = (error: unknown): void => tell('the inspector could not tell its facts', error);
+  const factsTrouble = (error: unknown): void => tell("the inspector cannot read the program's facts", error);
   const teller =
     facts === undefined ? null : createFactsTeller({ feed, clock, redactor, facts, everyMs: factsEveryMs, onTrouble: factsTrouble });
   const watched = createXStateSource({
@@ -87,7 +87,7 @@ export function attachInspector({
     clock,
     redactor,
     program: { id: 'main', kind: 'native', label: redactor.text(title) },
-    onTrouble: (error) => tell('the inspector could not tell an event', error),
+    onTrouble: (error) => tell('the inspector cannot record an event', error),
     ...(teller !== null && { facts: teller }),
   });
   let server: InspectorServer | null = null;
@@ -117,7 +117,7 @@ export function attachInspector({
       if (isClosed) await server.close();
       return server;
     } catch (error) {
-      tell(`the inspector cannot listen at ${host}:${port}, and tries again`, error);
+      tell(`the inspector cannot listen on ${host}:${port}, retrying`, error);
       if (!isClosed) cancel = clock.after(tryAgainMs, () => void serve(host, port));
       return null;
     }

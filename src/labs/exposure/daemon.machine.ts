@@ -155,9 +155,7 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       const act = context.core === null ? null : actsOn(context.core);
       if (act === null) return { context: {} };
       const outcome = tell(context, { type: `xstate.done.actor.${act.slot}`, output: 'ended' } as EventObject);
-      const sentence =
-        `${id} has ${act.slot === 'startJupyter' ? 'started' : 'stopped'} Jupyter on ` +
-        `${act.slot === 'startJupyter' ? 'started' : 'ended'}.`;
+      const sentence = `${id} has ${act.slot === 'startJupyter' ? 'started' : 'stopped'} Jupyter on ${act.node}.`;
       return { ...outcome, sentences: [sentence, ...(outcome.sentences ?? [])] };
     }
     case 'deadline': {

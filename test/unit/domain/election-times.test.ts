@@ -16,10 +16,10 @@ describe("etcd's election times", () => {
     const cases: readonly (readonly [stallMs: number | undefined, heartbeatMs: number, electionMs: number, because: RegExp])[] = [
       [undefined, 100, 1_000, /stall-ms is not known/],
       [0, 50, 500, /0 ms; raised to the minimum/],
-      [83, 50, 500, /for 83 ms at a time, and less/],
-      [84, 50, 504, /for 84 ms at a time$/],
-      [166, 99, 996, /for 166 ms at a time$/],
-      [167, 100, 1_000, /missed for too long/],
+      [83, 50, 500, /83 ms; raised/],
+      [84, 50, 504, /84 ms$/],
+      [166, 99, 996, /166 ms$/],
+      [167, 100, 1_000, /capped at the maximum/],
     ];
     for (const [stallMs, heartbeatMs, electionMs, because] of cases) {
       const times = electionTimes({ ...auto, stallMs });

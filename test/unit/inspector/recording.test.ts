@@ -88,7 +88,7 @@ test('a file that is no recording says what is wrong with it, and where', async 
     ['noise.jsonl', Buffer.from([7, 27, 255, 10, 0]), /noise\.jsonl cannot be opened: line 1: invalid JSON$/],
     ['other.jsonl', '{"type":"other"}\n', /header is missing/],
     ['newer.jsonl', (lines[0] ?? '').replace(`"format":${feedVersion}`, '"format":9'), /its format is 9, this version reads 1 and 2/],
-    ['headless.jsonl', [lines[0], ...lines.slice(3)].join('\n'), /line 2: an event comes before the state/],
+    ['headless.jsonl', [lines[0], ...lines.slice(3)].join('\n'), /line 2: an event precedes the first state/],
     ['stateless.jsonl', `${lines[0]}\n`, /it holds no state/],
     ['empty.jsonl', '', /it is empty/],
     ['empty.jsonl.gz', '', /it is empty/],
@@ -97,7 +97,7 @@ test('a file that is no recording says what is wrong with it, and where', async 
     ['plain.jsonl.gz', 'not gzip', /invalid JSON/],
     ['odd-line.jsonl', [...lines.slice(0, -1), 'null'].join('\n'), /line \d+: not a recording entry$/],
     ['odd-event.jsonl', [...lines.slice(0, -1), '{"type":"@xstate.event","seq":"5"}'].join('\n'), /line \d+: the event is out of order$/],
-    ['odd-state.jsonl', `${lines[0]}\n{"type":"frame"}`, /line 2: something in it is missing$/],
+    ['odd-state.jsonl', `${lines[0]}\n{"type":"frame"}`, /line 2: a field is missing$/],
   ];
   for (const [name, content, says] of cases) {
     const path = join(folder, name);
@@ -130,7 +130,7 @@ test('a file that is no recording says what is wrong with it, and where', async 
     const told: string[] = [];
     writeFileSync(join(folder, name), content);
     const opened = await openRecording(join(folder, name), (says) => told.push(says));
-    assert.match(told.join(), /is cut off after line \d+; shown is what is before that/);
+    assert.match(told.join(), /is truncated after line \d+; showing/);
     assert.ok(opened.state.seq > 0 && opened.state.seq < recorder.feed.state.seq, `${name}: ${opened.state.seq}`);
   }
 
