@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
+import { restartIfCompiled } from '../../compile-cache.ts';
 import {
   pongPath,
   readPong,
@@ -25,6 +26,8 @@ import { endpointOf } from './master/route.ts';
 import { answerScheduler } from './master/scheduler-api.ts';
 import { frameworks, metrics, roles, slaves, state, tasks } from './master/state-view.ts';
 import { parseZooKeeper } from '../../clients/zookeeper.ts';
+
+restartIfCompiled();
 
 const given = readFlags(
   process.argv.slice(2),

@@ -86,9 +86,10 @@ test('a checkout and a cache whose paths hold blanks, quotes and commands are ha
       [
         join(home, '.cache/compile'),
         '--max-semi-space-size=1',
-        '--max-old-space-size=256',
         '--v8-pool-size=1',
+        '--no-opt',
         '--no-maglev',
+        '--max-old-space-size=256',
         join(home, 'src/cli/main.ts'),
         'run',
         '--config',
