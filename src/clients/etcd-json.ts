@@ -60,6 +60,8 @@ export type Operation = { readonly put: string; readonly value: string; readonly
 
 export interface EtcdJsonClient {
   get(key: string): Promise<KeyValue | null>;
+  /** Reads several keys at one revision, in one linearizable request. */
+  getAll(keys: readonly string[]): Promise<{ readonly values: readonly (string | null)[]; readonly revision: string }>;
   /** All keys that begin with `prefix`, in order, and the revision at which they were read. */
   list(prefix: string): Promise<{ readonly keys: readonly KeyValue[]; readonly revision: string }>;
   put(key: string, value: string, lease?: string): Promise<void>;
@@ -193,6 +195,18 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
       const answer = (await call('/v3/kv/range', { key: encode(key) })) as { kvs?: RawKeyValue[] };
       const raw = answer.kvs?.[0];
       return raw === undefined ? null : toKeyValue(raw);
+    },
+    async getAll(keys) {
+      const { responses, header } = (await call('/v3/kv/txn', {
+        success: keys.map((key) => ({ request_range: { key: encode(key) } })),
+      })) as {
+        responses?: { response_range?: { kvs?: RawKeyValue[] } }[];
+        header?: { revision?: string };
+      };
+      if (responses?.length !== keys.length || typeof header?.revision !== 'string')
+        throw new EtcdError('etcd sent an incomplete response to /v3/kv/txn');
+      const values = responses.map(({ response_range: range }) => (range?.kvs?.[0] === undefined ? null : decode(range.kvs[0].value)));
+      return { values, revision: header.revision };
     },
     async list(prefix) {
       const answer = (await call('/v3/kv/range', rangeOf(prefix))) as {

@@ -124,14 +124,10 @@ export class ExposureFollower {
   }
 
   async #read(): Promise<Omit<Extract<FollowerInput, { type: 'key.read' }>, 'type'>> {
-    // The report is read first: one that is taken between the two is older than what the key says.
-    const report = await this.#etcd.get(this.#reportKey);
-    const { keys, revision } = await this.#etcd.list(this.#key);
-    return {
-      value: keys.find(({ key }) => key === this.#key)?.value ?? null,
-      revision,
-      report: report === null ? null : parseGatewayReport(report.value),
-    };
+    // One revision for both: the route must not be older than the report.
+    const { values, revision } = await this.#etcd.getAll([this.#reportKey, this.#key]);
+    const [report = null, value = null] = values;
+    return { value, revision, report: report === null ? null : parseGatewayReport(report) };
   }
 
   #watchFrom(fromRevision: string): void {

@@ -29,12 +29,19 @@ export function signJson(key: KeyObject, place: string, json: string): string {
   return `${json.slice(0, -1)},"signature":"${sign(null, statement(place, json), key).toString('base64')}"}`;
 }
 
+/** Readers poll a value that rarely changes, so each key remembers the last one that it verified. */
+const lastVerified = new WeakMap<KeyObject, { readonly place: string; readonly text: string }>();
+
 /** The object without its signature; `null` where that is not of this key, this place and this text. */
 export function readSigned(key: KeyObject, place: string, text: string): string | null {
   const [field = '', signature] = ending.exec(text) ?? [];
   if (signature === undefined) return null;
   const json = `${text.slice(0, -field.length)}}`;
-  return verify(null, statement(place, json), key, Buffer.from(signature, 'base64')) ? json : null;
+  const last = lastVerified.get(key);
+  if (last?.place === place && last.text === text) return json;
+  if (!verify(null, statement(place, json), key, Buffer.from(signature, 'base64'))) return null;
+  lastVerified.set(key, { place, text });
+  return json;
 }
 
 const statement = (place: string, json: string): Buffer => Buffer.from(`${place}\n${json}`);

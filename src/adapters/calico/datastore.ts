@@ -236,6 +236,7 @@ function named(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonClient {
   };
   return {
     get: (key) => etcd.get(key).catch(told),
+    getAll: (keys) => etcd.getAll(keys).catch(told),
     list: (prefix) => etcd.list(prefix).catch(told),
     put: (key, value, lease) => etcd.put(key, value, lease).catch(told),
     delete: (key) => etcd.delete(key).catch(told),

@@ -78,6 +78,11 @@ export class FakeEtcd {
       const keys = [...this.values.keys()].filter((known) => (asked.range_end === undefined ? known === key : known.startsWith(key)));
       return send({ kvs: keys.map((known) => this.#raw(known)) });
     }
+    if (path === '/v3/kv/txn') {
+      const { success } = JSON.parse(body) as { success: { request_range: { key: string } }[] };
+      const keys = success.map(({ request_range: range }) => decode(range.key));
+      return send({ responses: keys.map((each) => ({ response_range: { kvs: this.values.has(each) ? [this.#raw(each)] : [] } })) });
+    }
     if (path === '/v3/kv/put') {
       this.put(key, decode(asked.value ?? ''), asked.lease);
       return send({});

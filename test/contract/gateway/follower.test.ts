@@ -121,7 +121,7 @@ describe('the follower of the gateway', () => {
     start();
     await until('it is open', isOpen(1));
     etcd.intercept = (path, outgoing) => {
-      if (path !== '/v3/kv/range') return false;
+      if (path !== '/v3/kv/txn') return false;
       outgoing.writeHead(500).end('{}');
       return true;
     };

@@ -37,6 +37,7 @@ export function createMemoryEtcd(later: Later = (_what, act) => Promise.resolve(
     set: (key, value) => put(key, JSON.stringify(value)),
     client: {
       get: (key) => later(`get ${key}`, () => read(key)),
+      getAll: refuse,
       list: (prefix) =>
         later(`list ${prefix}`, () => ({
           keys: [...values.keys()]

@@ -23,6 +23,8 @@ USER_PACKAGES = f"/shared/home/python/lib/python3.{sys.version_info.minor}/site-
 EXPENDABLE = "/usr/lib/regent/expendable"
 # How often it is looked at: one that has ended, or that has not imported what the user has now, is replaced.
 LOOK_EVERY_S = 10
+# Checking the packages costs a dozen lookups on every replica, so it is rarer until the first kernel starts. Each fork checks them too.
+UNUSED_LOOKS_PER_CHECK = 6
 # One that has not finished importing answers later.
 FORKS_WITHIN_S = 10
 # prctl(2)
@@ -49,6 +51,7 @@ class ForkServer:
     """Forks kernels that have already done most of what a kernel does when it begins; see regent_forkserver.py."""
 
     _running = None
+    _is_used = False
     _one_at_a_time = asyncio.Lock()
 
     def __init__(self):
@@ -67,7 +70,10 @@ class ForkServer:
                 except OSError:
                     # The share is away, or no process can be started: without one each kernel is started like any other.
                     pass
-            await asyncio.sleep(LOOK_EVERY_S)
+            for _ in range(UNUSED_LOOKS_PER_CHECK):
+                await asyncio.sleep(LOOK_EVERY_S)
+                if cls._is_used or cls._running is None or cls._running._process.poll() is not None:
+                    break
 
     @classmethod
     def _start(cls):
@@ -81,6 +87,7 @@ class ForkServer:
     @classmethod
     async def fork(cls, arguments, env, cwd):
         """The kernel's process, or None where it has to be started like any other."""
+        cls._is_used = True
         async with cls._one_at_a_time:
             server = cls._running
             return None if server is None else await asyncio.to_thread(server._fork, arguments, env, cwd)
