@@ -6,6 +6,7 @@ import { createDockerEngine } from '../adapters/docker/engine.ts';
 import { type RegentEvent } from '../domain/events/catalog.ts';
 import { restartIfCompiled } from '../compile-cache.ts';
 import { agentLinks } from './agent-links.ts';
+import { watchPendingChange } from './apply/watch.ts';
 import { completeCalico } from './control-plane.ts';
 import { readRig } from './description.ts';
 import { keepInfraEtcdCopied } from './infra-etcd-copy.ts';
@@ -24,6 +25,7 @@ const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(rig,
 
 keepRoutes(rig, (why) => fail(why, 1));
 keepMade(rig, report);
+watchPendingChange(rig.name);
 keepDisk(rig, report);
 if (etcdctl !== undefined) keepInfraEtcdCopied(rig.stateDir, certifiedInfraEtcdOf(rig, 'root'), etcdctl);
 keepCalico(rig.infraEtcd, {
