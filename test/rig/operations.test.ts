@@ -4,9 +4,10 @@ import { after, before, describe, test } from 'node:test';
 import { backupOptions, backupTests } from './operations/backup.ts';
 import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
 import { modelPathTests } from './operations/model-paths.ts';
+import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
 
 describe('operations', { concurrency: 1 }, () => {
-  before(() => startCluster(...backupOptions()));
+  before(() => startCluster(...backupOptions(), ...monitoringOptions));
   after(removeCluster);
 
   test('the cluster starts with three containers', async () => {
@@ -14,5 +15,6 @@ describe('operations', { concurrency: 1 }, () => {
   });
 
   describe('model paths', modelPathTests);
+  describe('monitoring', monitoringTests);
   describe('backup', backupTests);
 });

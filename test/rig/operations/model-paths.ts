@@ -5,12 +5,14 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
+import { Outside } from '../../../src/adapters/outside.ts';
+import { readCluster } from '../../../src/cli/cluster-files.ts';
 import { closing, opening, type Exposure } from '../../../src/domain/exposure.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { Run, nameTransitions, type Move } from '#model-tests';
-import { healthy, regent } from './cluster.ts';
+import { healthy, name, regent } from './cluster.ts';
 
 /** The transitions of the last moves, on a live machine with held actors. */
 function modelled(machine: AnyStateMachine, input: unknown, lead: readonly Move[], path: readonly Move[]): readonly string[] {
@@ -82,11 +84,12 @@ class Inspector {
   }
 
   async #lines(query: string): Promise<readonly unknown[]> {
-    const response = await fetch(new URL(`/recording${query}`, this.#url), {
+    const server = new Outside(this.#url.host, readCluster(name).settings['tls-cert']);
+    const response = await server.ask(`/recording${query}`, {
       headers: { authorization: `Bearer ${this.#url.searchParams.get('token') ?? ''}` },
     });
     assert.equal(response.status, 200);
-    return (await response.text())
+    return (await response.text().finally(() => void server.close()))
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as unknown);
