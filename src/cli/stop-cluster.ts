@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { RegentError, wordsOf } from '../domain/errors.ts';
 import { hint } from '../domain/hint.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
+import { settlePendingChange } from '../local/apply/pending-change.ts';
 import { alignBootService, uninstallBootService } from '../local/boot-service.ts';
 import { readRig, requireKnownState, servicesFolder, type RigDescription } from '../local/description.ts';
 import { takeAway, type Removal } from '../local/down.ts';
@@ -34,6 +35,8 @@ export async function stopCluster(
   output: Output,
 ): Promise<Removal & { readonly snapshot: Snapshot | null }> {
   requireKnownState(name);
+  // Without a daemon the outcome is unknown, and the saved settings stay as they are.
+  if (!purge) await settlePendingChange(name).catch(() => undefined);
   const stopped = await withLock(name, isShutdown ? shutdownWaitMs : upkeepMs, async () => {
     const phase = phasesOf(output);
     const rig = readRig(name);

@@ -1,10 +1,11 @@
 /** What a rig consists of; the only thing that code outside of `src/local` reads of it. */
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../adapters/calico/datastore.ts';
 import { RegentError } from '../domain/errors.ts';
 import { formats, requireKnownFormat } from '../domain/formats.ts';
 import { isClusterName } from '../domain/settings.ts';
+import { replaceFile } from './files.ts';
 
 export const stateRoot = '/var/lib/regent';
 
@@ -104,8 +105,7 @@ function readDescription(file: string): RigDescription | null {
 export function writeRig(rig: RigDescription): void {
   for (const folder of [rig.runDir, rig.stateDir]) {
     mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, 'rig.json.new'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`);
-    renameSync(join(folder, 'rig.json.new'), join(folder, 'rig.json'));
+    replaceFile(join(folder, 'rig.json'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`, 0o644);
   }
 }
 

@@ -108,7 +108,18 @@ export class TestHost {
     await command('cp', ['--archive', ...sources.map((entry) => join(checkout, entry)), target], slow);
     await linkOrCopy(join(checkout, 'node_modules'), join(target, 'node_modules'));
     for (const entry of ['image', 'bin']) await linkOrCopy(join(cache, entry), join(target, '.cache', entry));
+    // With the etcd layer and a Python, the host can rebuild the image's top layer offline.
+    for (const layer of readdirSync(cache).filter((entry) => /^etcd-.*\.tar$/.test(entry)))
+      copyFileSync(join(cache, layer), join(target, '.cache', layer));
+    await this.run(['python3', '-m', 'venv', '--without-pip', join(checkout, '.cache/python')]);
     return (args, options) => this.run([join(checkout, 'regent'), ...args], options);
+  }
+
+  /** Stops all units in order, as before a reboot. */
+  async shutDown(): Promise<void> {
+    await this.run(['systemctl', 'poweroff']);
+    await until('the host shuts down', () => !existsSync(`/proc/${this.pid}`), 180_000, 100);
+    await this.powerOff();
   }
 
   /** Kills every process at once. Unlike a real power cut, this loses no data from the page cache. */

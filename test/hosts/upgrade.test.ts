@@ -10,8 +10,11 @@ import { etcdctlOptions } from '../../src/local/infra-etcd-copy.ts';
 import { certifiedInfraEtcdOf } from '../../src/local/infra-etcd.ts';
 import { quote } from '../../src/local/services.ts';
 import { until } from '../patience.ts';
+import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
+import { rollingUpgradeTests } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
+import { withoutCheckoutTests } from './without-checkout.ts';
 
 const releases = [
   { commit: '8e28db5', format: 1 },
@@ -54,6 +57,7 @@ for (const { commit, format } of releases) {
     const state = `/var/lib/regent/${name}`;
     const fileContent = randomBytes(100_000).toString('base64');
     let started: Started;
+    let cluster: HostedCluster;
     let storedBefore: readonly string[];
     let snapshot: Snapshot;
 
@@ -83,12 +87,13 @@ for (const { commit, format } of releases) {
     before(async () => {
       const earlier = await host.install(await prepareRelease(commit));
       started = await json(earlier, 'up', '--mem', '700');
+      cluster = new HostedCluster(host, name, started.jupyterUrl, `${thisCheckout}/regent`);
       storedBefore = await stored();
       await asUser('cat > /shared/notebooks/data.txt', fileContent);
       await asRoot('etcdctl put app/early 1');
       if (format > 1) await inKernel('rates = {"a": 41}');
     });
-    after(() => run(current, ['down', '--purge']));
+    if (format === 1) after(() => run(current, ['down', '--purge']));
 
     test('is shown by status, inspect, logs and docker', async () => {
       const text = await run(current, ['status']);
@@ -112,7 +117,7 @@ for (const { commit, format } of releases) {
           const { exitCode, stdout, stderr } = await current([...line.split(' '), '--name', name, '--json']);
           assert.equal(exitCode, 1, `${line}: ${stderr}`);
           assert.match(stdout, /REGENT_OLDER_CONTAINERS/, line);
-          assert.ok(stderr.includes(`./regent down --name ${name}`), `${line}: ${stderr}`);
+          assert.ok(stderr.includes(`./regent upgrade --name ${name}`), `${line}: ${stderr}`);
         }
       });
     } else {
@@ -127,13 +132,16 @@ for (const { commit, format } of releases) {
       });
     }
 
+    test('is shown an upgrade plan with one restart', async () => {
+      assert.match(await run(current, ['upgrade', '--dry-run']), /from an earlier release .*\(restart\).*nothing was changed/s);
+    });
+
     test('is not migrated by any of these commands', async () => {
       assert.deepEqual(await stored(), storedBefore);
     });
 
     if (format > 1) {
       test('keeps its containers when up runs and the daemon restarts from this checkout', async () => {
-        const tasksOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).sort();
         const earlier = await json<ClusterStatus>(current, 'status');
         await run(current, ['up']);
         await host.sh(`sv kill /run/regent/${name}/service/daemon`);
@@ -145,18 +153,22 @@ for (const { commit, format } of releases) {
       });
     }
 
-    test('keeps its etcd keys, files, tokens and settings through down and up', async () => {
+    test('keeps its etcd keys, files, tokens and settings through an upgrade', async () => {
       const cookie = await cookieSecret();
       await asRoot('etcdctl put app/late 2');
-      await run(current, ['down']);
+      // The upgrade from the oldest release is killed once the cluster has stopped.
+      if (format === 1)
+        await host.sh(`${quote(cluster.launcher)} upgrade --name ${name} &
+          while [ -e /run/regent/${name}/regent.yaml ]; do kill -0 $!; sleep 0.1; done; kill -KILL $!`);
+      await run(current, ['upgrade']);
+      const { version, commandVersion } = await cluster.status();
+      assert.equal(version, commandVersion);
       const upgraded = await json<Started>(current, 'up');
       assert.equal(await userKeys(), 'app/early\n1\napp/late\n2\n');
       assert.equal(upgraded.token, started.token);
       assert.equal(new URL(upgraded.inspectorUrl).search, new URL(started.inspectorUrl).search);
       assert.equal(await cookieSecret(), cookie);
-      const url = new URL(`/files/data.txt?token=${started.token}`, started.jupyterUrl).href;
-      const download = 'import sys, urllib.request; sys.stdout.buffer.write(urllib.request.urlopen(sys.argv[1]).read())';
-      assert.equal(await host.sh(`python3 -c ${quote(download)} ${quote(url)}`), fileContent);
+      assert.equal(await cluster.download('data.txt'), fileContent);
       assert.match(readFileSync(host.path(`/run/regent/${name}/regent.yaml`), 'utf8'), /^mem: 700$/m);
       await run(current, ['verify']);
     });
@@ -171,5 +183,10 @@ for (const { commit, format } of releases) {
       await run(current, ['recover', '--snapshot', snapshot.file, '--yes']);
       assert.equal(await userKeys(), 'app/early\n1\n');
     });
+
+    if (format > 1) {
+      rollingUpgradeTests(() => cluster);
+      withoutCheckoutTests(() => cluster);
+    }
   });
 }

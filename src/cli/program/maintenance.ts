@@ -2,10 +2,12 @@ import type { Command } from 'commander';
 import type { Act } from './action.ts';
 import { addApplyCommand } from './apply.ts';
 import { common, withCluster, withName } from './options.ts';
+import { addUpgradeCommand } from './upgrade.ts';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
   addApplyCommand(program, act);
+  addUpgradeCommand(program, act);
 
   common(withName(program.command('scale')))
     .description('change the number of containers while Jupyter keeps serving')

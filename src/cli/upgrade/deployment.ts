@@ -1,0 +1,40 @@
+/** Upgrades a deployment with `run`. The operator manages its processes, so Regent can replace only the containers. */
+import { RegentError } from '../../domain/errors.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { version } from '../../installation.ts';
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import type { Output } from '../output.ts';
+import { describePlan, planRollout, rollOut } from '../rollout.ts';
+import { sourcesOf } from '../settings-sources.ts';
+import type { UpgradePlan } from './plan.ts';
+
+const imageStep = "make this version's node image available on every agent, and set it as `image` in the configuration file";
+
+export async function planDeployment(options: Options, output: Output): Promise<UpgradePlan> {
+  const { name, api } = await findCluster(options);
+  const from = (await api.status()).version ?? null;
+  const versions = { name, from, to: version };
+  if (from !== null && from.localeCompare(version, 'en', { numeric: true }) > 0)
+    throw new RegentError('REGENT_DOWNGRADE', `the cluster ${name} runs Regent ${from}, which is newer than this command (${version})`, {
+      next: 'Nothing was changed. Use a newer version of Regent.',
+    });
+  if (from !== version) {
+    const steps = [
+      `install Regent ${version} on the hosts of the daemons and gateways`,
+      'restart the daemons with it, standbys first; the containers keep running',
+      'restart the gateways with it, one at a time',
+      imageStep,
+      'repeat this command with --config FILE to replace the containers',
+    ];
+    const error = new RegentError('REGENT_MANUAL_UPGRADE', 'Regent cannot restart the daemons and gateways that you run', {
+      next: 'Nothing was changed. Follow the steps that --dry-run lists.',
+    });
+    return { ...versions, strategy: 'manual', steps, notes: [], run: () => Promise.reject(error) };
+  }
+  const { image } = readSettings(sourcesOf(options, process.env));
+  const steps = image === undefined ? [] : describePlan(await planRollout(api, { image }));
+  const notes = ['Only the active daemon was checked. Restart any standby or gateway that still runs another version.'];
+  if (steps.length > 0) return { ...versions, strategy: 'rolling', steps, notes, run: () => rollOut(api, { image }, output) };
+  return { ...versions, strategy: 'none', steps, notes: [...notes, `To replace the containers, ${imageStep} of this command.`] };
+}

@@ -1,0 +1,48 @@
+/** Chooses how to upgrade a local cluster. */
+import { existsSync } from 'node:fs';
+import { RegentError } from '../../domain/errors.ts';
+import { formats } from '../../domain/formats.ts';
+import { hint } from '../../domain/hint.ts';
+import { settingSpecs } from '../../domain/settings.ts';
+import { installationRoot } from '../../installation.ts';
+import { settlePendingChange } from '../../local/apply/pending-change.ts';
+import { membersOf } from '../../local/cgroups.ts';
+import { readRig, requireKnownState } from '../../local/description.ts';
+import { withLock } from '../../local/lock.ts';
+import { chooseStrategy, etcdMinorOf } from '../../local/upgrade/compatibility.ts';
+import { restartMarker } from '../../local/upgrade/record.ts';
+import { commandVersion } from '../../local/versions/running.ts';
+import { versions } from '../../local/versions/store.ts';
+import { readConfig, requireRoot } from '../cluster-files.ts';
+import type { Output } from '../output.ts';
+import type { UpgradePlan } from './plan.ts';
+import { planRestart, planResumedRestart } from './restart.ts';
+import { planRolling } from './rolling.ts';
+
+/** Holds a lock from planning until `execute` ends, so that only one upgrade of the cluster runs. */
+export function withLocalPlan(name: string, output: Output, execute: (plan: UpgradePlan) => Promise<void>): Promise<void> {
+  requireRoot();
+  return withLock(`the upgrade of ${name}`, 0, async () => execute(await planLocal(name, output)));
+}
+
+async function planLocal(name: string, output: Output): Promise<UpgradePlan> {
+  requireKnownState(name);
+  if (existsSync(restartMarker(name))) return planResumedRestart(name, output);
+  // If the daemon does not respond, the health check reports it.
+  await settlePendingChange(name).catch(() => undefined);
+  const rig = readRig(name);
+  const config = readConfig(name);
+  if (rig === null || config === null || membersOf(name).length === 0)
+    throw new RegentError('REGENT_NOT_UP', `the cluster ${name} is not running on this machine`, {
+      next: `${hint('up', name)} starts it with this version.`,
+    });
+  const running = rig.isVersioned === true ? versions.current(name) : null;
+  if (running === null) return planRestart(rig, null, output);
+  const strategy = chooseStrategy(
+    { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
+    { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
+    Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
+  );
+  if (strategy === 'restart') return planRestart(rig, running.id, output);
+  return planRolling(rig, running.id, output);
+}

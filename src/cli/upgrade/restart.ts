@@ -1,0 +1,71 @@
+/** Upgrades a local cluster by stopping it and starting it again. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { hasCode } from '../../api/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { hint } from '../../domain/hint.ts';
+import { isBootServiceInstalled, writeBootService } from '../../local/boot-service.ts';
+import { readRig, type RigDescription } from '../../local/description.ts';
+import { pruneImages } from '../../local/images.ts';
+import { checkKernel } from '../../local/preconditions.ts';
+import { restartMarker } from '../../local/upgrade/record.ts';
+import { commandVersion, runningVersion } from '../../local/versions/running.ts';
+import type { Output } from '../output.ts';
+import { checkStart, startCluster } from '../start-cluster.ts';
+import { planStart, type StartPlan } from '../start-plan.ts';
+import { stopCluster } from '../stop-cluster.ts';
+import type { UpgradePlan } from './plan.ts';
+import { prepareStep, prepareUpgrade } from './prepare.ts';
+
+const stopStep = 'save the etcd keys and stop the cluster; Jupyter goes offline and its kernels end';
+const startStep = 'start the cluster with the same files, etcd keys, tokens and settings';
+const notes = ['This upgrade cannot be rolled back.'];
+
+export async function planRestart(rig: RigDescription, from: string | null, output: Output): Promise<UpgradePlan> {
+  const { name } = rig;
+  const plan = await checkRestart(rig, output);
+  const run = async (): Promise<void> => {
+    await checkKernel();
+    await prepareUpgrade(rig, plan, output);
+    await restart(name, output);
+  };
+  return { name, from, to: commandVersion(), strategy: 'restart', steps: [prepareStep, stopStep, startStep], notes, run };
+}
+
+export function planResumedRestart(name: string, output: Output): UpgradePlan {
+  const steps = [...(mustStop(name) ? [stopStep] : []), startStep];
+  return { name, from: null, to: commandVersion(), strategy: 'restart', steps, notes, run: () => restart(name, output) };
+}
+
+/** Fails now if the start would be refused after the stop. */
+async function checkRestart({ name, mesos, image }: RigDescription, output: Output): Promise<StartPlan> {
+  try {
+    if (mesos === 'external')
+      throw new UsageError('a restart stops your own Mesos agents', { next: `Start them as ${hint('rig up', name)} describes.` });
+    const plan = planStart({ name }, { ...output, err: () => undefined }, { afterStop: true });
+    if (plan.settings.image === undefined && !image.startsWith('regent-node:'))
+      throw new UsageError(`the archive of the image ${image} is unknown`, { next: 'Pass it with --image FILE.' });
+    await checkStart(plan.settings);
+    return plan;
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    throw new RegentError('REGENT_MANUAL_UPGRADE', `cannot restart the cluster ${name} automatically: ${error.message}`, {
+      next: `Nothing was changed. Upgrade with ${hint('down', name)} and ${hint('up', name)}. ${error.next ?? ''}`,
+    });
+  }
+}
+
+const mustStop = (name: string): boolean => readRig(name) !== null && runningVersion(name) !== commandVersion();
+
+async function restart(name: string, output: Output): Promise<void> {
+  writeFileSync(restartMarker(name), '', { flush: true });
+  try {
+    if (mustStop(name)) await stopCluster(name, {}, output);
+  } catch (error) {
+    // The cluster is still running, so the next attempt must check and prepare again.
+    if (hasCode(error, 'REGENT_KEYS_NOT_SAVED') || hasCode(error, 'REGENT_BUSY')) rmSync(restartMarker(name));
+    throw error;
+  }
+  const { rig } = await startCluster({ name }, output);
+  await pruneImages(rig, rig.image);
+  if (isBootServiceInstalled(name)) await writeBootService(name);
+}

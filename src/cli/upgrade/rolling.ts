@@ -1,0 +1,150 @@
+/** Upgrades a local cluster while it serves: first the services, then the containers. */
+import { probeGateway } from '../../adapters/readiness.ts';
+import { abortRollout } from '../../api/routes/rollout.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { hint } from '../../domain/hint.ts';
+import { isActive } from '../../domain/rollout.ts';
+import { parseListen, type Settings } from '../../domain/settings.ts';
+import { isOperational } from '../../domain/status.ts';
+import { isBootServiceInstalled, writeBootService } from '../../local/boot-service.ts';
+import { addControlPlaneServices } from '../../local/control-plane.ts';
+import { servicesFolder, writeRig, type RigDescription } from '../../local/description.ts';
+import { removeOtherArchives } from '../../local/image-archives.ts';
+import { pruneImages } from '../../local/images.ts';
+import { withLock } from '../../local/lock.ts';
+import type { RigSettings } from '../../local/settings.ts';
+import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from '../../local/upgrade/record.ts';
+import { runsFrom } from '../../local/upgrade/restart.ts';
+import { recordFor, runUpgrade, type UpgradeSteps } from '../../local/upgrade/sequence.ts';
+import {
+  readServiceFiles,
+  restoreServiceFiles,
+  serviceGroups,
+  switchInfraEtcd,
+  switchServices,
+} from '../../local/upgrade/switch-services.ts';
+import { commandVersion, isCommandInCopy } from '../../local/versions/running.ts';
+import { versions } from '../../local/versions/store.ts';
+import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
+import { configPath, readCluster, socketPath, writeConfig } from '../cluster-files.ts';
+import { readStatus } from '../daemon-client.ts';
+import { localCluster } from '../find-cluster.ts';
+import { phasesOf, type Output } from '../output.ts';
+import { describePlan, followRollout, planRollout, rollOut } from '../rollout.ts';
+import { gatherSettings } from '../settings-sources.ts';
+import { addClusterServices, checkStart, startCluster } from '../start-cluster.ts';
+import { planStart } from '../start-plan.ts';
+import type { UpgradePlan } from './plan.ts';
+import { prepareStep, prepareUpgrade } from './prepare.ts';
+
+const lockWaitMs = 30_000;
+
+export async function planRolling(rig: RigDescription, running: string, output: Output): Promise<UpgradePlan> {
+  const { name } = rig;
+  const to = commandVersion();
+  const unfinished = readUpgradeRecord(name);
+  const record = recordFor(to, unfinished, { from: running, previousFiles: readServiceFiles(rig) });
+  const plan = planStart({ name }, output);
+  const { settings, imageInputs } = plan;
+  await checkStart(settings);
+
+  const keepsImage = settings.image !== undefined || isCommandInCopy();
+  const packages = { kind: settings.notebook, requirements: imageInputs['requirements'] ?? '' };
+  const image = keepsImage ? rig.image : nodeImage(cacheDirectory(), packages).tag;
+  const notes = settings.image === undefined ? [] : [`Your own image is kept. To replace it, run ${hint('apply --image FILE', name)}.`];
+  const summary = { name, from: record.from, to, notes };
+  const status = await readStatus(socketPath(name));
+  if (unfinished === null && isActive(status?.rollout))
+    throw new RegentError('REGENT_NOT_NOW', 'a rollout is in progress', { next: `Wait for it with ${hint('apply', name)}, then upgrade.` });
+  if (unfinished === null && running === to && image === (status?.applied?.image ?? rig.image))
+    return { ...summary, strategy: 'none', steps: [] };
+
+  const steps =
+    unfinished === null ? await describeSteps(rig, settings, image) : [`resume the unfinished upgrade at its ${record.step} step`];
+  const run = async (): Promise<void> => {
+    const wanted = await prepareUpgrade(rig, { ...plan, runningImage: null, ...(keepsImage && { lastImage: image }) }, output);
+    if (unfinished !== null) await abortOtherRollout(name, wanted.imageTag, output);
+    await runUpgrade(record, upgradeSteps(rig, record, wanted, settings, output), (next) => {
+      // Fails if `down` has stopped the cluster in the meantime.
+      readCluster(name);
+      writeUpgradeRecord(name, next);
+    });
+  };
+  return { ...summary, strategy: 'rolling', steps, run };
+}
+
+/** @throws {RegentError} `REGENT_NOT_NOW` if the cluster is unhealthy, because a faulty new version could then not be detected */
+async function describeSteps(rig: RigDescription, settings: Settings, image: string): Promise<readonly string[]> {
+  const { name } = rig;
+  const problem = await healthProblem(settings);
+  if (problem !== null)
+    throw new RegentError('REGENT_NOT_NOW', `a rolling upgrade needs a healthy cluster: ${problem}`, {
+      next: `Check ${hint('status', name)}, or upgrade with ${hint('down', name)} and ${hint('up', name)}.`,
+    });
+  const outdated = serviceGroups(rig).filter((group) => !group.every((service) => runsFrom(rig, service, versions.path(commandVersion()))));
+  return [
+    prepareStep,
+    ...outdated.map((group) => `restart ${group.join(', ')}`),
+    ...describePlan(await planRollout(localCluster(name).api, { image })),
+  ];
+}
+
+/** An unfinished upgrade to another version may still be replacing containers. */
+async function abortOtherRollout(name: string, image: string, output: Output): Promise<void> {
+  const rollout = (await readStatus(socketPath(name)))?.rollout;
+  if (!isActive(rollout) || rollout?.to.image === image) return;
+  const { api } = localCluster(name);
+  await followRollout(api, (await api.call(abortRollout, undefined)).rolloutId, output);
+}
+
+async function healthProblem(settings: Settings): Promise<string | null> {
+  const status = await readStatus(socketPath(settings.name));
+  if (status === null) return 'the daemon is not responding';
+  if (!isOperational(status)) return status.waitingFor[0] ?? `the daemon's state is ${status.state}`;
+  const { ready, message } = await probeGateway(settings);
+  return ready ? null : message;
+}
+
+function upgradeSteps(rig: RigDescription, record: UpgradeRecord, wanted: RigSettings, settings: Settings, output: Output): UpgradeSteps {
+  const { name } = rig;
+  const phase = phasesOf(output);
+  const locked = (work: () => Promise<void>): Promise<void> => withLock(name, lockWaitMs, work);
+  const upgraded: RigDescription = { ...rig, calicoBinDir: wanted.calicoBinDir, image: wanted.imageTag };
+  const target = { gatewayPort: parseListen(settings.listen)?.port ?? 0, checkHealth: () => healthProblem(settings) };
+
+  const services = async (): Promise<void> => {
+    addControlPlaneServices(upgraded, servicesFolder(rig), wanted);
+    addClusterServices(upgraded, wanted, settings);
+    await switchServices(rig, { ...target, copy: wanted.sourceDir, isRollback: false });
+  };
+  const rollback = async (): Promise<void> => {
+    restoreServiceFiles(record.previousFiles);
+    versions.select(name, record.from);
+    await switchServices(rig, { ...target, copy: versions.path(record.from), isRollback: true });
+    await removeUnused(rig);
+  };
+  const commit = async (): Promise<void> => {
+    await locked(async () => {
+      versions.select(name, record.to);
+      writeRig(upgraded);
+      writeConfig(name, { ...gatherSettings({ config: configPath(name) }, {}), image: upgraded.image });
+      await switchInfraEtcd(upgraded, wanted);
+    });
+    if (isBootServiceInstalled(name)) await writeBootService(name);
+    // This applies the new version's network rules, storage options and daemon configuration.
+    await startCluster({ name }, { ...output, quiet: true });
+    await locked(() => removeUnused(upgraded));
+  };
+  return {
+    services: () => phase('services', () => locked(services)),
+    containers: () => phase('containers', () => rollOut(localCluster(name).api, { image: upgraded.image }, output)),
+    commit: () => phase('host configuration and cleanup', commit),
+    rollback: () => phase(`roll back to ${record.from}`, () => locked(rollback)),
+  };
+}
+
+async function removeUnused(rig: RigDescription): Promise<void> {
+  await pruneImages(rig, rig.image);
+  removeOtherArchives(rig.name, rig.image);
+  await versions.collect(rig.name);
+}
