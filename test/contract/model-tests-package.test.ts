@@ -45,7 +45,8 @@ function run(program: string, args: readonly string[], cwd: string): string {
 
 test('the README calls the package by its name', () => {
   assert.ok(readme.startsWith(`# ${name}\n`));
-  assert.ok(readme.includes(`npm install --save-dev ${name}\n`));
+  assert.ok(readme.includes(`npm install --save-dev ./${name}-*.tgz\n`));
+  assert.ok(readme.includes('npm pkg set type=module\n'));
   assert.equal(programs.size, 4);
   assert.equal(pictured.length, 8);
 });
@@ -87,8 +88,7 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
     execFileSync(process.execPath, [join(root, 'node_modules/.bin/tsc'), ...options, 'typed.ts'], { cwd: project, stdio: 'inherit' });
 
     if (dependencies.vitest === undefined) return;
-    const args = ['node_modules/vitest/vitest.mjs', 'run', '--dir', '.', 'checkout.vitest.js', '--config', 'vitest.config.js'];
-    writeFileSync(join(project, 'vitest.config.js'), "export default { test: { include: ['*.vitest.js'] } };");
+    const args = ['node_modules/vitest/vitest.mjs', 'run', 'checkout.spec.js'];
     assert.match(run(process.execPath, args, project), /2 passed/);
   });
 }

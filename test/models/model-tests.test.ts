@@ -37,7 +37,7 @@ test('a promise without onError, without a name or an id, is found with the shor
     },
   });
   assert.deepEqual(model(machine), {
-    [`page: ${life}`]: 'it fails as asked\n  after\n    OPEN\n    page.loading fails',
+    [`page: ${life}`]: 'page.loading fails, and no onError handles it\n  after\n    OPEN\n    page.loading fails',
     'page: every transition is taken': 'ok',
   });
 });
@@ -48,7 +48,7 @@ test('a state that nothing leads out of is found, unless it is final or named as
     initial: 'asking',
     states: { asking: { on: { ANSWER: 'thanks', LEAVE: 'left' } }, thanks: {}, left: { type: 'final' } },
   });
-  assert.equal(model(machine)[`wizard: ${life}`], 'nothing leads on from "thanks"\n  after\n    ANSWER');
+  assert.equal(model(machine)[`wizard: ${life}`], 'dead end in state "thanks"\n  after\n    ANSWER');
   assert.equal(model(machine, { rests: ['asking', 'thanks'] })[`wizard: ${life}`], 'ok');
 });
 
@@ -80,7 +80,7 @@ test('a transition that a guard makes impossible is named, and counters count as
   assert.deepEqual(model(machine), {
     [`retry: ${life}`]: 'ok',
     'retry: every transition is taken':
-      'never taken in 6 transitions, 9 states, 14 steps; remove them, or say in `impossible` why they stay:\n' +
+      'never taken in 6 transitions, 9 states, 14 steps; extend `events`, `answers` or `shape`, or list them in `impossible`:\n' +
       '    retry.loading when load fails (2)',
   });
   const impossible = { 'retry.loading when load fails (2)': 'three tries are all', 'retry on CLICK': 'it is taken' };
@@ -188,10 +188,7 @@ test('a search without an end stops and says so; where the test says what tells 
     on: { ADD: [{ guard: 'isFull' }, { actions: assign({ items: ({ context }) => [...context.items, 1] }) }] },
   });
   const found = model(machine, { mostStates: 20 });
-  assert.match(
-    found['basket: every transition is taken'] ?? '',
-    /21 states.*the search ended there, with more to find[^]*basket on ADD \(1\)$/,
-  );
+  assert.match(found['basket: every transition is taken'] ?? '', /21 states.*the search was cut off[^]*basket on ADD \(1\)$/);
   const shaped = model(machine, { mostStates: 20, shape: ({ items }: { items: readonly number[] }) => items });
   assert.match(shaped[`basket: ${life}`] ?? '', /more than 20 states/);
 });
@@ -207,5 +204,5 @@ test('the rules of structure name the state and what is wrong with it', () => {
   assert.match(first ?? '', /^form\.a: .* has no onError/);
   assert.equal(second, 'ok');
   assert.match(third ?? '', /guards isOn[^]*actors spare/);
-  assert.match(fourth ?? '', /nothing leads to form\.c/);
+  assert.match(fourth ?? '', /no transition leads to form\.c/);
 });

@@ -36,25 +36,25 @@ export function modelCases<M extends AnyStateMachine>(machine: M, options: Model
     name: 'every transition is taken',
     run: (tell) => {
       const { taken, states, steps, isCut } = search();
-      const cut = isCut ? '; the search ended there, with more to find' : '';
+      const cut = isCut ? '; the search was cut off' : '';
       const extent = `${taken.size} transitions, ${states} states, ${steps} steps${cut}`;
       tell(`${machine.id}: ${extent}`);
       const never = [...taken].filter(([name, times]) => times === 0 && !(name in impossible)).map(([name]) => name);
-      check(machine, never, `never taken in ${extent}; remove them, or say in \`impossible\` why they stay:`);
+      check(machine, never, `never taken in ${extent}; extend \`events\`, \`answers\` or \`shape\`, or list them in \`impossible\`:`);
       const possible = Object.keys(impossible).filter((name) => taken.get(name) !== 0);
-      check(machine, possible, '`impossible` names transitions that are taken, or that are not there:');
+      check(machine, possible, '`impossible` names transitions that are taken or do not exist:');
     },
   });
 
   if (options.tells !== undefined)
     cases.push({
-      name: 'each failure and each deadline is told, or there is a reason why not',
+      name: 'every failure and timeout is reported, or listed in `silent`',
       run: () => {
         const untold = [...search().told].filter(([, isTold]) => !isTold).map(([name]) => name);
         assert.deepEqual(
           untold.toSorted(),
           Object.keys(silent).toSorted(),
-          'failures that are told to no actor: tell them, or say why in `silent`',
+          'unreported failures: report them, or give a reason in `silent`',
         );
       },
     });
@@ -62,21 +62,21 @@ export function modelCases<M extends AnyStateMachine>(machine: M, options: Model
   // Two states in which a guard decides otherwise are two states: one that hides the other hides what comes after it.
   if (options.shape !== undefined && options.novelty === undefined)
     cases.push({
-      name: 'what its guards look at tells its states apart',
+      name: '`shape` includes every field that a guard reads',
       run: () => {
         const { shapeReads } = search();
         const hidden = [...guardReadsOf(machine)].filter((field) => !shapeReads.has(field)).toSorted();
         assert.deepEqual(
           hidden,
           Object.keys(alike).toSorted(),
-          'fields that guards look at: put them into `shape`, or say in `alike` why they need not be',
+          'fields that guards read: add them to `shape`, or give a reason in `alike`',
         );
       },
     });
 
   if (options.page !== undefined)
     cases.push({
-      name: 'every transition leads where its page says, starts and stops what it says, and tells it',
+      name: 'every transition matches the snapshot in `page`',
       run: () => comparePage(subject, search()),
     });
 
@@ -122,6 +122,6 @@ function sayFailure({ law, why, path }: Failure): string {
     law === life &&
     /\b(undefined|null)\b/.test(why) &&
     ((last?.kind === 'answer' && last.output === undefined) || (last?.kind === 'event' && Object.keys(last.event).length === 1));
-  const hint = isBare ? `\n  If something belongs to that ${last?.kind}, give it in \`${last?.kind}s\`.` : '';
+  const hint = isBare ? `\n  If that ${last?.kind} needs a payload, give it in \`${last?.kind}s\`.` : '';
   return `${why}\n  after\n    ${sayPath(path)}${hint}`;
 }

@@ -82,7 +82,10 @@ function exploreOnce(subject: Subject): Exploration {
     for (const key of fresh) seen.add(key);
     states += 1;
     isCut = states > mostStates;
-    assert.ok(!isCut || options.shape === undefined, `${machine.id} has more than ${mostStates} states: let its shape keep less`);
+    assert.ok(
+      !isCut || options.shape === undefined,
+      `${machine.id} has more than ${mostStates} states: reduce \`shape\` or raise \`mostStates\``,
+    );
     queue.push({ input, path });
   };
 

@@ -16,7 +16,8 @@ export function comparePage(subject: Subject, exploration: Exploration): void {
   const line = seen.findIndex((found, k) => found !== written[k]);
   assert.ok(
     line === -1 && written.length === seen.length,
-    `${page.file}:${line + 1} says\n  ${written[line]}\nand now it is\n  ${seen[line]}\nIf that is meant, ${page.by} writes the page anew`,
+    `${page.file}:${line + 1} expects\n  ${written[line]}\nbut the result is\n  ${seen[line]}\n` +
+      `If the change is intended, update the file with ${page.by}`,
   );
 }
 

@@ -112,7 +112,7 @@ export class Run<M extends AnyStateMachine = AnyStateMachine> {
   }
 
   get last(): Step<M> {
-    return this.steps.at(-1) ?? assert.fail('nothing has happened yet');
+    return this.steps.at(-1) ?? assert.fail('the run has no steps yet');
   }
 
   /** Actors that run and were not answered. */
@@ -140,7 +140,7 @@ export class Run<M extends AnyStateMachine = AnyStateMachine> {
         return this.#do(move, null, () => this.#actor.send(move.event));
       case 'answer':
       case 'fail': {
-        const effect = this.running.find(({ id }) => id === move.id) ?? assert.fail(`${move.id} does not run`);
+        const effect = this.running.find(({ id }) => id === move.id) ?? assert.fail(`${move.id} is not running`);
         return this.#do(move, effect, () => {
           effect.state = move.kind === 'answer' ? 'done' : 'failed';
           this.#childOf(move.id).send(
@@ -179,7 +179,7 @@ export class Run<M extends AnyStateMachine = AnyStateMachine> {
       const { logic, id, _parent: above } = seen.actorRef as unknown as { logic: object; id: string; _parent?: { _parent?: object } };
       const isChild = above?._parent !== undefined;
       if (isChild && !isHeld(logic))
-        this.#error ??= new Error(`the actor ${id} is spawned without a name, so it cannot be held: name it in setup({ actors })`);
+        this.#error ??= new Error(`the actor ${id} is spawned without a name, so it cannot be intercepted: name it in setup({ actors })`);
     }
     if (seen.type !== '@xstate.microstep') return;
     const { _transitions: transitions, event } = seen as unknown as { _transitions: readonly object[]; event: AnyEventObject };

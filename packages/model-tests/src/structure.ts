@@ -21,7 +21,7 @@ export function structureCases(machine: AnyStateMachine, options: StructureOptio
   const { goesOn = [], waitsForEver = {}, used = [] } = options;
   const nodes = nodesOf(machine);
   const rules: Readonly<Record<string, () => void>> = {
-    'every invoked actor may fail, and is waited for only so long': () => {
+    'every invoked actor has onError and a timeout': () => {
       for (const node of nodes) {
         for (const { id, src } of node.invoke) {
           assert.ok(node.transitions.has(`xstate.error.actor.${id}`), `${node.id}: ${id} has no onError`);
@@ -29,11 +29,11 @@ export function structureCases(machine: AnyStateMachine, options: StructureOptio
           if (goesOn.includes(name) || name in waitsForEver) continue;
           let waiting: AnyStateNode | undefined = node;
           while (waiting !== undefined && waiting.after.length === 0) waiting = waiting.parent;
-          assert.ok(waiting !== undefined, `${node.id}: nothing ends the wait for ${id}`);
+          assert.ok(waiting !== undefined, `${node.id}: ${id} has no timeout`);
         }
       }
     },
-    'every name that it refers to is there': () => {
+    'every referenced implementation exists': () => {
       for (const { kind, name, at } of namesIn(nodes))
         assert.ok(Object.hasOwn(machine.implementations[kind], name), `${at} refers to ${kind} "${name}", which is not set up`);
     },
@@ -46,7 +46,7 @@ export function structureCases(machine: AnyStateMachine, options: StructureOptio
       );
       assert.deepEqual(idle, []);
     },
-    'no state is left out of reach by its definition': () => {
+    'every state is reachable in the definition': () => {
       const targets = new Set<AnyStateNode>();
       for (const node of nodes) {
         for (const transition of transitionsOf(node)) for (const target of transition.target ?? []) targets.add(target);
@@ -54,7 +54,7 @@ export function structureCases(machine: AnyStateMachine, options: StructureOptio
         if (node.type === 'parallel') for (const child of Object.values(node.states)) targets.add(child);
       }
       const isEntered = (node: AnyStateNode): boolean => targets.has(node) || Object.values(node.states).some(isEntered);
-      for (const node of nodes) assert.ok(node === machine.root || isEntered(node), `nothing leads to ${node.id}`);
+      for (const node of nodes) assert.ok(node === machine.root || isEntered(node), `no transition leads to ${node.id}`);
     },
   };
   return Object.entries(rules).map(([name, run]) => ({ name: `${machine.id}: ${name}`, run }));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { AnyEventObject, AnyStateMachine } from 'xstate';
 import type { ModelOptions } from './options.ts';
 import { Run, failure, type Move, type Step } from './run.ts';
-import { say } from './say.ts';
+import { say, sayMove } from './say.ts';
 import { eventTypesOf, isUnnamed, leavesOf } from './transitions.ts';
 
 /** A statechart with what is known of its surroundings. */
@@ -73,7 +73,10 @@ export class Trial {
     try {
       act();
     } catch (error) {
-      this.failure = { law, why: error instanceof Error ? error.message : String(error), path: [...this.#path] };
+      const move = this.#path.at(-1);
+      const message = error instanceof Error ? error.message : String(error);
+      const why = error === failure && move?.kind === 'fail' ? `${sayMove(move)}, and no onError handles it` : message;
+      this.failure = { law, why, path: [...this.#path] };
     }
   }
 }
@@ -84,24 +87,24 @@ function judgeLife(subject: Subject, run: Run): void {
   const at = say(snapshot.value);
   const leaves = leavesOf(snapshot.value);
   if (snapshot.status === 'done') {
-    assert.ok(options.ends === undefined || leaves.some((leaf) => options.ends?.includes(leaf)), `it ended in ${at}`);
-    assert.equal(run.running.map(({ id }) => id).join(), '', 'an actor outlives it');
+    assert.ok(options.ends === undefined || leaves.some((leaf) => options.ends?.includes(leaf)), `unexpected final state ${at}`);
+    assert.equal(run.running.map(({ id }) => id).join(), '', 'an actor is still running in a final state');
     return;
   }
   assert.equal(snapshot.status, 'active');
   const invoked = snapshot._nodes.flatMap(({ invoke }) => invoke.map(({ id }) => id));
   const expected = new Set([...invoked, ...(options.spawned?.(run) ?? [])]);
-  if (options.spawned !== undefined) for (const { id } of run.running) assert.ok(expected.has(id), `${id} runs in ${at}`);
+  if (options.spawned !== undefined) for (const { id } of run.running) assert.ok(expected.has(id), `unexpected actor ${id} in ${at}`);
   for (const id of expected) {
     const latest = run.effects.findLast((effect) => effect.id === id);
-    assert.ok(latest !== undefined && latest.state !== 'stopped', `${id} does not run in ${at}`);
+    assert.ok(latest !== undefined && latest.state !== 'stopped', `${id} is not running in ${at}`);
   }
   if (run.pending.length > 0 || run.running.some(({ slot }) => options.goesOn?.includes(slot) !== true)) return;
   const mayRest =
     options.rests === undefined
       ? eventsFor(subject, run).some((event) => snapshot.can(event))
       : leaves.some((leaf) => options.rests?.includes(leaf));
-  assert.ok(mayRest, `nothing leads on from ${at}`);
+  assert.ok(mayRest, `dead end in state ${at}`);
 }
 
 /** What may be said to it now. */
