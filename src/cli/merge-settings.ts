@@ -11,6 +11,7 @@ import {
 } from '../domain/settings.ts';
 import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
 import { savedSpecs, type SettingValues } from '../local/saved-settings.ts';
+import { quote } from '../local/services.ts';
 
 export interface ExistingSettings {
   readonly saved: SettingValues;
@@ -91,11 +92,17 @@ function changeRefused(name: string, place: string, { flag, fallback }: SettingS
   const subject = place === `--${flag}` ? place : `${place} would change ${flag}`;
   const state = current === undefined ? 'without it' : `with ${current}, not ${wanted ?? 'the default'}`;
   return new UsageError(`${subject}: the cluster ${name} runs ${state}`, {
-    next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : restartToApply(name),
+    next: flag === 'nodes' ? `Run ${hint(`scale ${wanted ?? String(fallback)}`, name)} instead.` : howToChange(name, flag, wanted),
   });
 }
 
-/** The fix for every change that a running cluster refuses. */
-export function restartToApply(name: string): string {
-  return `To apply the change, run ${hint('down', name)} and then repeat this command. Data and other settings are kept.`;
+/**
+ * The next step after a running cluster has refused a change.
+ *
+ * @param wanted `undefined` if the setting is to be dropped
+ */
+export function howToChange(name: string, flag: string, wanted: string | undefined): string {
+  const restart = `${hint('down', name)} and then ${hint('up', name)} with this change. Data and other settings are kept.`;
+  const canRoll = wanted !== undefined && savedSpecs.some((spec) => spec.flag === flag && spec.commands.includes('apply'));
+  return canRoll ? `Run ${hint(`apply --${flag} ${quote(wanted)}`, name)}, or ${restart}` : `Run ${restart}`;
 }

@@ -43,7 +43,8 @@ file serves all commands.
 
 \`up\` saves the settings that you give, and \`scale\` saves the size. They survive \`down\` and power loss. Removing a key from the file
 does not forget it: \`--unset mem,cpus\` forgets single settings, and \`--reset\` forgets all. Every switch has a negative form, such as
-\`--no-tls\`. A running cluster refuses changes, so run \`down\` first. \`run\` saves nothing.
+\`--no-tls\`. On a running cluster, \`apply\` changes the settings that it has as options; the others need \`down\` first.
+\`run\` saves nothing.
 
 See [regent.yaml](regent.yaml) for an example, and [${schemaFile}](${schemaFile}) for the JSON Schema.
 
@@ -59,10 +60,11 @@ See [regent.yaml](regent.yaml) for an example, and [${schemaFile}](${schemaFile}
 | Path | A leading \`~\`, \`~USER\` or \`$HOME\` is expanded; under sudo, \`~\` is usually root's home |
 
 A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory. Earlier releases
-always used the working directory, and took \`~\` literally. A path that exists only by that rule still works, with a warning. If both exist,
-the new one is used, except for \`key-file\`: the cluster's secrets need the old key.
+always used the working directory, and took \`~\` literally. A path that exists only by that rule still works, with a warning. If both
+exist, the new one is used, except for \`key-file\`: the cluster's secrets need the old key.
 
-The file is UTF-8 or UTF-16. The limits are ${configLimits.fileKib} KiB and ${configLimits.tokens} YAML tokens per file, and ${configLimits.valueLength} characters and ${configLimits.listItems} list items per value.
+The file is UTF-8 or UTF-16. The limits are ${configLimits.fileKib} KiB and ${configLimits.tokens} YAML tokens per file,
+and ${configLimits.valueLength} characters and ${configLimits.listItems} list items per value.
 A named pipe needs a writer within ${configLimits.pipeWriterMs / 1000} seconds.
 
 ## Reference

@@ -46,8 +46,8 @@ export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings
 }
 
 /**
- * File, environment and options, in rising precedence. Paths are absolute, because services run in another directory. An invalid value stays
- * as it was typed, for `readSettings` to report.
+ * File, environment and options, in rising precedence. Paths are absolute, because services run in another directory. An invalid value
+ * stays as it was typed, for `readSettings` to report.
  *
  * @throws {UsageError} if the file is malformed, or a value is not one line of text
  */

@@ -16,7 +16,7 @@ import {
 import { quote } from '../local/services.ts';
 import { isCommandInCopy } from '../local/versions/running.ts';
 import { readConfig } from './cluster-files.ts';
-import { mergeSettings, restartToApply, type MergedSettings } from './merge-settings.ts';
+import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
 import type { Output } from './output.ts';
 import { imageArchive } from './rig-settings.ts';
 import { sourcesOf } from './settings-sources.ts';
@@ -109,8 +109,10 @@ function refuseOtherImage(
     if (path === undefined ? used === undefined : readImageInput(flag, path) === used) continue;
     if (flag === 'image' && path !== undefined && used === undefined && imageArchive(path).tag === tag) continue;
     if (!(flag in inherited))
-      throw new UsageError(`--${flag}: cannot change the image while the cluster ${name} is running`, { next: restartToApply(name) });
-    warn(`${path} has changed, but the running cluster keeps its image. ${restartToApply(name)}`);
+      throw new UsageError(`--${flag}: cannot change the image while the cluster ${name} is running`, {
+        next: howToChange(name, flag, path),
+      });
+    warn(`${path} has changed, but the running cluster keeps its image. ${howToChange(name, flag, path)}`);
   }
 }
 

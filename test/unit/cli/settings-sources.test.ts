@@ -79,6 +79,11 @@ describe('a running cluster', () => {
   for (const [source, change, message] of changes)
     test(`refuses a change by ${source}`, () => assert.throws(change, { code: 'REGENT_USAGE', message, next: /regent down/ }));
 
+  test('points to apply only for a setting that it can change', () => {
+    assert.throws(() => up({ mem: '2G' }), { next: /^Run `.\/regent apply --mem 2048`/ });
+    assert.throws(() => up({ hostNames: 'lab' }), { next: /^Run `.\/regent down`/ });
+  });
+
   test('points to scale for another size', () => {
     assert.throws(() => up({ name: 'ops', nodes: '5' }), { next: /regent scale 5 --name ops/ });
   });
