@@ -98,6 +98,26 @@ function forRoom(room: string, allowed: readonly string[]): OxlintOverride {
   };
 }
 
+/** Commands that manage this machine or need no cluster. Every other command is an operator command. */
+const hostCommands = ['up', 'down', 'rig', 'upgrade', 'restore', 'service', 'doctor', 'image', 'docker', 'chaos', 'demo', 'lab'];
+
+const operatorCommands: OxlintOverride[] = [
+  {
+    files: ['src/cli/commands/**', 'src/cli/run-features/**'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            { regex: '^(\\.\\./){2,}(local|sim|labs)/', message: 'Use the API; put extras for a local cluster in src/cli/local-cluster.' },
+          ],
+        },
+      ],
+    },
+  },
+  { files: hostCommands.map((command) => `src/cli/commands/${command}.ts`), rules: { 'no-restricted-imports': 'off' } },
+];
+
 /** The packages are for other programs, too: they know nothing of Regent, and of each other only what is published. */
 const packages: OxlintOverride = {
   files: ['packages/**'],
@@ -153,5 +173,11 @@ export default defineConfig({
     'typescript/no-misused-promises': 'error',
     'unicorn/prefer-node-protocol': 'error',
   },
-  overrides: [...Object.entries(mayImport).map(([room, allowed]) => forRoom(room, allowed)), packages, beginnings, page],
+  overrides: [
+    ...Object.entries(mayImport).map(([room, allowed]) => forRoom(room, allowed)),
+    ...operatorCommands,
+    packages,
+    beginnings,
+    page,
+  ],
 });

@@ -1,6 +1,6 @@
 /** C9: from inside the containers nothing is reached but their own network. */
 import type { Probes } from './probes.ts';
-import { inside, shellQuote, whyNot, type Sight, type World } from './world.ts';
+import { inside, shellQuote, whyNot, type Sight, type ObservedWorld } from './world.ts';
 
 /** All at once; an open port answers within milliseconds, also on a busy machine long before this ends. */
 const tryAll = `import errno,select,socket,sys,time
@@ -16,7 +16,7 @@ while asked and time.monotonic()<end:
         if s.getsockopt(socket.SOL_SOCKET,socket.SO_ERROR)==0: print(target)
         s.close()`;
 
-export async function probeClosed(world: World, { containers }: Sight, probes: Probes): Promise<void> {
+export async function probeClosed(world: ObservedWorld, { containers }: Sight, probes: Probes): Promise<void> {
   const listeners = await world.listeners();
   probes.check(listeners.length > 0, 'what listens around the containers cannot be seen');
   const targets = listeners.map(({ address, port }) => `${address}:${port}`);

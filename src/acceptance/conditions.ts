@@ -11,7 +11,7 @@ import { patient } from './patience.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { look, inside, shellQuote, whyNot, type Sight, type World } from './world.ts';
+import { look, inside, shellQuote, whyNot, type Sight, type ObservedWorld } from './world.ts';
 
 export interface ConditionResult {
   readonly id: string;
@@ -23,12 +23,13 @@ export interface ConditionResult {
   readonly tookMs: number;
 }
 
-type Condition = (world: World, sight: Sight, probes: Probes) => Promise<void>;
+type Condition = (world: ObservedWorld, sight: Sight, probes: Probes) => Promise<void>;
 
+const isInPool = (address: string, { pool }: ObservedWorld): boolean => pool.split(',').some((cidr) => isWithin(address, cidr));
 const short = (id: string): string => id.slice(0, 12);
 
 /** The leader that the members themselves name, as a container; `null` while there is none. */
-async function leaderOf(world: World, sight: Sight): Promise<{ taskId: string; address: string } | null> {
+async function leaderOf(world: ObservedWorld, sight: Sight): Promise<{ taskId: string; address: string } | null> {
   const endpoints = endpointsOf(sight);
   const leader = settledLeader(await world.etcd.statuses(endpoints, 2_000), world.size);
   return endpoints.find(({ taskId }) => taskId === leader?.taskId) ?? null;
@@ -54,16 +55,16 @@ const leakLooks = 16;
 const leakLookEveryMs = 500;
 
 /** Addresses and endpoints that none of what runs has. A container that runs without being the cluster's is another condition's. */
-async function leakedIn(world: World, seen: readonly (string | null)[]): Promise<readonly string[]> {
+async function leakedIn(world: ObservedWorld, seen: readonly (string | null)[]): Promise<readonly string[]> {
   let addresses = seen;
   for (let looks = 1; ; looks += 1) {
-    const [endpoints, allocations] = await Promise.all([world.endpoints(), world.allocations()]);
+    const [endpoints, allocations] = await Promise.all([world.endpoints(), world.allocations?.() ?? []]);
     const kept = [
       ...allocations.map(({ address, containerId }) => ({ address, what: `${address} of ${short(containerId)}` })),
       ...endpoints.flatMap((endpoint) =>
         endpoint.addresses.map((address) => ({ address, what: `the endpoint ${short(endpoint.containerId)} with ${address}` })),
       ),
-    ].filter(({ address }) => isWithin(address, world.pool) && !addresses.includes(address));
+    ].filter(({ address }) => isInPool(address, world) && !addresses.includes(address));
     if (kept.length === 0 || looks >= leakLooks) return kept.map(({ what }) => what);
     await new Promise((resolve) => setTimeout(resolve, leakLookEveryMs));
     addresses = (await look(world)).running.map(({ address }) => address);
@@ -76,7 +77,7 @@ const network: Condition = async (world, { running, containers, tasks }, probes)
   for (const { id, taskId, address } of containers) {
     if (
       !probes.check(
-        address !== null && isWithin(address, world.pool),
+        address !== null && isInPool(address, world),
         `container ${short(id)} has ${address ?? 'no address'}, which is not of ${world.pool}`,
       )
     )
@@ -268,7 +269,7 @@ const patienceMs = 8_000;
  * Probes the conditions, all where none is named, at the same time, on one look at the containers. `chaos` asks for named ones until they
  * hold, so their first answer is taken for the truth.
  */
-export async function verifyWorld(seen: World, only?: readonly string[]): Promise<readonly ConditionResult[]> {
+export async function verifyWorld(seen: ObservedWorld, only?: readonly string[]): Promise<readonly ConditionResult[]> {
   const world = only === undefined ? patient(seen, patienceMs) : seen;
   const sight = await look(world);
   return Promise.all(

@@ -6,9 +6,14 @@ import { randomUUID } from 'node:crypto';
 import type { RequestInit, Response } from 'undici';
 import { WebSocket, type ClientOptions } from 'ws';
 import type { Probes } from './probes.ts';
-import { inside, type Sight, type World } from './world.ts';
+import { inside, type Sight, type ObservedWorld } from './world.ts';
 
-export async function probeJupyter(world: World, sight: Sight, leader: { readonly address: string } | null, probes: Probes): Promise<void> {
+export async function probeJupyter(
+  world: ObservedWorld,
+  sight: Sight,
+  leader: { readonly address: string } | null,
+  probes: Probes,
+): Promise<void> {
   const { outside } = world;
   const ask = (path: string, init: RequestInit = {}): Promise<Response> =>
     outside.ask(path, {

@@ -1,6 +1,6 @@
 /** Questions that wait for a busy machine: this process may be held up longer than a member takes to answer. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { World } from './world.ts';
+import type { ObservedWorld } from './world.ts';
 
 const askAgainMs = 100;
 
@@ -9,7 +9,7 @@ const askAgainMs = 100;
  *
  * @param patienceMs of each question to etcd
  */
-export function patient(world: World, patienceMs: number): World {
+export function patient(world: ObservedWorld, patienceMs: number): ObservedWorld {
   const { etcd } = world;
   return {
     ...world,

@@ -1,6 +1,6 @@
 /** Whether a full check is worth its while: it takes all of a small machine's CPU, also from a repair that is under way. */
 import { settledLeader } from '../domain/leadership.ts';
-import type { ConditionResult, verifyWorld } from './conditions.ts';
+import type { ConditionResult } from './conditions.ts';
 import type { World } from './world.ts';
 
 /** Conditions that are seen in a moment; the others need logins, writes and a kernel. */
@@ -12,7 +12,10 @@ const answersWithinMs = 300;
 export const holds = (conditions: readonly ConditionResult[]): boolean => conditions.every(({ ok }) => ok);
 
 /** @param verify probes the quick conditions, once there is hope that they hold */
-export async function isQuicklyWhole(world: World, verify: typeof verifyWorld): Promise<boolean> {
+export async function isQuicklyWhole(
+  world: World,
+  verify: (world: World, only: readonly string[]) => Promise<readonly ConditionResult[]>,
+): Promise<boolean> {
   return (await seemsWhole(world).catch(() => false)) && holds(await verify(world, quickConditions));
 }
 

@@ -1,7 +1,7 @@
 /** Lists processes whose files are on a dead mount of the share. Regent cannot restart a user's own jobs, so `verify` warns about them. */
-import { inside, look, type World } from './world.ts';
+import { inside, look, type ObservedWorld } from './world.ts';
 
-export async function staleProcessesIn(world: World): Promise<readonly string[]> {
+export async function staleProcessesIn(world: ObservedWorld): Promise<readonly string[]> {
   const { containers } = await look(world);
   const warnings = await Promise.all(
     containers.map(async ({ id, taskId }) => {

@@ -2,10 +2,10 @@
 import { etcdWaits, parseEtcdWaits } from '../adapters/ssh/etcd-waits.ts';
 import { starvedSentence } from '../domain/starvation.ts';
 import { limits } from '../machines/limits.ts';
-import { inside, look, type World } from './world.ts';
+import { inside, look, type ObservedWorld } from './world.ts';
 
 /** A sentence for each container whose etcd waits for a CPU longer than it should. */
-export async function starvedIn(world: World): Promise<readonly string[]> {
+export async function starvedIn(world: ObservedWorld): Promise<readonly string[]> {
   const { containers } = await look(world);
   const sentences = await Promise.all(
     containers.map(async ({ id, taskId }) => {

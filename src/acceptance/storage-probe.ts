@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describeOffline } from '../local/storage-health.ts';
 import type { Probes } from './probes.ts';
-import { inside, whyNot, type Sight, type World } from './world.ts';
+import { inside, whyNot, type Sight, type ObservedWorld } from './world.ts';
 
 const timeoutMs = 12_000;
 
@@ -19,7 +19,7 @@ interface Written {
 
 const short = (id: string): string => id.slice(0, 12);
 
-export async function probeStorage(world: World, { containers }: Sight, probes: Probes): Promise<void> {
+export async function probeStorage(world: ObservedWorld, { containers }: Sight, probes: Probes): Promise<void> {
   const ids = containers.map(({ id }) => id);
   const [first] = ids;
   if (first === undefined) return;
@@ -36,7 +36,7 @@ export async function probeStorage(world: World, { containers }: Sight, probes: 
   await inside(world, first, `rm -f ${prefix}-*`);
 }
 
-async function write(world: World, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
+async function write(world: ObservedWorld, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
   const script = `dd if=/dev/urandom of=${file} bs=64k count=1 iflag=fullblock conv=fsync status=none && sha256sum < ${file}`;
   const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
   const checksum = stdout.trim();
@@ -45,7 +45,7 @@ async function write(world: World, id: string, file: string, probes: Probes): Pr
   return isWritten ? [{ writer: id, file, checksum }] : [];
 }
 
-async function readBack(world: World, id: string, written: readonly Written[], verb: string, probes: Probes): Promise<void> {
+async function readBack(world: ObservedWorld, id: string, written: readonly Written[], verb: string, probes: Probes): Promise<void> {
   const others = written.filter(({ writer }) => writer !== id);
   const script = others.map(({ file }) => `echo "${file} $(sha256sum < ${file})"`).join('\n');
   const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
@@ -54,7 +54,7 @@ async function readBack(world: World, id: string, written: readonly Written[], v
     probes.check(stdout.includes(`${file} ${checksum}`), `${short(id)} does not read what ${short(writer)} ${verb}: ${reason}`);
 }
 
-async function probeMounts(world: World, ids: readonly string[], probes: Probes): Promise<void> {
+async function probeMounts(world: ObservedWorld, ids: readonly string[], probes: Probes): Promise<void> {
   const types = new Set<string>();
   await Promise.all(
     ids.map(async (id) => {
@@ -68,7 +68,7 @@ async function probeMounts(world: World, ids: readonly string[], probes: Probes)
   probes.check(types.size <= 1, `/shared is of different kinds: ${[...types].join(', ')}`);
 }
 
-async function probeBricks(world: World, probes: Probes): Promise<void> {
-  const bricks = await world.parts.states('brick');
+async function probeBricks(world: ObservedWorld, probes: Probes): Promise<void> {
+  const bricks = (await world.parts?.states('brick')) ?? [];
   for (const brick of bricks) probes.check(brick.state === 'online', describeOffline(brick, bricks));
 }

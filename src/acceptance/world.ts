@@ -57,6 +57,7 @@ export interface Parts {
 export interface World {
   readonly name: string;
   readonly size: number;
+  /** One or more networks in CIDR notation, separated by commas. */
   readonly pool: string;
   /** Where Jupyter is served. */
   readonly outside: Outside;
@@ -83,6 +84,14 @@ export interface World {
   close(): Promise<void>;
 }
 
+/** What the conditions need of the world. The optional parts require access to the hosts. */
+export interface ObservedWorld
+  extends
+    Pick<World, 'name' | 'size' | 'pool' | 'outside' | 'token' | 'etcd' | 'tasks' | 'endpoints' | 'listeners' | 'asRoot'>,
+    Partial<Pick<World, 'parts' | 'allocations'>> {
+  readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
+}
+
 /** One look at the containers, shared by the conditions of one round. */
 export interface Sight {
   /** Everything that runs, strays included. */
@@ -92,7 +101,7 @@ export interface Sight {
   readonly tasks: readonly SeenTask[];
 }
 
-export async function look(world: World): Promise<Sight> {
+export async function look(world: ObservedWorld): Promise<Sight> {
   const [listed, tasks] = await Promise.all([world.engine.list(), world.tasks()]);
   const running = listed.filter(({ state }) => state === 'running' || state === 'paused');
   const seen = await Promise.all(
@@ -105,7 +114,7 @@ export async function look(world: World): Promise<Sight> {
   return { running: seen, containers: seen.filter(({ taskId }) => taskId !== null), tasks };
 }
 
-async function addressInside(engine: ContainerEngine, id: string): Promise<string | null> {
+async function addressInside(engine: ObservedWorld['engine'], id: string): Promise<string | null> {
   const shown = await engine
     .exec(id, ['sh', '-c', 'ip -4 -o addr show dev eth0 2>/dev/null || hostname -I'], { timeoutMs: 4_000 })
     .catch(() => null);
@@ -113,7 +122,7 @@ async function addressInside(engine: ContainerEngine, id: string): Promise<strin
 }
 
 /** Runs a shell script in a container; a command that cannot be run counts as one that failed. */
-export async function inside(world: World, id: string, script: string, options: { timeoutMs?: number } = {}): Promise<ExecResult> {
+export async function inside(world: ObservedWorld, id: string, script: string, options: { timeoutMs?: number } = {}): Promise<ExecResult> {
   try {
     return await world.engine.exec(id, ['sh', '-c', script], options);
   } catch (error) {

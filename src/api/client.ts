@@ -15,6 +15,14 @@ import { describeAddress, openConnection, type ApiAddress } from './transport.ts
 const defaultTimeoutMs = 15_000;
 const pollIntervalMs = 250;
 
+interface ClientOptions {
+  /** Fills in what a daemon of an earlier release does not report. */
+  readonly completeStatus?: (status: ClusterStatus) => ClusterStatus;
+  /** Creates the error for a route that the daemon lacks. */
+  readonly unsupported?: () => RegentError;
+  readonly adviceIfDown?: string;
+}
+
 interface Deadline {
   readonly timeoutMs?: number;
 }
@@ -25,12 +33,11 @@ interface Deadline {
  */
 export class ApiClient {
   readonly address: ApiAddress;
-  readonly #completeStatus: (status: ClusterStatus) => ClusterStatus;
+  readonly #options: ClientOptions;
 
-  /** @param completeStatus fills in what a daemon of an earlier release does not report */
-  constructor(address: ApiAddress, completeStatus = (status: ClusterStatus): ClusterStatus => status) {
+  constructor(address: ApiAddress, options: ClientOptions = {}) {
     this.address = address;
-    this.#completeStatus = completeStatus;
+    this.#options = options;
   }
 
   call<Input, Output>(
@@ -75,7 +82,7 @@ export class ApiClient {
   async status(deadline: Deadline = {}): Promise<ClusterStatus> {
     const status = await this.call(getStatus, undefined, deadline);
     if (!Array.isArray(status?.decisions)) throw this.#explain(new Error('the response is not the status of a cluster'));
-    return this.#completeStatus(status);
+    return this.#options.completeStatus?.(status) ?? status;
   }
 
   /** @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow it */
@@ -115,7 +122,7 @@ export class ApiClient {
       if (response.statusCode === (route.kind === 'tunnel' ? 101 : 200)) return await read(response);
       const body = await text(response);
       const error = body.startsWith('{') ? decodeError(JSON.parse(body)) : null;
-      if (response.statusCode === 404 && route !== getStatus) throw unsupportedByDaemon();
+      if (response.statusCode === 404 && route !== getStatus) throw (this.#options.unsupported ?? unsupportedByDaemon)();
       throw error ?? new Error(`HTTP status ${response.statusCode}`);
     } catch (error) {
       throw error instanceof RegentError ? error : this.#explain(error);
@@ -132,7 +139,7 @@ export class ApiClient {
         next: "The credentials are revoked or belong to another cluster. Issue new ones with the credentials command on the daemon's host.",
       });
     return new RegentError('REGENT_NO_DAEMON', `the daemon at ${at} is not responding: ${wordsOf(error).trim() || code}`, {
-      next: 'Check that it is running, and read its log.',
+      next: this.#options.adviceIfDown ?? 'Check that it is running, and read its log.',
     });
   }
 }

@@ -18,7 +18,6 @@ const httpStatuses: Readonly<Record<string, number>> = {
   REGENT_UNKNOWN_ROUTE: 404,
   REGENT_METHOD_NOT_ALLOWED: 405,
   REGENT_NOT_NOW: 409,
-  REGENT_NO_INSPECTOR: 409,
   REGENT_BODY_TOO_LARGE: 413,
   REGENT_NODE_UNREACHABLE: 502,
   REGENT_STORE_UNREACHABLE: 503,
@@ -42,5 +41,5 @@ export const hasCode = (error: unknown, code: `REGENT_${string}`): boolean => er
 
 export const unsupportedByDaemon = (): RegentError =>
   new RegentError('REGENT_OLDER_CONTAINERS', 'the cluster runs an earlier release, which does not support this command', {
-    next: 'Upgrade a local cluster with `./regent upgrade`. Otherwise, restart its daemon with this version.',
+    next: 'Upgrade its daemon to this version.',
   });

@@ -1,7 +1,9 @@
 /** Every route of the API. Each module in routes/ is listed here. */
 import type { AnyRoute } from './route.ts';
+import { getTokens, issueCredentials, openSshTunnel, revokeCredentials, signSshKey } from './routes/access.ts';
 import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
+import { listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
 import { abortRollout, applyChange } from './routes/rollout.ts';
@@ -13,6 +15,14 @@ export const routes: readonly AnyRoute[] = [
   tearDown,
   applyChange,
   abortRollout,
+  getTokens,
+  signSshKey,
+  openSshTunnel,
+  issueCredentials,
+  revokeCredentials,
+  listAgents,
+  readLog,
+  verifyCluster,
   createBackup,
   listBackups,
   rotateKeys,

@@ -46,6 +46,7 @@ export const statusSchema = s.object<ClusterStatus>({
   state: s.string('State path of the cluster statechart'),
   whole: s.boolean('Whether the cluster is healthy'),
   url: s.optional(s.string("JupyterLab's URL, without the token")),
+  isLocal: s.optional(s.boolean('Whether this is a local cluster')),
   frameworkId: s.nullable(s.string()),
   leader: s.nullable(s.string('Task id of the etcd leader')),
   containers: s.array(containerSchema),

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
-import { isClusterName, readSettings } from '../domain/settings.ts';
+import { environmentName, isClusterName, readSettings } from '../domain/settings.ts';
 import { configPath, socketPath } from './cluster-files.ts';
 import { sourcesOf } from './settings-sources.ts';
 
@@ -18,13 +18,17 @@ export type Selection =
 
 const selectingFlags = ['name', 'socket', 'endpoint', 'credentials'];
 
-/** @throws {UsageError} */
-export function selectCluster(options: Options, environment: Environment): Selection {
+/**
+ * @param prefersSocket for a file that offers both a socket and an endpoint
+ * @throws {UsageError}
+ */
+export function selectCluster(options: Options, environment: Environment, prefersSocket = false): Selection {
   if (options['socket'] !== undefined && options['endpoint'] !== undefined)
     throw new UsageError('--socket and --endpoint cannot be used together');
-  const all = sourcesOf(pick(options, ['config', ...selectingFlags]), environment);
+  const all = sourcesOf(pick(options, ['config', ...selectingFlags]), pick(environment, selectingFlags.map(environmentName)));
   const sources = all.map((source) => ({ ...source, values: pick(source.values, selectingFlags) }));
   const { name, socket, endpoint, credentials } = readSettings(sources);
+  if (options['credentials'] !== undefined && endpoint === undefined) throw new UsageError('--credentials needs --endpoint URL');
   const givenName = sources.some(({ values }) => values['name'] !== undefined) ? name : undefined;
   const isLocalUp = existsSync(configPath(name));
   const hasOnlyName = givenName !== undefined && ['config', 'socket', 'endpoint'].every((flag) => options[flag] === undefined);
@@ -35,9 +39,9 @@ export function selectCluster(options: Options, environment: Environment): Selec
   const decisive = sources.findLast(({ values }) => values['socket'] !== undefined || values['endpoint'] !== undefined);
   if (endpoint !== undefined && decisive?.values['endpoint'] !== undefined) {
     // One file can serve both a workstation and the daemon's host, which has a socket and needs no credentials.
-    const hasSocket =
-      options['config'] !== undefined && decisive === sources[0] && (isLocalUp || existsSync(socket ?? defaultSocketPath(name)));
-    if (credentials !== undefined && (!hasSocket || existsSync(credentials)))
+    const isServerConfig = options['config'] !== undefined && decisive === sources[0] && all[0]?.values['api-listen'] !== undefined;
+    const hasSocket = isServerConfig && (isRunConfig ? existsSync(socket ?? defaultSocketPath(name)) : isLocalUp);
+    if (credentials !== undefined && (!hasSocket || (!prefersSocket && existsSync(credentials))))
       return { kind: 'tls', name: givenName, endpoints: endpoint, credentials };
     if (!hasSocket)
       throw new UsageError('an endpoint needs --credentials FILE', {
@@ -45,6 +49,9 @@ export function selectCluster(options: Options, environment: Environment): Selec
       });
   }
   if (socket !== undefined) {
+    // `up` ignores the socket in its file.
+    if (isLocalUp && givenName !== undefined && !isRunConfig && decisive === sources[0] && !existsSync(socket))
+      return { kind: 'local', name };
     const owner = basename(dirname(socket));
     const isLocal = isClusterName(owner) && socket === socketPath(owner) && existsSync(configPath(owner));
     return isLocal && (givenName ?? owner) === owner ? { kind: 'local', name: owner } : { kind: 'socket', name: givenName, socket };

@@ -5,7 +5,7 @@ import { UsageError } from '../domain/errors.ts';
 import { readCluster, socketPath } from './cluster-files.ts';
 import { selectCluster, type Options } from './cluster-selection.ts';
 import { readCredentials } from './credentials-file.ts';
-import { completeStatus } from './earlier-release.ts';
+import { completeStatus, upgradeRequired } from './earlier-release.ts';
 
 export interface Cluster {
   readonly name: string;
@@ -19,14 +19,14 @@ export interface Cluster {
  *
  * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
  */
-export async function findCluster(options: Options): Promise<Cluster> {
-  const selection = selectCluster(options, process.env);
+export async function findCluster(options: Options, { prefersSocket = false } = {}): Promise<Cluster> {
+  const selection = selectCluster(options, process.env, prefersSocket);
   if (selection.kind === 'local') return localCluster(selection.name);
   const address =
     selection.kind === 'socket'
       ? { socket: selection.socket }
       : { endpoints: selection.endpoints, credentials: readCredentials(selection.credentials) };
-  const api = new ApiClient(address, completeStatus);
+  const api = new ApiClient(address, { completeStatus });
   const { name } = await api.status();
   if (selection.name !== undefined && selection.name !== name)
     throw new UsageError(`the daemon at ${describeAddress(address)} manages the cluster ${name}, not ${selection.name}`, {
@@ -37,7 +37,15 @@ export async function findCluster(options: Options): Promise<Cluster> {
 
 export function localCluster(name: string): Cluster {
   readCluster(name);
-  return { name, isLocal: true, api: new ApiClient({ socket: socketPath(name) }, completeStatus) };
+  const api = new ApiClient(
+    { socket: socketPath(name) },
+    {
+      completeStatus,
+      unsupported: () => upgradeRequired(name),
+      adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.',
+    },
+  );
+  return { name, isLocal: true, api };
 }
 
 /** Resolves to the name of a local cluster, which need not be running. Rejects with a `UsageError` for any other cluster. */

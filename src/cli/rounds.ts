@@ -4,6 +4,7 @@ import { faults } from '../acceptance/chaos/faults.ts';
 import { play, type Round, type LastCheck } from '../acceptance/chaos/round.ts';
 import type { FaultName } from '../domain/fault-names.ts';
 import { Random } from '../sim/random.ts';
+import { localCluster } from './find-cluster.ts';
 import { openRigWorld } from './rig-world.ts';
 import { spread } from './spread.ts';
 import { readStatusOf } from './until-status.ts';
@@ -25,7 +26,7 @@ export async function openRounds(cluster: string, seed: number, tell: (sentence:
   return {
     async next(fault) {
       // Where most containers share an agent, a fault that strikes that agent takes etcd's quorum along.
-      if ((await readStatusOf(cluster)).whole) await spread(cluster, tell);
+      if ((await readStatusOf(cluster)).whole) await spread(localCluster(cluster).api, tell);
       if (last.conditions !== null) await untilCalm();
       return play(world, faults[fault], random, last);
     },

@@ -1,8 +1,7 @@
 /** Has the daemon spread containers that share an agent, and waits until it has. */
-import { socketPath } from './cluster-files.ts';
+import type { ApiClient } from '../api/client.ts';
 import { isOperational, type ClusterStatus } from '../domain/status.ts';
-import { giveOrder } from './daemon-client.ts';
-import { readStatusOf, untilStatus } from './until-status.ts';
+import type { Countdown } from './timeout-option.ts';
 
 /** Name of each container's agent, by task id. */
 type Places = ReadonlyMap<string, string>;
@@ -12,13 +11,13 @@ type Places = ReadonlyMap<string, string>;
  *
  * @param tell is given a sentence for each container that was moved
  */
-export async function spread(name: string, tell: (sentence: string) => void): Promise<Places> {
-  let places = placesOf(await untilStatus(name, isAtRest));
+export async function spread(api: ApiClient, tell: (sentence: string) => void, countdown?: Countdown): Promise<Places> {
+  let places = placesOf(await api.until(isAtRest, countdown));
   for (;;) {
-    const { state } = await readStatusOf(name);
+    const { state } = await api.status();
     if (!/maintenance\.(crowded|seekingRoom)/.test(state)) return places;
-    if (state.includes('maintenance.crowded')) await giveOrder(socketPath(name), { type: 'containers.spread' });
-    const now = placesOf(await untilStatus(name, isAtRest));
+    if (state.includes('maintenance.crowded')) await api.order({ type: 'containers.spread' });
+    const now = placesOf(await api.until(isAtRest, countdown));
     const moved = [...now].filter(([taskId]) => !places.has(taskId));
     for (const [taskId, agent] of moved) tell(`${taskId} is on ${agent} now`);
     places = now;

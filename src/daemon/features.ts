@@ -1,19 +1,24 @@
 /** Everything that the daemon does besides running the cluster statechart. */
 import type { Feature } from './context.ts';
 import { apply } from './features/apply.ts';
+import { accessRoutes } from './features/access-routes.ts';
 import { backups } from './features/backups.ts';
 import { clusterRoutes } from './features/cluster-routes.ts';
+import { diagnosticRoutes } from './features/diagnostic-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
 import { keyRotation } from './features/key-rotation.ts';
 import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
+import { tlsListener } from './features/tls-listener.ts';
 import { tlsRenewal } from './features/tls-renewal.ts';
 import { tokenRotation } from './features/token-rotation.ts';
 
 export const features: readonly Feature[] = [
   clusterRoutes,
   apply,
+  accessRoutes,
+  diagnosticRoutes,
   keyRotation,
   backups,
   tokenRotation,
@@ -23,4 +28,4 @@ export const features: readonly Feature[] = [
 ];
 
 /** These start last, so that no client finds a route missing. */
-export const listeners: readonly Feature[] = [inspectorListener, socketListener];
+export const listeners: readonly Feature[] = [inspectorListener, tlsListener, socketListener];

@@ -5,9 +5,9 @@
 
 /** The commands that take `--name`, `--config`, `--socket` or `--endpoint`. */
 const operatorCommand =
-  /^(?:down|status|verify|chaos|ssh|docker|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover|token|credentials|backup)(?= |$)/;
+  /^(?:down|status|verify|chaos|ssh|apply|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover|token|credentials|backup)(?= |$)/;
 /** The other commands that take `--name`, except `lab` and `run`, whose hints are not about a running cluster. */
-const namedCommand = /^(?:up|rig (?:up|down)|gateway|apply|upgrade|restore|service [a-z]+)(?= |$)/;
+const namedCommand = /^(?:up|rig (?:up|down)|docker|doctor|gateway|upgrade|restore|service [a-z]+)(?= |$)/;
 const hintStart = '`./regent ';
 /** Messages put user input in double quotes, so a quoted span is matched first and left unchanged. */
 const quotationOrHint = /"[^"\n]*"|`\.\/regent ([^`\n]+)`/g;

@@ -14,6 +14,8 @@ export interface ClusterStatus {
   readonly whole: boolean;
   /** JupyterLab's URL, without the token. Absent in earlier releases. */
   readonly url?: string;
+  /** Whether `up` started the daemon. Absent in earlier releases. */
+  readonly isLocal?: boolean;
   readonly frameworkId: string | null;
   readonly leader: string | null;
   readonly containers: readonly ContainerStatus[];

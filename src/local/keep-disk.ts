@@ -4,20 +4,17 @@
  */
 import { statfsSync } from 'node:fs';
 import { createDockerEngine } from '../adapters/docker/engine.ts';
-import { createEvent, type RegentEvent, type ReportEvent } from '../domain/events/catalog.ts';
+import { chooseEviction, defaultMinFreeMib, evictionEvent } from '../domain/disk-guard.ts';
+import type { RegentEvent, ReportEvent } from '../domain/events/catalog.ts';
 import type { RigDescription } from './description.ts';
 
 const lookEveryMs = 5_000;
-/** Less than what the share leaves free: a container that fills the share gets an error there, and is not ended for it. */
-const leastFreeBytes = 1024 ** 3;
-/** A container that wrote less has not filled the disk. */
-const guiltyBytes = 256 * 1024 ** 2;
 
 /** Runs until the process exits. */
 export function keepDisk(rig: RigDescription, report: ReportEvent): void {
   const look = async (): Promise<void> => {
     // Where the engine does not answer, the next look tries again.
-    const event = await endGreediest(rig, leastFreeBytes).catch(() => null);
+    const event = await endGreediest(rig, defaultMinFreeMib * 1024 ** 2).catch(() => null);
     if (event !== null) report(event);
     setTimeout(() => void look(), lookEveryMs);
   };
@@ -30,13 +27,9 @@ export async function endGreediest({ stateDir, dockerHost }: RigDescription, lea
   const free = bavail * bsize;
   if (free >= leastFree) return null;
   const docker = createDockerEngine(dockerHost);
-  const [greediest] = (await docker.written()).toSorted((a, b) => b.bytes - a.bytes);
-  if (greediest === undefined || greediest.bytes < guiltyBytes) return null;
-  await docker.kill(greediest.id, 'SIGKILL');
-  const mib = (bytes: number): number => Math.floor(bytes / 1024 ** 2);
-  return createEvent('disk.container_killed', {
-    containerId: greediest.id.slice(0, 12),
-    writtenMib: mib(greediest.bytes),
-    freeMib: mib(free),
-  });
+  const usages = (await docker.written()).map(({ id, bytes }) => ({ id, freeBytes: free, writtenBytes: bytes }));
+  const evicted = chooseEviction(usages, leastFree);
+  if (evicted === null) return null;
+  await docker.kill(evicted.id, 'SIGKILL');
+  return evictionEvent({ ...evicted, id: evicted.id.slice(0, 12) });
 }

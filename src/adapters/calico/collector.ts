@@ -15,15 +15,21 @@ import { wordsOf } from '../../domain/errors.ts';
 export interface Collecting {
   /** Name of the CNI network, with which the handles of its addresses begin. */
   readonly network: string;
-  /** Names of all agents. */
-  readonly nodes: readonly string[];
-  /** All links in an agent's network; `null` where they cannot be told. */
-  readonly linksOf: (node: string) => Promise<ReadonlySet<string> | null>;
   readonly report: ReportEvent;
   readonly lookEveryMs?: number;
   /** How long something must be without a link; the CNI plugin gives up after 10 s, and Mesos ends it after 15 s. */
   readonly graceMs?: number;
 }
+
+/** How containers that are gone are recognized: by the agents' links or, without access to the agents, by the caller. */
+export type Evidence =
+  | {
+      /** Names of all agents. */
+      readonly nodes: readonly string[];
+      /** All links in an agent's network; `null` if they cannot be listed. */
+      readonly linksOf: (node: string) => Promise<ReadonlySet<string> | null>;
+    }
+  | { readonly findOrphans: (holdings: readonly Holding[]) => Promise<readonly Holding[]> };
 
 /** What stands in the datastore for one container. */
 export interface Holding {
@@ -41,8 +47,8 @@ const handlePrefix = `${ipamPrefix}handle/`;
 export const blockPrefix = `${ipamPrefix}assignment/ipv4/block/`;
 
 /** Looks until it is stopped. */
-export function collectCalico(endpoints: EtcdServers, options: Collecting): { stop(): void } {
-  const { network, nodes, linksOf, report, lookEveryMs = 10_000, graceMs = 40_000 } = options;
+export function collectCalico(endpoints: EtcdServers, options: Collecting & Evidence): { stop(): void } {
+  const { network, report, lookEveryMs = 10_000, graceMs = 40_000 } = options;
   const etcd = createEtcdJsonClient(endpoints);
   /** Since when each is without a link, and as what: a part that changes begins anew. */
   const suspected = new Map<string, { readonly as: string; readonly sinceMs: number }>();
@@ -54,9 +60,8 @@ export function collectCalico(endpoints: EtcdServers, options: Collecting): { st
     // The datastore first: what it shows now has had its link for longer than what the agents show after it.
     const [shown, handles, blocks] = await Promise.all([endpointsPrefix, handlePrefix, blockPrefix].map((prefix) => etcd.list(prefix)));
     const holdings = holdingsIn(network, shown?.keys ?? [], handles?.keys ?? [], blocks?.keys ?? []);
-    const links = new Map(await Promise.all(nodes.map(async (node) => [node, await linksOf(node)] as const)));
+    const orphans = await orphansAmong(holdings, options);
     const nowMs = performance.now();
-    const orphans = holdings.filter((holding) => isOrphan(holding, links));
     for (const id of suspected.keys()) if (!orphans.some(({ containerId }) => containerId === id)) suspected.delete(id);
     for (const orphan of orphans) {
       // Blocks change with every container of their agent, and prove nothing of this one.
@@ -109,6 +114,12 @@ export function collectCalico(endpoints: EtcdServers, options: Collecting): { st
       clearTimeout(again);
     },
   };
+}
+
+async function orphansAmong(holdings: readonly Holding[], evidence: Evidence): Promise<readonly Holding[]> {
+  if ('findOrphans' in evidence) return evidence.findOrphans(holdings);
+  const links = new Map(await Promise.all(evidence.nodes.map(async (node) => [node, await evidence.linksOf(node)] as const)));
+  return holdings.filter((holding) => isOrphan(holding, links));
 }
 
 /** @param links for each agent, the names of its links, or `null` where they cannot be told */

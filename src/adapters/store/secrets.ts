@@ -65,6 +65,7 @@ const kinds: Readonly<Record<string, SecretKind>> = {
     hasShape: isKeyRing,
     deleted: 'the containers let no daemon in then, so run `./regent down` before and `./regent up` after it; files in /shared stay',
   },
+  'api-ca': { hasShape: isTlsAuthority, deleted: 'all API credentials become invalid' },
   'etcd-ca': {
     hasShape: isTlsAuthority,
     deleted:

@@ -1,15 +1,13 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { createClusterStore } from '../../adapters/store/cluster-store.ts';
-import { RegentError, UsageError } from '../../domain/errors.ts';
+import { UsageError } from '../../domain/errors.ts';
 import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
-import { keyPath, readCluster, socketPath } from '../cluster-files.ts';
-import { patientMs, readStatus } from '../daemon-client.ts';
+import { readInspectorUrl } from '../cluster-access.ts';
+import { findCluster, localCluster } from '../find-cluster.ts';
 import type { Output } from '../output.ts';
-import { hint } from '../../domain/hint.ts';
 
 /** The address of a cluster's inspector; or, until interrupted, one of its own for a recording or for other programs. */
 export async function inspect(file: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
@@ -19,7 +17,11 @@ export async function inspect(file: string | undefined, options: Readonly<Record
   const isAlone = file !== undefined || watch !== undefined || options['programs'] === true;
   const opened = options['open'] === true;
   if (!isAlone) {
-    const url = await inspectorUrl(String(options['name']), options['control'] === true ? 'control' : 'look');
+    const cluster = await findCluster(options);
+    const url = await readInspectorUrl(cluster, options['control'] === true ? 'control' : 'inspector');
+    const { hostname, host, port } = new URL(url);
+    if ('endpoints' in cluster.api.address && hostname.startsWith('127.'))
+      output.err(`regent: the inspector listens on the daemon's loopback address; reach it with: ssh -L ${port}:${host} HOST\n`);
     output.out(output.json ? `${JSON.stringify({ url })}\n` : `${url}\n`);
     if (opened) openBrowser(url);
     return 0;
@@ -51,32 +53,8 @@ function recordingIn(file: string, output: Output): Promise<Feed> {
   });
 }
 
-/** The inspector's address with its token, for looking or for acting: an account that may read the cluster's key may see both. */
-export async function inspectorUrl(name: string, purpose: 'look' | 'control' = 'look'): Promise<string> {
-  const { rig, settings } = readCluster(name);
-  if (purpose === 'control' && settings['allow-control'] !== 'true')
-    throw new UsageError(`--control: the cluster ${name} was started without --allow-control`, {
-      next: `Run ${hint('down', name)} and ${hint('up --allow-control', name)}, or omit --control.`,
-    });
-  const status = await readStatus(socketPath(name), patientMs);
-  if (status === null)
-    throw new RegentError('REGENT_NO_DAEMON', `the daemon of ${name} is not responding`, {
-      next: `Run ${hint('up', name)} to start it, or check ${hint('logs daemon', name)}.`,
-    });
-  if (status.inspector === null)
-    throw new RegentError('REGENT_NO_INSPECTOR', `the inspector of ${name} is not running`, {
-      next: `Check ${hint('logs daemon', name)}, or run ${hint('down', name)} and ${hint('up --inspect 127.0.0.1:0', name)}.`,
-    });
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
-  try {
-    const token = await store.secret(purpose === 'look' ? 'inspector-token' : 'control-token', () =>
-      Promise.reject(new RegentError('REGENT_NOT_UP', 'the inspector has no token yet', { next: 'Run `./regent up`.' })),
-    );
-    return `${status.inspector}?token=${token}`;
-  } finally {
-    await store.close();
-  }
-}
+/** The URL of a local cluster's inspector, with the token for viewing. */
+export const inspectorUrl = (name: string): Promise<string> => readInspectorUrl(localCluster(name), 'inspector');
 
 function openBrowser(url: string): void {
   const child = spawn('xdg-open', [url], { stdio: 'ignore', detached: true });

@@ -1,41 +1,18 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readLog } from '../../api/routes/diagnostics.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { rigPaths } from '../../local/description.ts';
-import { readCluster, requireRoot } from '../cluster-files.ts';
-import { runInteractively } from '../interactive.ts';
+import type { Options } from '../cluster-selection.ts';
+import { printLocalLogs } from '../local-cluster/logs.ts';
+import { findLocalNameOrCluster } from '../local-cluster/prefer-local.ts';
 import type { Output } from '../output.ts';
 
-export async function logs(part: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  requireRoot();
-  const cluster = String(options['name']);
-  // Logs outlive `down`. If there are none, `readCluster` reports the missing cluster.
-  const logDir = existsSync(rigPaths(cluster).log) ? rigPaths(cluster).log : readCluster(cluster).rig.logDir;
-  const parts = readdirSync(logDir).sort();
-  if (part !== undefined && !parts.includes(part))
-    throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });
-  const folders = (part === undefined ? parts : [part]).map((name) => join(logDir, name));
-  if (options['follow'] === true)
-    return runInteractively(
-      'tail',
-      ['-n', '20', '-F', ...folders.map((folder) => join(folder, 'current')).filter((file) => existsSync(file))],
-      output.out,
-    );
-  for (const folder of folders) {
-    const files = logFiles(folder);
-    if (part === undefined && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
-    for (const file of files) output.out(readFileSync(file, 'utf8'));
-  }
+export async function logs(part: string | undefined, options: Options, output: Output): Promise<number> {
+  const follow = options['follow'] === true;
+  const cluster = await findLocalNameOrCluster(options);
+  if (typeof cluster === 'string') return printLocalLogs(cluster, part, follow, output);
+  if (part !== undefined && part !== 'daemon')
+    throw new UsageError(`the API provides only the daemon's log, not that of "${part}"`, {
+      next: 'Read the log of any other service on the host that runs it.',
+    });
+  await cluster.api.stream(readLog, follow ? { follow, lines: 20 } : {}, ({ line }) => output.out(`${line}\n`));
   return 0;
-}
-
-/**
- * What svlogd(8) has written into a folder, oldest first: `@` and a TAI64N time in hexadecimal digits is a file that was rotated, `.s`
- * after it that the file is complete, `.u` that svlogd was ended while it wrote one.
- */
-export function logFiles(folder: string): readonly string[] {
-  if (!existsSync(folder)) return [];
-  const names = readdirSync(folder);
-  const rotated = names.filter((name) => /^@[0-9a-f]{24}\.[su]$/.test(name)).sort();
-  return [...rotated, ...names.filter((name) => name === 'current')].map((name) => join(folder, name));
 }

@@ -1,11 +1,28 @@
 import { restartIfCompiled } from '../../compile-cache.ts';
-import { networkPolicy } from '../enclose.ts';
+import type { Feature } from '../../daemon/context.ts';
+import { configPath } from '../cluster-files.ts';
+import type { Options } from '../cluster-selection.ts';
+import { verification } from '../run-features/verification.ts';
 import { gatherSettings } from '../settings-sources.ts';
 
-export async function run(options: Readonly<Record<string, unknown>>): Promise<number> {
+export async function run(options: Options): Promise<number> {
   const settings = gatherSettings(options, process.env);
+  const isLocal = options['config'] === configPath(settings.name);
   const { runDaemon } = await import('../../daemon/daemon.ts');
+  const features: readonly Feature[] = [
+    (daemon) => daemon.extendStatus(() => ({ isLocal })),
+    verification,
+    ...(isLocal ? [] : await upkeepFeatures()),
+  ];
   restartIfCompiled();
-  // Sockets of a cluster that is gone may linger; nothing is left to be done for them.
-  process.exit(await runDaemon(settings, [networkPolicy]));
+  // Connections to removed containers may linger, and would keep the process alive.
+  process.exit(await runDaemon(settings, features));
+}
+
+/** A local cluster has a service for these jobs, which can inspect its agents directly. */
+async function upkeepFeatures(): Promise<readonly Feature[]> {
+  const { networkPolicy } = await import('../run-features/network-policy.ts');
+  const { addressCollection } = await import('../run-features/address-collection.ts');
+  const { diskGuard } = await import('../run-features/disk-guard.ts');
+  return [networkPolicy, addressCollection, diskGuard];
 }

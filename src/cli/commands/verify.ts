@@ -1,26 +1,27 @@
-import { staleProcessesIn } from '../../acceptance/stale-processes.ts';
-import { starvedIn } from '../../acceptance/starvation.ts';
-import { verifyWorld, type ConditionResult } from '../../acceptance/conditions.ts';
-import { storageWarnings } from '../../local/storage-health.ts';
-import { readCluster } from '../cluster-files.ts';
-import { openRigWorld } from '../rig-world.ts';
+import { verifyCluster, type Verification } from '../../api/routes/diagnostics.ts';
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
 import type { Output } from '../output.ts';
 
-export async function verify(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const world = await openRigWorld(String(options['name']));
-  try {
-    const [conditions, starved, stale] = await Promise.all([verifyWorld(world), starvedIn(world), staleProcessesIn(world)]);
-    const ok = conditions.every((condition) => condition.ok);
-    const warnings = [...storageWarnings(readCluster(world.name).rig), ...stale];
-    const lines = [...conditions.map(line), ...starved, ...warnings.map((warning) => `warning: ${warning}`)];
-    output.out(output.json ? `${JSON.stringify({ ok, conditions, starved, warnings })}\n` : `${lines.join('\n')}\n`);
-    return ok ? 0 : 1;
-  } finally {
-    await world.close();
-  }
+const timeoutMs = 180_000;
+
+export async function verify(options: Options, output: Output): Promise<number> {
+  const { name, isLocal, api } = await findCluster(options);
+  const result = isLocal
+    ? await (await import('../local-cluster/verify.ts')).verifyLocal(name)
+    : await api.call(verifyCluster, undefined, { timeoutMs });
+  output.out(`${output.json ? JSON.stringify(result) : linesOf(result).join('\n')}\n`);
+  return result.ok ? 0 : 1;
 }
 
-function line({ id, title, ok, probes, failed, tookMs }: ConditionResult): string {
-  const head = `${ok ? '✓' : '✗'} ${id} ${title} (${probes} probes, ${tookMs} ms)`;
-  return [head, ...failed.map((sentence) => `     ${sentence}`)].join('\n');
+function linesOf({ conditions, notChecked, starved, warnings }: Verification): readonly string[] {
+  return [
+    ...conditions.flatMap(({ id, title, ok, probes, failed, tookMs }) => [
+      `${ok ? '✓' : '✗'} ${id} ${title} (${probes} probes, ${tookMs} ms)`,
+      ...failed.map((message) => `     ${message}`),
+    ]),
+    ...notChecked.map(({ id, what }) => `not checked (${id}): ${what}`),
+    ...starved,
+    ...warnings.map((warning) => `warning: ${warning}`),
+  ];
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withCluster, withName, withSettings } from './options.ts';
+import { common, withCluster, withSettings } from './options.ts';
 import { addServiceCommand } from './service.ts';
 
 export function addLifecycleCommands(program: Command, act: Act): void {
@@ -18,22 +18,28 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent status --json')
     .action(act(async (_, options, output) => (await import('../commands/status.ts')).status(options, output)));
 
-  withName(program.command('ssh'))
+  common(withCluster(program.command('token')))
+    .description("print Jupyter's token")
+    .option('--url', 'print the login URL, which contains the token')
+    .addHelpText('after', '\nExample:\n  ./regent token --url')
+    .action(act(async (_, options, output) => (await import('../commands/token.ts')).token(options, output)));
+
+  withCluster(program.command('ssh'))
     .description('open a shell or run a command in a container, as the user regent')
     .argument('<container>', 'NAME-k, such as regent-0')
     .argument('[command...]', 'command to run (default: a shell)')
     .option('--root', 'log in as root')
     .passThroughOptions()
     .addHelpText('after', '\nExample:\n  ./regent ssh --root regent-1 -- etcdctl member list')
-    .action(act(async (args, options, output) => (await import('../commands/ssh.ts')).ssh(args, options, output)));
+    .action(act(async (args, options) => (await import('../commands/ssh.ts')).ssh(args, options)));
 
-  common(withName(program.command('down')))
+  common(withCluster(program.command('down')))
     .description('stop the cluster; keep its data, settings and logs')
     .option('--purge', 'also delete all data, settings and logs; asks first on a terminal')
     .option('--yes', 'do not ask before --purge')
     .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
-    .action(act(async (_, options, output) => (await import('../commands/down.ts')).down(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/tear-down.ts')).tearDown(options, output)));
 
   addServiceCommand(program, act);
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
 import { addApplyCommand } from './apply.ts';
-import { common, withCluster, withName } from './options.ts';
+import { common, withCluster, withTimeout } from './options.ts';
 import { addUpgradeCommand } from './upgrade.ts';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
@@ -9,44 +9,53 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
   addApplyCommand(program, act);
   addUpgradeCommand(program, act);
 
-  common(withName(program.command('scale')))
+  common(withTimeout(withCluster(program.command('scale'))))
     .description('change the number of containers while Jupyter keeps serving')
     .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
     .addHelpText('after', '\nExample:\n  ./regent scale 5')
-    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).scale(args[0] ?? '', options, output)));
+    .action(act(async (args, options, output) => (await import('../commands/scale.ts')).scale(args[0] ?? '', options, output)));
 
-  common(withName(program.command('pause')))
+  common(withCluster(program.command('pause')))
     .description('suspend automatic repair and failover; containers keep running')
     .addHelpText('after', '\nExample:\n  ./regent pause')
-    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).pause(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/pause.ts')).pause(options, output)));
 
-  common(withName(program.command('resume')))
+  common(withCluster(program.command('resume')))
     .description('resume automatic repair and failover')
     .addHelpText('after', '\nExample:\n  ./regent resume')
-    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).resume(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/resume.ts')).resume(options, output)));
 
-  common(withName(program.command('drain')))
+  common(withTimeout(withCluster(program.command('drain'))))
     .description('move all containers off a Mesos agent, one at a time')
     .argument('<agent>', 'agent hostname, such as agent1')
     .addHelpText('after', '\nExample:\n  ./regent drain agent1')
-    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).drain(args[0] ?? '', options, output)));
+    .action(act(async (args, options, output) => (await import('../commands/drain.ts')).drain(args[0] ?? '', options, output)));
 
-  common(withName(program.command('undrain')))
+  common(withCluster(program.command('undrain')))
     .description('allow containers on a drained agent again')
     .argument('<agent>', 'agent hostname, such as agent1')
     .addHelpText('after', '\nExample:\n  ./regent undrain agent1')
-    .action(act(async (args, options, output) => (await import('../commands/orders.ts')).undrain(args[0] ?? '', options, output)));
+    .action(act(async (args, options, output) => (await import('../commands/undrain.ts')).undrain(args[0] ?? '', options, output)));
 
-  common(withName(program.command('rebalance')))
+  common(withTimeout(withCluster(program.command('rebalance'))))
     .description('spread containers across agents now (automatic within two minutes)')
     .addHelpText('after', '\nExample:\n  ./regent rebalance')
-    .action(act(async (_, options, output) => (await import('../commands/orders.ts')).rebalance(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/rebalance.ts')).rebalance(options, output)));
 
   common(withCluster(program.command('rotate')))
     .description('rotate all SSH keys, or the tokens, without downtime')
     .option('--token', 'replace the tokens of Jupyter and the inspector instead, and revoke all logins')
     .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
     .action(act(async (_, options, output) => (await import('../commands/rotate.ts')).rotate(options, output)));
+
+  common(withCluster(program.command('credentials')))
+    .description("issue a client certificate for the API's TLS listener; run it on the daemon's host")
+    .argument('[file]', 'the file to create')
+    .option('--user <NAME>', "identifies the holder in the daemon's log", 'operator')
+    .option('--days <N>', 'validity, from 1 to 3650 days', '365')
+    .option('--revoke-all', 'revoke every certificate issued so far')
+    .addHelpText('after', '\nExample:\n  ./regent credentials --config regent.yaml operator.pem')
+    .action(act(async (args, options, output) => (await import('../commands/credentials.ts')).credentials(args[0], options, output)));
 
   common(program.command('image'))
     .description('show the node image and its build date')

@@ -1,25 +1,31 @@
 import type { Command } from 'commander';
 import { conditionTitles } from '../../acceptance/titles.ts';
 import { faultNames } from '../../domain/fault-names.ts';
+import type { Options } from '../cluster-selection.ts';
 import { outputOf, type Act } from './action.ts';
-import { common, withName } from './options.ts';
+import { common, withCluster, withName } from './options.ts';
 
 const conditionLines = (): string =>
   Object.entries(conditionTitles)
     .map(([id, title]) => `  ${id}  ${title}`)
     .join('\n');
 
+/** The options with the name of the local cluster that they select. */
+async function localOnly(options: Options, command: string): Promise<Options> {
+  return { ...options, name: await (await import('../find-cluster.ts')).findLocalCluster(options, command) };
+}
+
 export function addMonitoringCommands(program: Command, act: Act): void {
   program.commandsGroup('Monitor and troubleshoot:');
   // Log files are printed as they were written, so their hints are not rewritten.
-  withName(program.command('logs'))
+  withCluster(program.command('logs'))
     .description('print the logs of the daemon, gateway, Mesos and other services')
     .argument('[part]', 'a service, such as daemon, gateway, mesos-master or mesos-agent-agent1 (default: all)')
     .option('--follow', 'keep printing new lines')
     .addHelpText('after', '\nExample:\n  ./regent logs daemon --follow')
     .action(act(async (args, options) => (await import('../commands/logs.ts')).logs(args[0], options, outputOf(options))));
 
-  common(withName(program.command('inspect')))
+  common(withCluster(program.command('inspect')))
     .description('print the URL of the live inspector, or open a recording')
     .argument('[file]', 'a recording exported from the inspector or written by a simulation; needs no cluster')
     .option('--open', 'open the URL in a browser')
@@ -33,18 +39,22 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     )
     .action(act(async (args, options, output) => (await import('../commands/inspect.ts')).inspect(args[0], options, output)));
 
-  common(withName(program.command('verify')))
+  common(withCluster(program.command('verify')))
     .description('check conditions C1–C9 on the running cluster')
     .addHelpText('after', `\nConditions:\n${conditionLines()}\n\nExample:\n  ./regent verify --json`)
     .action(act(async (_, options, output) => (await import('../commands/verify.ts')).verify(options, output)));
 
-  common(withName(program.command('chaos')))
+  common(withCluster(program.command('chaos')))
     .description('inject a fault, measure downtime and recovery, then verify')
     .argument('<fault>', `${faultNames.join(', ')}; or mix: random, overlapping faults under a workload`)
     .option('--count <N>', 'number of rounds', '1')
     .option('--seed <S>', 'random seed for choosing targets', '1')
     .addHelpText('after', '\nExample:\n  ./regent chaos kill-leader --count 5')
-    .action(act(async (args, options, output) => (await import('../commands/chaos.ts')).chaos(args[0] ?? '', options, output)));
+    .action(
+      act(async (args, options, output) =>
+        (await import('../commands/chaos.ts')).chaos(args[0] ?? '', await localOnly(options, 'chaos'), output),
+      ),
+    );
 
   withName(program.command('docker'))
     .description("run a docker command against the cluster's own Docker engine")
@@ -53,5 +63,5 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     .passThroughOptions()
     .helpOption(false)
     .addHelpText('after', '\nExample:\n  ./regent docker ps')
-    .action(act(async (args, options) => (await import('../commands/docker.ts')).docker(args, options)));
+    .action(act(async (args, options) => (await import('../commands/docker.ts')).docker(args, await localOnly(options, 'docker'))));
 }

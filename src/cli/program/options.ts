@@ -38,6 +38,11 @@ export function withCluster(command: Command): Command {
     .optionsGroup('Options:');
 }
 
+/** The option that `startCountdown` reads. */
+export function withTimeout(command: Command, fallback?: string): Command {
+  return command.option('--timeout <DURATION>', 'stop waiting after this long, such as 90s; the operation continues', fallback);
+}
+
 export function common(command: Command): Command {
   return command.option('--json', 'print one JSON document on stdout').option('--quiet', 'do not print progress');
 }

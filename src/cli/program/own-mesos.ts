@@ -21,4 +21,9 @@ export function addOwnMesosCommands(program: Command, act: Act): void {
     .description('run the daemon in the foreground against existing Mesos, Calico and storage')
     .addHelpText('after', '\nExample:\n  ./regent run --config regent.yaml')
     .action(act(async (_, options) => (await import('../commands/run.ts')).run(options)));
+
+  withSettings(program.command('gateway'), 'gateway')
+    .description("run the gateway in the foreground, with the daemon's settings")
+    .addHelpText('after', '\nExample:\n  ./regent gateway --config regent.yaml')
+    .action(act(async (_, options, output) => (await import('../commands/gateway.ts')).gateway(options, output)));
 }

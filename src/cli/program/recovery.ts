@@ -1,18 +1,18 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
 import { addBackupCommands } from './backups.ts';
-import { common, withName } from './options.ts';
+import { common, withCluster, withTimeout } from './options.ts';
 
 export function addRecoveryCommands(program: Command, act: Act): void {
   program.commandsGroup('Back up and recover:');
   addBackupCommands(program, act);
 
-  common(withName(program.command('snapshot')))
+  common(withTimeout(withCluster(program.command('snapshot')), '15m'))
     .description('save an etcd snapshot to the shared storage')
     .addHelpText('after', '\nExample:\n  ./regent snapshot')
-    .action(act(async (_, options, output) => (await import('../commands/recover.ts')).snapshot(options, output)));
+    .action(act(async (_, options, output) => (await import('../commands/snapshot.ts')).snapshot(options, output)));
 
-  common(withName(program.command('recover')))
+  common(withTimeout(withCluster(program.command('recover')), '15m'))
     .description('recover etcd from a permanent quorum loss, or restore a snapshot')
     .option('--from <NAME-k>', 'member to force a new cluster from (default: the most up-to-date survivor)')
     .option('--snapshot <FILE>', 'snapshot to restore: a file name, "newest", or "former" (the last snapshot of the previous etcd cluster)')

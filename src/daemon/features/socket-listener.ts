@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname } from 'node:path';
 import { takePath } from '#inspector/take-path.ts';
@@ -10,7 +10,7 @@ import type { Feature } from '../context.ts';
  * Serves the API on a UNIX socket that only the daemon's user can open. The path belongs to the active daemon. A sole daemon takes it at
  * once, so that `status` can show that it is waiting for the lease.
  */
-export const socketListener: Feature = async ({ settings: { socket, standbys }, api, log, onActive, onStop }) => {
+export const socketListener: Feature = async ({ settings: { socket, standbys }, actor, api, log, onActive, onStop }) => {
   const failed = (err: unknown): void => log.error({ err, socket }, 'cannot serve the API on its socket');
   const listen = async (): Promise<void> => {
     const server = api.attach(createServer(httpOptions));
@@ -27,6 +27,8 @@ export const socketListener: Feature = async ({ settings: { socket, standbys }, 
     }
   };
   onActive(listen);
+  // After any other exit the file stays, so that commands report a daemon that is down instead of no cluster.
+  onStop(() => actor.getSnapshot().value === 'tornDown' && rmSync(socket, { force: true }));
   if (standbys === 0 && !(await isInUse(socket))) await listen();
 };
 

@@ -1,4 +1,5 @@
 /** Every event that Regent reports. Programs match the code and the fields, never the message. */
+import { apiEvents } from './api.ts';
 import { backupEvents } from './backup.ts';
 import { clusterEvents } from './cluster.ts';
 import { containerEvents } from './container.ts';
@@ -13,6 +14,7 @@ import { securityEvents } from './security.ts';
 import { snapshotEvents } from './snapshot.ts';
 
 export const catalog = {
+  ...apiEvents,
   ...backupEvents,
   ...clusterEvents,
   ...containerEvents,

@@ -56,7 +56,7 @@ test('a piped configuration file is still there after its name has been read', (
 });
 
 test('every hint in the source has the form that gets a name, or interpolates one', () => {
-  const helpTexts = ['src/cli/main.ts', 'src/domain/settings/topics/'];
+  const helpTexts = ['src/cli/main.ts', 'src/cli/program/', 'src/domain/settings/topics/'];
   const verbs = commands.flatMap(({ path, actsOnCluster }) => (actsOnCluster ? path : []));
   const mention = new RegExp(`(?:\\./|\`)regent (?:${verbs.join('|')})\\b`);
   const lines = globSync('src/**/*.{ts,tsx}', { cwd: root })

@@ -30,6 +30,14 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/local/imports-embedded.ts', "import '../embedded/x.ts';", 'no-restricted-imports'],
   ['src/local/imports-cli.ts', "import '../cli/x.ts';", 'no-restricted-imports'],
   ['src/daemon/daemon.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ...['daemon', 'gateway', 'api', 'cli/commands'].flatMap((folder) =>
+    ['local', 'sim', 'labs'].map((module): [string, string, string] => [
+      `src/${folder}/imports-${module}.ts`,
+      `import '${folder.replace(/\w+/g, '..')}/${module}/x.ts';`,
+      'no-restricted-imports',
+    ]),
+  ),
+  ['src/cli/commands/imports-lazily.ts', "export const x = await import('../../local/x.ts');", 'no-restricted-imports'],
   ['src/gateway/writes-policies.ts', "import '../protocols/calico/resources.ts';", 'no-restricted-imports'],
   ['src/machines/does-io.ts', "import 'node:fs';", 'no-restricted-imports'],
   ['src/domain/does-io.ts', "import 'node:child_process';", 'no-restricted-imports'],
@@ -56,6 +64,7 @@ const violations: [file: string, source: string, rule: string][] = [
 /** What the same rules must let through. */
 const permitted: [file: string, source: string][] = [
   ['src/machines/knows-port-type.ts', "import type { X } from '../ports/x.ts';\nexport type Y = X;"],
+  ['src/cli/commands/up.ts', "import '../../local/x.ts';"],
   ['src/cli/composes.ts', "import '../local/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
   ['src/adapters/waits.ts', "import '../ports/x.ts';\nsetTimeout(() => {}, Math.random() * Date.now());"],
   ['src/domain/beside.ts', "import './x.ts';\nimport '../domain/y.ts';"],

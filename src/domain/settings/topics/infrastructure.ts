@@ -1,7 +1,7 @@
 import { formatAddress, isWithin, parseNetwork } from '../../../ipv4.ts';
 import { httpUrls, mesosMasters } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
-import { anyText, listOf, matching, offAliases, oneOf, path, withAliases } from '../values.ts';
+import { anyText, listOf, matching, offAliases, mebibytes, oneOf, onOff, path, withAliases } from '../values.ts';
 
 /** See "Roles" in the Apache Mesos documentation; `*` is the default role. */
 const roles = listOf(
@@ -28,7 +28,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     placeholder: 'CIDR',
     help: 'the Calico pool of container addresses',
     allowed: 'a unicast IPv4 network from /8 to /26, such as 10.60.0.0/16',
-    commands: ['up', 'rig'],
+    commands: ['up', 'rig', 'gateway'],
   }),
   setting('mesos', mesosMasters, { help: 'Mesos masters (default: the embedded Mesos)', commands: ['up', 'run', 'rig'] }),
   setting('mesosPrincipal', matching(/^[^\s:]+$/), {
@@ -87,6 +87,14 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     placeholder: 'PATH',
     help: "the folder on each agent that holds the shared storage as `share`; an agent's attribute `storage` overrides it",
     allowed: 'an absolute path',
+    commands: ['run'],
+  }),
+  setting('collectAddresses', onOff, {
+    help: "release the addresses that this cluster's containers leak (default: on with network-policy write)",
+    commands: ['run'],
+  }),
+  setting('minFreeDisk', mebibytes(0, 2 ** 30), {
+    help: "free space on an agent's disk below which `run` replaces the container that filled it (default: 1G; 0 turns this off)",
     commands: ['run'],
   }),
 ]);

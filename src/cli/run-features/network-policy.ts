@@ -1,12 +1,12 @@
 /** The daemon feature of `run` that isolates the containers from the control plane with a Calico policy, and checks the result. */
 import { lookup } from 'node:dns/promises';
-import { keepEnclosed, type ControlPlane } from '../adapters/calico/enclosure.ts';
-import { readMesosAccess } from '../adapters/mesos/access.ts';
-import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { Feature } from '../daemon/context.ts';
-import type { DaemonSettings } from '../daemon/settings.ts';
-import { parseMasters } from '../domain/masters.ts';
-import { agentsOf } from './join-mesos.ts';
+import { keepEnclosed, type ControlPlane } from '../../adapters/calico/enclosure.ts';
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import type { Feature } from '../../daemon/context.ts';
+import type { DaemonSettings } from '../../daemon/settings.ts';
+import { parseMasters } from '../../domain/masters.ts';
+import { agentsOf } from '../join-mesos.ts';
 
 export const networkPolicy: Feature = ({ settings, emit, onStop }) => {
   if (settings.networkPolicy === 'off') return;
@@ -21,7 +21,7 @@ export const networkPolicy: Feature = ({ settings, emit, onStop }) => {
   );
 };
 
-async function controlPlaneOf(settings: DaemonSettings): Promise<ControlPlane> {
+export async function controlPlaneOf(settings: DaemonSettings): Promise<ControlPlane> {
   const masters = parseMasters(settings.mesos);
   const agents = await agentsOf(readMesosAccess(settings));
   const services = [

@@ -1,0 +1,50 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
+import { UsageError, wordsOf } from '../../domain/errors.ts';
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import type { Output } from '../output.ts';
+import { shellWord } from '../shell-word.ts';
+
+export function credentials(file: string | undefined, options: Options, output: Output): Promise<number> {
+  if ((file === undefined) !== (options['revokeAll'] === true))
+    throw new UsageError('give either a file to create or --revoke-all', { next: 'For example: `./regent credentials operator.pem`' });
+  return file === undefined ? revokeAll(options, output) : issue(file, options, output);
+}
+
+async function issue(file: string, options: Options, output: Output): Promise<number> {
+  const { name, api } = await findCluster(options, { prefersSocket: true });
+  try {
+    writeFileSync(file, '', { mode: 0o600, flag: 'wx' });
+  } catch (error) {
+    throw new UsageError(`cannot create the file: ${wordsOf(error)}`, { next: 'Give the path of a new file in an existing folder.' });
+  }
+  const user = String(options['user']);
+  const {
+    credentials: pem,
+    expiresAt,
+    listen,
+  } = await api.call(issueCredentials, { user, days: Number(options['days']) }).catch((error: unknown) => {
+    rmSync(file);
+    throw error;
+  });
+  writeFileSync(file, pem);
+  const usage =
+    listen === null
+      ? 'The daemon does not listen on TLS yet: restart it with --api-listen ADDRESS:PORT.'
+      : `Use it with: --endpoint https://${listen.replace(/^0\.0\.0\.0/, 'HOST')} --credentials ${shellWord(file)}`;
+  if (output.json) output.out(`${JSON.stringify({ name, file, user, expiresAt, listen })}\n`);
+  else output.out(`${file} gives full control of ${name} until ${expiresAt}. Keep it secret.\n${usage}\n`);
+  return 0;
+}
+
+async function revokeAll(options: Options, output: Output): Promise<number> {
+  const { name, api } = await findCluster(options, { prefersSocket: true });
+  await api.call(revokeCredentials, undefined);
+  if (output.json) output.out(`${JSON.stringify({ name, revoked: true })}\n`);
+  else
+    output.out(
+      `All API credentials of ${name} are revoked. If one was leaked, also run \`./regent rotate\` and \`./regent rotate --token\`.\n`,
+    );
+  return 0;
+}

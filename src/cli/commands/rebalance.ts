@@ -1,0 +1,28 @@
+import type { Options } from '../cluster-selection.ts';
+import { upgradeRequired } from '../earlier-release.ts';
+import { findCluster } from '../find-cluster.ts';
+import { isFirstRelease } from '../local-cluster/format.ts';
+import type { Output } from '../output.ts';
+import { spread } from '../spread.ts';
+import { startCountdown } from '../timeout-option.ts';
+
+/** Returns when no agent with capacity has two containers fewer than another. */
+export async function rebalance(options: Options, output: Output): Promise<number> {
+  const countdown = startCountdown(options);
+  const cluster = await findCluster(options);
+  if (isFirstRelease(cluster)) throw upgradeRequired(cluster.name);
+  let moved = 0;
+  const onMoved = (message: string): void => {
+    moved += 1;
+    if (!output.quiet) output.err(`  ${message}\n`);
+  };
+  const places = await spread(cluster.api, onMoved, countdown);
+  const loads = [...Map.groupBy(places.values(), (agent) => agent)].map(([agent, all]) => ({ agent, containers: all.length }));
+  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, moved, loads })}\n`);
+  else {
+    const isSpread = loads.every(({ containers }) => containers === 1);
+    const result = moved > 0 ? `${moved} moved` : isSpread ? 'No containers share an agent' : 'No agent with fewer containers has capacity';
+    output.out(`${result}: ${loads.map(({ agent, containers }) => `${containers} on ${agent}`).join(', ')}.\n`);
+  }
+  return 0;
+}

@@ -1,0 +1,12 @@
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import type { Output } from '../output.ts';
+
+export async function resume(options: Options, output: Output): Promise<number> {
+  const { name, api } = await findCluster(options);
+  await api.order({ type: 'cluster.resume' });
+  await api.until(({ state }) => !state.startsWith('paused.'));
+  if (output.json) output.out(`${JSON.stringify({ name, paused: false })}\n`);
+  else output.out(`${name} is resumed. \`./regent status\` shows any repairs.\n`);
+  return 0;
+}

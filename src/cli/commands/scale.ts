@@ -1,0 +1,36 @@
+import { UsageError } from '../../domain/errors.ts';
+import { isSize, sizes } from '../../domain/orders.ts';
+import { isOperational } from '../../domain/status.ts';
+import { noteSize } from '../cluster-files.ts';
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import { sayWhenInterrupted } from '../interrupted.ts';
+import type { Output } from '../output.ts';
+import { startCountdown } from '../timeout-option.ts';
+
+/** Returns when the cluster is healthy at the new size. */
+export async function scale(containers: string, options: Options, output: Output): Promise<number> {
+  const size = Number(containers);
+  if (!isSize(size))
+    throw new UsageError(`"${containers}" containers are not allowed`, {
+      next: `Give a whole number from ${sizes.least} to ${sizes.most}.`,
+    });
+  const startedMs = performance.now();
+  const countdown = startCountdown(options);
+  const { name, isLocal, api } = await findCluster(options);
+  await api.order({ type: 'cluster.scale', size });
+  if (isLocal) noteSize(name, size);
+  sayWhenInterrupted(output.err, `${name} continues scaling to ${size} containers.`);
+  let shown = 0;
+  await api.until((status) => {
+    if (!output.quiet && status.whole && status.containers.length !== shown) {
+      shown = status.containers.length;
+      output.err(`  ${shown} containers\n`);
+    }
+    return status.size === size && isOperational(status);
+  }, countdown);
+  const tookMs = Math.round(performance.now() - startedMs);
+  if (output.json) output.out(`${JSON.stringify({ name, size, tookMs })}\n`);
+  else output.out(`${name} has ${size} containers, ${name}-0 to ${name}-${size - 1}.\n`);
+  return 0;
+}

@@ -1,0 +1,64 @@
+/** `down` for any cluster. A local one is stopped by down.ts, any other through its daemon. */
+import { tearDown as tearDownRoute } from '../../api/routes/cluster.ts';
+import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
+import type { Snapshot } from '../../domain/snapshots.ts';
+import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
+import type { Options } from '../cluster-selection.ts';
+import { takeSnapshot } from '../etcd-operations.ts';
+import type { Cluster } from '../find-cluster.ts';
+import { findLocalNameOrCluster } from '../local-cluster/prefer-local.ts';
+import { phasesOf, type Output } from '../output.ts';
+
+const stepDeadline = { timeoutMs: 180_000 };
+const maxSnapshots = 3;
+
+export async function tearDown(options: Options, output: Output): Promise<number> {
+  const cluster = await findLocalNameOrCluster(options);
+  if (typeof cluster === 'string') return (await import('./down.ts')).down({ ...options, name: cluster }, output);
+  const { name, api } = cluster;
+  const force = options['force'] === true;
+  const status = await api.status();
+  if (status.isLocal === true)
+    throw new UsageError(`${name} is a local cluster, which cannot be stopped through the API`, {
+      next: 'Run this command on its host, with --name.',
+    });
+  if (options['purge'] === true)
+    throw new UsageError('--purge needs a local cluster: Regent does not own the storage or the infra etcd of this one', {
+      next: `Run \`./regent down\`, then delete the share, the key file and the prefix /regent/${name}/ in the infra etcd.`,
+    });
+  if (!force && !isSubscribed(status.state) && !status.state.startsWith('paused.'))
+    throw new RegentError('REGENT_FRAMEWORK_LEFT', `cannot stop ${name}: its daemon is not connected to Mesos`, {
+      next: 'Nothing was stopped. Run `./regent status`.',
+    });
+
+  const phase = phasesOf(output);
+  const snapshot = await phase('final etcd snapshot', () => saveKeys(cluster, status)).catch((cause: unknown) => {
+    const problem = `cannot save all etcd keys of ${name}: ${wordsOf(cause)}`;
+    const next =
+      'The cluster is still running. Fix the cause, or run `./regent down --force` and lose the changes since the newest snapshot.';
+    if (!force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });
+    output.err(`regent: warning: ${problem}. Changes since the newest snapshot are lost.\n`);
+    return null;
+  });
+  await phase('daemon and its framework', () => api.call(tearDownRoute, undefined, stepDeadline));
+  if (output.json) output.out(`${JSON.stringify({ name, removed: true, kept: [], snapshot })}\n`);
+  else {
+    output.out(`The cluster ${name} is down. Its files and tokens are kept; any daemon that starts or stands by launches it again.\n`);
+    if (snapshot !== null) output.out(`Its etcd keys are saved in the snapshot ${snapshot.file}.\n`);
+  }
+  return 0;
+}
+
+/** Writes cannot be blocked on foreign hosts, so this takes snapshots until two have the same revision. */
+async function saveKeys({ api }: Cluster, { state, leader, containers }: ClusterStatus): Promise<Snapshot | null> {
+  if (state.startsWith('paused.')) throw new Error('the cluster is paused');
+  if (containers.every(({ address }) => address === null)) return null;
+  if (leader === null || state.includes('membership.quorumLost')) throw new Error('etcd has no leader');
+  let previous: Snapshot | undefined;
+  for (let count = 0; count < maxSnapshots; count += 1) {
+    const [newest] = await takeSnapshot(api, stepDeadline);
+    if (newest !== undefined && newest.revision === previous?.revision) return newest;
+    previous = newest;
+  }
+  throw new Error('a client keeps writing to etcd');
+}

@@ -1,0 +1,13 @@
+import type { Options } from '../cluster-selection.ts';
+import { findCluster } from '../find-cluster.ts';
+import { requireKnownAgent } from '../known-agent.ts';
+import type { Output } from '../output.ts';
+
+export async function undrain(agent: string, options: Options, output: Output): Promise<number> {
+  const cluster = await findCluster(options);
+  await requireKnownAgent(cluster, agent);
+  await cluster.api.order({ type: 'agent.undrain', hostname: agent });
+  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, agent })}\n`);
+  else output.out(`${agent} accepts containers again. Containers that share an agent are rebalanced within two minutes.\n`);
+  return 0;
+}

@@ -1,0 +1,22 @@
+import { listAgents } from '../api/routes/diagnostics.ts';
+import { UsageError } from '../domain/errors.ts';
+import { readCluster } from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
+
+/** Draining a mistyped hostname would report success while the intended agent keeps its containers. */
+export async function requireKnownAgent(cluster: Cluster, agent: string): Promise<void> {
+  const known = await knownAgents(cluster);
+  if (known?.includes(agent) === false) throw new UsageError(`no agent is called "${agent}"`, { next: `There are: ${known.join(', ')}.` });
+}
+
+/** `null` if they cannot be listed. */
+async function knownAgents({ name, isLocal, api }: Cluster): Promise<readonly string[] | null> {
+  if (isLocal) {
+    const { rig } = readCluster(name);
+    return rig.mesos === 'external' ? null : rig.agents.map((agent) => agent.name);
+  }
+  const [active, { containers, drained = [] }] = await Promise.all([api.call(listAgents, undefined).catch(() => null), api.status()]);
+  return active === null
+    ? null
+    : [...new Set([...active.agents, ...drained, ...containers.flatMap(({ agent }) => agent ?? [])])].toSorted();
+}

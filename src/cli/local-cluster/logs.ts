@@ -1,0 +1,40 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { UsageError } from '../../domain/errors.ts';
+import { rigPaths } from '../../local/description.ts';
+import { readCluster, requireRoot } from '../cluster-files.ts';
+import { runInteractively } from '../interactive.ts';
+import type { Output } from '../output.ts';
+
+export async function printLocalLogs(cluster: string, part: string | undefined, follow: boolean, output: Output): Promise<number> {
+  requireRoot();
+  // Logs outlive `down`. If there are none, `readCluster` reports the missing cluster.
+  const logDir = existsSync(rigPaths(cluster).log) ? rigPaths(cluster).log : readCluster(cluster).rig.logDir;
+  const parts = readdirSync(logDir).sort();
+  if (part !== undefined && !parts.includes(part))
+    throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });
+  const folders = (part === undefined ? parts : [part]).map((name) => join(logDir, name));
+  if (follow)
+    return runInteractively(
+      'tail',
+      ['-n', '20', '-F', ...folders.map((folder) => join(folder, 'current')).filter((file) => existsSync(file))],
+      output.out,
+    );
+  for (const folder of folders) {
+    const files = logFiles(folder);
+    if (part === undefined && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
+    for (const file of files) output.out(readFileSync(file, 'utf8'));
+  }
+  return 0;
+}
+
+/**
+ * What svlogd(8) has written into a folder, oldest first: `@` and a TAI64N time in hexadecimal digits is a file that was rotated, `.s`
+ * after it that the file is complete, `.u` that svlogd was ended while it wrote one.
+ */
+export function logFiles(folder: string): readonly string[] {
+  if (!existsSync(folder)) return [];
+  const names = readdirSync(folder);
+  const rotated = names.filter((name) => /^@[0-9a-f]{24}\.[su]$/.test(name)).sort();
+  return [...rotated, ...names.filter((name) => name === 'current')].map((name) => join(folder, name));
+}

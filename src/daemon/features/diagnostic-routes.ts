@@ -1,0 +1,19 @@
+import { once } from 'node:events';
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
+import { activeAgents } from '../../adapters/mesos/operator.ts';
+import { listAgents, readLog } from '../../api/routes/diagnostics.ts';
+import type { Feature } from '../context.ts';
+
+export const diagnosticRoutes: Feature = ({ api, settings, recentLogLines, onLogLine }) => {
+  api.handle(listAgents, async () => ({ agents: await activeAgents(readMesosAccess(settings)) }));
+
+  api.stream(readLog, async ({ lines = Infinity, follow = false }, { send, signal }) => {
+    const sendLine = (line: string): void => send({ line: line.trimEnd() });
+    const recent = recentLogLines();
+    for (const line of recent.slice(Math.max(0, recent.length - lines))) sendLine(line);
+    if (!follow || signal.aborted) return;
+    const unsubscribe = onLogLine(sendLine);
+    await once(signal, 'abort');
+    unsubscribe();
+  });
+};

@@ -1,0 +1,204 @@
+/** The API of a real daemon on a real etcd. Its Mesos is unavailable, so it has no containers; test/rig/operator.test.ts covers those. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { get, type RequestOptions } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { stringify } from 'yaml';
+import { makeKeyPair } from '../../src/adapters/ssh/key-ring.ts';
+import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
+import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../../src/adapters/tls/authority.ts';
+import { ApiClient } from '../../src/api/client.ts';
+import { maxBodyBytes } from '../../src/api/route.ts';
+import { issueCredentials, openSshTunnel, revokeCredentials } from '../../src/api/routes/access.ts';
+import { readLog } from '../../src/api/routes/diagnostics.ts';
+import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { checkedRequest, descriptionText } from '../api/conformance.ts';
+import { assertRefused, freeAddress, regent, start, startRegent, type Background } from '../api/processes.ts';
+import { until } from '../patience.ts';
+
+const name = `api${process.pid.toString(36)}`;
+const folder = mkdtempSync(join(tmpdir(), 'regent-api-'));
+const socket = join(folder, 'run/api.sock');
+const config = join(folder, 'regent.yaml');
+const keyFile = join(folder, 'key');
+const etcdUrl = `http://${await freeAddress()}`;
+const apiListen = await freeAddress();
+const endpoint = `https://${apiListen}`;
+const unavailable = createServer((_, response) => response.writeHead(503).end()).listen(0, '127.0.0.1');
+await once(unavailable, 'listening');
+const unavailableAt = `127.0.0.1:${(unavailable.address() as AddressInfo).port}`;
+const api = new ApiClient({ socket });
+const started: Background[] = [];
+let daemon: Background;
+
+async function startDaemon(awaited: string): Promise<Background> {
+  const program = startRegent('run', '--config', config);
+  started.push(program);
+  await until(awaited, () => program.output().includes(awaited), 90_000, 50).catch(() => assert.fail(program.output()));
+  return program;
+}
+
+const issue = async (): Promise<string> => (await api.call(issueCredentials, { user: 'test', days: 1 })).credentials;
+const overTls = (credentials: string): ApiClient => new ApiClient({ endpoints: [endpoint], credentials });
+
+function statusCode(options: RequestOptions): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    get(`${endpoint}/v1/status`, { agent: false, ...options }, (response) => resolve(response.resume().statusCode)).on('error', reject);
+  });
+}
+
+before(async () => {
+  const urls = [
+    `--listen-client-urls=${etcdUrl}`,
+    `--advertise-client-urls=${etcdUrl}`,
+    `--listen-peer-urls=http://${await freeAddress()}`,
+  ];
+  const etcd = start(join(cacheDirectory(), 'bin/etcd'), `--data-dir=${folder}/etcd`, '--unsafe-no-fsync', ...urls);
+  started.push(etcd);
+  await until('etcd serves', () => etcd.output().includes('ready to serve client requests'), 60_000, 50);
+  const infrastructure = {
+    mesos: `http://${unavailableAt}`,
+    'infra-etcd': etcdUrl,
+    network: 'test',
+    'network-policy': 'off',
+    image: 'test',
+  };
+  writeFileSync(
+    config,
+    stringify({ name, socket, listen: unavailableAt, 'key-file': keyFile, 'api-listen': apiListen, ...infrastructure }),
+  );
+  daemon = await startDaemon('serving the API on TLS');
+});
+
+after(async () => {
+  for (const program of started.toReversed()) await program.stop();
+  unavailable.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('the daemon serves the committed description on a private socket', async () => {
+  assert.deepEqual((await checkedRequest(socket, 'GET /v1/openapi.json')).body, JSON.parse(descriptionText));
+  assert.equal(statSync(socket).mode & 0o077, 0);
+});
+
+test('responses match the description', async () => {
+  for (const [line, input] of [
+    ['GET /v1/status'],
+    ['GET /v1/tokens'],
+    ['GET /v1/logs?lines=2'],
+    ['POST /v1/rotate'],
+    ['POST /v1/orders', { type: 'agent.undrain', hostname: 'a', comment: 'unknown fields are tolerated here' }],
+    ['POST /v1/ssh/certificate', { publicKey: makeKeyPair('test').publicKey, user: 'root' }],
+    ['POST /v1/credentials', { user: 'test', days: 1 }],
+  ] as const) {
+    const { status, body } = await checkedRequest(socket, line, input);
+    assert.deepEqual([status, body.error], [200, undefined], line);
+  }
+});
+
+test('bad requests get a JSON error that names the problem', async () => {
+  for (const [line, input, expected, message] of [
+    ['GET /v2/status', undefined, 404, /no such route/],
+    ['GET /v1/tear-down', undefined, 405, /does not support GET/],
+    ['GET /v1/logs?lines=many', undefined, 400, /lines must be integer/],
+    ['GET /v1/ssh/tunnel?container=a', undefined, 400, /Upgrade: tcp/],
+    ['POST /v1/orders', '{"type":', 400, /not JSON/],
+    ['POST /v1/credentials', 'null', 400, /must be object/],
+    ['POST /v1/orders', { type: 'cluster.tearDown' }, 400, /type is unknown/],
+    ['POST /v1/orders', { type: 'cluster.scale', size: 99 }, 400, /size must be <= 9/],
+    ['POST /v1/orders', ' '.repeat(3 * maxBodyBytes), 413, /exceeds/],
+    ['POST /v1/credentials', { user: 'a', days: 1, role: 'viewer' }, 400, /unknown field "role"/],
+    ['POST /v1/ssh/certificate', { publicKey: 'ssh-ed25519 AAAA', user: 'root' }, 400, /publicKey/],
+  ] as const) {
+    const { status, body } = await checkedRequest(socket, line, input);
+    assert.equal(status, expected, line);
+    assert.match(body.error?.message ?? '', message);
+    if (line === 'POST /v1/orders') assert.deepEqual([typeof body['state'], body['isTaken']], ['string', false]);
+  }
+});
+
+test('a tunnel accepts only the name of a container', async () => {
+  await assert.rejects(api.tunnel(openSshTunnel, { container: unavailableAt }), {
+    code: 'REGENT_USAGE',
+    message: /no container is called/,
+  });
+});
+
+test('issued credentials work from a configuration file, past an endpoint that is not the daemon', async () => {
+  const credentials = join(folder, 'operator.pem');
+  await regent('credentials', '--config', config, credentials);
+  assert.equal(statSync(credentials).mode & 0o777, 0o600);
+  const pem = readFileSync(credentials, 'utf8');
+  await assertRefused(['credentials', '--config', config, credentials], 2, /already exists/);
+  assert.equal(readFileSync(credentials, 'utf8'), pem);
+  const workstation = join(folder, 'workstation.yaml');
+  writeFileSync(workstation, stringify({ endpoint: [`https://${unavailableAt}`, endpoint], credentials }));
+  assert.equal(await regent('token', '--config', workstation), (await checkedRequest(socket, 'GET /v1/tokens')).body['jupyter']);
+});
+
+test('TLS admits only valid client certificates of the API', async () => {
+  const ca = await issue();
+  const store = createClusterStore({ endpoints: [etcdUrl], clusterName: name, keyFile, readOnly: true });
+  const authority = async (secret: string): Promise<KeyedCertificate> =>
+    JSON.parse(await store.secret(secret, () => assert.fail(secret))) as KeyedCertificate;
+  const present = ({ certificate: cert, privateKey: key }: KeyedCertificate): Promise<unknown> => statusCode({ ca, cert, key });
+  const client = { subject: 'root', uses: ['client'] } as const;
+  const own = await authority('api-ca');
+  assert.equal(await present(issueCertificate(own, client)), 200);
+  await assert.rejects(statusCode({ ca }), 'no certificate');
+  await assert.rejects(present(issueCertificate(await authority('etcd-ca'), client)), "the cluster's etcd CA");
+  await assert.rejects(present(issueCertificate(makeTlsAuthority(`API of ${name}`), client)), 'another cluster of the same name');
+  await assert.rejects(present(issueCertificate(own, { ...client, uses: ['server'] })), 'a server certificate');
+  await assert.rejects(present(issueCertificate(own, { ...client, livesMs: -60_000 })), 'expired');
+  assert.equal(await statusCode({ ca, cert: ca, key: ca, headers: { origin: 'https://example.org' } }), 403);
+  await assert.rejects(overTls(ca).call(issueCredentials, { user: 'more', days: 1 }), { code: 'REGENT_FORBIDDEN' });
+});
+
+test('revocation closes open connections and refuses new ones', async () => {
+  const client = overTls(await issue());
+  let log = '';
+  const closed = assert.rejects(
+    client.stream(readLog, { follow: true }, ({ line }) => (log += line)),
+    { code: 'REGENT_NO_DAEMON' },
+  );
+  await until('the log is followed', () => log !== '');
+  await api.call(issueCredentials, { user: 'followed', days: 1 });
+  await until('a new line arrives', () => log.includes('"user":"followed"'));
+  await api.call(revokeCredentials, undefined);
+  await closed;
+  await assert.rejects(client.status(), { code: 'REGENT_CREDENTIALS' });
+  assert.equal((await overTls(await issue()).status()).name, name);
+});
+
+test('commands refuse what they cannot do, and their hints repeat the selection', async () => {
+  await assertRefused(['pause', '--socket', socket, '--name', 'other'], 2, /manages the cluster api\w+, not other/);
+  await assertRefused(['chaos', 'kill-leader', '--config', config], 2, /needs a local cluster/);
+  await assertRefused(['down', '--purge', '--socket', socket], 2, new RegExp(`regent down --socket ${socket}\``));
+  await assertRefused(['down', '--config', config], 1, /not connected to Mesos/);
+  await assertRefused(['drain', 'a', '--timeout', '1', '--config', config], 1, new RegExp(`timed out[^]*--watch --config ${config}\``));
+  await assertRefused(['gateway', '--config', config], 3, /no IPv4 pool/);
+});
+
+test('a second daemon takes over the socket and the TLS port only when it becomes active', async () => {
+  const client = overTls(await issue());
+  const { pid } = await api.status();
+  const second = await startDaemon('daemon started');
+  assert.equal((await api.status()).pid, pid);
+  await daemon.stop();
+  daemon = second;
+  await until('the takeover', () => second.output().includes('serving the API on TLS'), 60_000, 50);
+  assert.notEqual((await client.status()).pid, pid);
+  assert.equal((await api.status()).pid, (await client.status()).pid);
+});
+
+test('a teardown is answered before the daemon exits', async () => {
+  await api.until(({ state }) => state.startsWith('serving'));
+  assert.deepEqual(await checkedRequest(socket, 'POST /v1/tear-down'), { status: 200, body: {} });
+  assert.equal(await daemon.exited, 0);
+  assert.equal(existsSync(socket), false);
+});

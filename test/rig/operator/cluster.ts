@@ -1,0 +1,89 @@
+/**
+ * A cluster of `run` and `gateway`, started from one file. Its Mesos, Calico and storage are local infrastructure of another name, so no
+ * description, state folder or service exists for the cluster itself.
+ */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { ApiClient } from '../../../src/api/client.ts';
+import { defaultSocketPath } from '../../../src/api/socket-path.ts';
+import { rigSettings } from '../../../src/cli/rig-settings.ts';
+import { readSettings } from '../../../src/domain/settings.ts';
+import type { ClusterStatus } from '../../../src/domain/status.ts';
+import { readRig, type RigDescription } from '../../../src/local/description.ts';
+import { infraEtcdOf } from '../../../src/local/infra-etcd.ts';
+import { mesosCredentials } from '../../../src/local/mesos-credentials.ts';
+import { runQuietly } from '../../../src/local/phase.ts';
+import { upRig } from '../../../src/local/up.ts';
+import { freeAddress, regent, startRegent, type Background } from '../../api/processes.ts';
+import { until } from '../../patience.ts';
+import { freePorts } from '../free-ports.ts';
+
+export const name = `api${process.pid.toString(36)}`;
+const siteName = `${name}s`;
+export const scratch = mkdtempSync(join(tmpdir(), 'regent-operator-'));
+export const config = join(scratch, 'regent.yaml');
+export const socket = defaultSocketPath(name);
+export const apiListen = await freeAddress();
+export const metricsPorts = await freePorts(2);
+export const api = new ApiClient({ socket });
+const programs: Background[] = [];
+
+export const site = (): RigDescription => readRig(siteName) ?? assert.fail('the infrastructure is not up');
+
+export async function startCluster(): Promise<void> {
+  const settings = readSettings([{ place: String, values: { name: siteName } }]);
+  const rig = await upRig(await rigSettings({ settings, imageInputs: {}, runningImage: null }, runQuietly, () => {}));
+  const etcd = infraEtcdOf(rig, 'root');
+  const mesos = mesosCredentials(rig.runDir);
+  const document = {
+    name,
+    mesos: rig.mesosMaster,
+    'mesos-principal': mesos.principal,
+    'mesos-secret-file': mesos.secretFile,
+    image: rig.image,
+    mem: 512,
+    network: rig.network,
+    'infra-etcd': etcd.endpoints,
+    'infra-etcd-ca': etcd.ca,
+    'infra-etcd-cert': etcd.cert,
+    'infra-etcd-key': etcd.key,
+    'infra-etcd-login': etcd.login,
+    'key-file': join(scratch, 'key'),
+    listen: await freeAddress(),
+    'api-listen': apiListen,
+    metrics: `127.0.0.1:${metricsPorts[0]}`,
+    'on-quorum-loss': 'ask',
+    // Every disk counts as nearly full.
+    'min-free-disk': 2 ** 30,
+  };
+  writeFileSync(config, stringify(document));
+  programs.push(startRegent('gateway', '--config', config));
+  await startDaemon();
+}
+
+export async function startDaemon(): Promise<void> {
+  programs.push(startRegent('run', '--config', config));
+  await healthy();
+}
+
+export const daemon = (): Background => programs.at(-1) ?? assert.fail('no daemon was started');
+
+export function healthy(isAwaited: (status: ClusterStatus) => boolean = () => true): Promise<ClusterStatus> {
+  const check = (): Promise<ClusterStatus | null> =>
+    api.status().then(
+      (status) => (status.whole && isAwaited(status) ? status : null),
+      () => null,
+    );
+  return until('the cluster is healthy', check, 120_000, 250).catch(() =>
+    assert.fail(`the cluster did not reach the awaited state:\n${programs.map(({ output }) => output().slice(-3_000)).join('\n')}`),
+  );
+}
+
+export async function removeCluster(): Promise<void> {
+  await Promise.all(programs.map((program) => program.stop()));
+  for (const path of [socket, scratch]) rmSync(path, { recursive: true, force: true });
+  await regent('down', '--name', siteName, '--purge');
+}
