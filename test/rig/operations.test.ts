@@ -1,6 +1,7 @@
 /** Day-to-day operations on one local cluster. Select a topic with --test-name-pattern. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { accessTests } from './operations/access.ts';
 import { backupOptions, backupTests } from './operations/backup.ts';
 import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
 import { modelPathTests } from './operations/model-paths.ts';
@@ -16,5 +17,6 @@ describe('operations', { concurrency: 1 }, () => {
 
   describe('model paths', modelPathTests);
   describe('monitoring', monitoringTests);
+  describe('access', accessTests);
   describe('backup', backupTests);
 });

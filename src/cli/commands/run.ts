@@ -2,6 +2,7 @@ import { restartIfCompiled } from '../../compile-cache.ts';
 import type { Feature } from '../../daemon/context.ts';
 import { configPath } from '../cluster-files.ts';
 import type { Options } from '../cluster-selection.ts';
+import { savedSize } from '../run-features/saved-size.ts';
 import { verification } from '../run-features/verification.ts';
 import { gatherSettings } from '../settings-sources.ts';
 
@@ -12,7 +13,7 @@ export async function run(options: Options): Promise<number> {
   const features: readonly Feature[] = [
     (daemon) => daemon.extendStatus(() => ({ isLocal })),
     verification,
-    ...(isLocal ? [] : await upkeepFeatures()),
+    ...(isLocal ? [savedSize] : await upkeepFeatures()),
   ];
   restartIfCompiled();
   // Connections to removed containers may linger, and would keep the process alive.
