@@ -83,8 +83,8 @@ export function defineHandOverActor(etcd: EtcdCluster) {
     const statuses = await etcd.statuses(endpoints, handOverLookMs);
     const next = statuses.find(({ leaderId, isLearner }) => leaderId !== '0' && !isLearner);
     if (next === undefined)
-      throw new RegentError('REGENT_NO_OTHER_VOTER', `no other member of etcd than ${leader.taskId} votes and answers`, {
-        next: 'Nothing to do: it is tried again.',
+      throw new RegentError('REGENT_NO_OTHER_VOTER', `no voting member other than ${leader.taskId} responds`, {
+        next: 'Regent retries automatically.',
       });
     signal.throwIfAborted();
     await etcd.moveLeader(leader, next.memberId);
@@ -156,7 +156,7 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
       if (node === undefined)
         throw new RegentError(
           'REGENT_ETCD_UNREACHABLE',
-          `no voting member responds; these may still live: ${mayLive.join(', ') || 'none that is known'}`,
+          `no voting member responds; possibly still running: ${mayLive.join(', ') || 'none'}`,
         );
       if (!isMajorityDead(await etcd.membersKnownTo(node), mayLive))
         return { kind: 'unchanged', why: 'a majority of the members may still be running' };

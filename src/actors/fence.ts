@@ -9,8 +9,8 @@ import type { Ports } from '../ports/ports.ts';
 /** The same ports, whose effects reject with `REGENT_DEPOSED` where the lease is not surely alive. Looking is free. */
 export function fenced({ store, scheduler, etcd, shell }: Ports): Ports {
   const deposed = (): RegentError =>
-    new RegentError('REGENT_DEPOSED', "this daemon's lease may have run out, so it does nothing", {
-      next: 'Nothing to do: the daemon in charge goes on.',
+    new RegentError('REGENT_DEPOSED', 'the daemon lease may have expired, so the operation was skipped', {
+      next: 'No action is needed: the active daemon takes over.',
     });
   const fence =
     <A extends readonly unknown[], T>(act: (...asked: A) => Promise<T>) =>

@@ -310,7 +310,7 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
           try {
             message = JSON.parse(line) as WatchMessage;
           } catch {
-            return fail('something else than JSON came');
+            return fail('the response is not JSON');
           }
           const { result } = message;
           if (result === undefined || result.canceled === true)
@@ -426,7 +426,7 @@ function post(
             if (typeof answer !== 'object' || answer === null) throw new Error(`it said ${text.slice(0, 100)}`);
             resolve(answer as Record<string, unknown>);
           } catch (error) {
-            reject(new EtcdError(`etcd answered ${path} with something else than JSON`, { cause: error }));
+            reject(new EtcdError(`etcd's response to ${path} is not JSON`, { cause: error }));
           }
         });
       },

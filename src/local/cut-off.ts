@@ -31,7 +31,7 @@ export const wholeMachine = (agent: string): Cut => ({ agent, incoming: ['-i eth
 export async function cutOff(rig: Pick<RigDescription, 'agents'>, cut: Cut | BlackHole): Promise<() => Promise<void>> {
   const { agent } = cut;
   const netns = rig.agents.find(({ name }) => name === agent)?.netns;
-  if (netns === undefined) throw new MachineError(`the agent ${agent} is not one of this rig`);
+  if (netns === undefined) throw new MachineError(`the agent ${agent} is not part of this cluster`);
   const { begin, end } = 'largest' in cut ? blackHole(cut) : rulesOf(cut);
   const script = `trap : INT TERM HUP; ${begin}; echo cut; cat >/dev/null; ${end}`;
   const holder = spawn('nsenter', [`--net=${netns}`, 'sh', '-c', script], { stdio: ['pipe', 'pipe', 'inherit'] });

@@ -119,8 +119,8 @@ export async function letThroughFirewall(rig: RigDescription, journal: Journal, 
       ? `iptables-legacy -I INPUT -i ${rig.bridge} -j ACCEPT; iptables-legacy -I FORWARD -i ${rig.bridge} -j ACCEPT`
       : `nft insert rule ${last.family} ${last.table} ${last.name} iifname ${rig.bridge} accept`;
   throw new MachineError(
-    `a firewall of this machine drops what the rig's agents say over the bridge ${rig.bridge}, in one of: ${named.join('; ')}`,
-    { next: `Let the bridge through there, for example with: ${remedy}. Then run the same command again.` },
+    `a firewall on this machine drops the agents' traffic on the bridge ${rig.bridge}, in one of: ${named.join('; ')}`,
+    { next: `Allow the bridge there, for example with: ${remedy}. Then run the same command again.` },
   );
 }
 

@@ -85,9 +85,8 @@ async function replaceBroken(stateDir: string, peerUrl: string, etcdctl: string)
   rmSync(former, { recursive: true });
   if (source === own) return null;
   return source === null
-    ? 'a power loss has broken the files of the infra etcd and their copy: it begins anew, with a new token and new keys'
-    : 'a power loss has broken the files of the infra etcd: it goes on as it was at ' +
-        `${statSync(copy).mtime.toISOString().slice(0, 19)}Z`;
+    ? 'a power loss corrupted the infra etcd and its copy: it starts empty, with a new token and new keys'
+    : `a power loss corrupted the infra etcd: restored its copy of ${statSync(copy).mtime.toISOString().slice(0, 19)}Z`;
 }
 
 /** Whether all of it can be read. */

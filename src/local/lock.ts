@@ -29,8 +29,8 @@ export async function withLock<T>(lock: string, waitMs: number, work: () => Prom
     const file = open(path);
     try {
       if (!(await flock(file, Math.max(0, endMs - performance.now())))) {
-        throw new RegentError('REGENT_BUSY', `another regent (process ${holderOf(path)}) is at work on ${lock}`, {
-          next: 'Wait until it has ended, or end it, then try again.',
+        throw new RegentError('REGENT_BUSY', `another regent (process ${holderOf(path)}) holds the lock on ${lock}`, {
+          next: 'Wait for it to finish, or stop it, then try again.',
         });
       }
       // The last holder has deleted the file: a lock on it does not stop a process that makes a new one.
@@ -57,7 +57,7 @@ function open(path: string): number {
     } catch (error) {
       // The last holder of a lock deletes the folder, too.
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
-      throw new MachineError(`the lock ${path} cannot be made: ${String(error)}`, { cause: error, next: 'Run it as root.' });
+      throw new MachineError(`cannot create the lock ${path}: ${String(error)}`, { cause: error, next: 'Run it as root.' });
     }
   }
 }

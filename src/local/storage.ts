@@ -92,8 +92,8 @@ export function addStorageServices(rig: RigDescription, services: string): void 
 export function refuseOtherBricks(rig: RigDescription): void {
   const bricks = readMarker(rig)?.bricks.length ?? bricksOf(rig).length;
   if (bricks === bricksOf(rig).length) return;
-  throw new UsageError(`--agents: the shared storage of ${rig.name} lies on ${bricks} agents, not on ${bricksOf(rig).length}`, {
-    next: `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, or give its files up with ${hint('down --purge', rig.name)}.`,
+  throw new UsageError(`--agents: the shared storage of ${rig.name} spans ${bricks} agents, not ${bricksOf(rig).length}`, {
+    next: `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, or delete its files with ${hint('down --purge', rig.name)}.`,
   });
 }
 
@@ -186,7 +186,7 @@ async function createVolume(rig: RigDescription, plan: Made): Promise<void> {
     100,
   );
   if (!joined)
-    throw new MachineError('the GlusterFS peers do not find each other', { next: `Run ${hint('logs glusterd-agent1', rig.name)}.` });
+    throw new MachineError('the GlusterFS peers cannot connect to each other', { next: `Run ${hint('logs glusterd-agent1', rig.name)}.` });
   const replica = plan.bricks.length > 1 ? ['replica', String(plan.bricks.length)] : [];
   await mustGluster(rig, ['volume', 'create', volume, ...replica, ...plan.bricks, 'force']);
   await setOptions(rig, plan.options);

@@ -41,7 +41,7 @@ test('it is all there, compressed as the browser can read it, and a link to a mo
     if (/\.(js|css)$/.test(path)) encodings.set(path, response.headers()['content-encoding'] ?? 'none');
   });
   await probe.goto(url);
-  await probe.getByText('Healthy').waitFor();
+  await probe.getByText('Healthy', { exact: true }).waitFor();
   assert.equal(await probe.evaluate('isSecureContext'), false);
   assert.ok(encodings.size >= 2, [...encodings.keys()].join());
   assert.deepEqual([...new Set(encodings.values())], ['gzip']);

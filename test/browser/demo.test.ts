@@ -17,14 +17,14 @@ test('the button kills the leader, the page shows the new one, and a paused worl
     await using visitor = await Visitor.open(browser, demo.url);
     await visitor.ready();
     const { page } = visitor;
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
     await page.getByRole('button', { name: 'Kill leader' }).click();
     await page.locator('.toast', { hasText: /^SIGKILL to the leader demo-0 \(s\d-i1\)$/ }).waitFor();
     await page
       .getByText(/Jupyter on demo-0 \(s\d-i1\) \(epoch [34]\)/)
       .first()
       .waitFor();
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
 
     await page.getByRole('button', { name: 'Pause' }).click();
     await page.getByText('Paused.').waitFor();

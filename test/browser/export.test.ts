@@ -72,7 +72,7 @@ test('the whole ring, exported and opened again: the same story, and every momen
     await reader.ready();
     const { page } = reader;
     await page.getByText('Recording', { exact: true }).waitFor();
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
     await reader.show('Event log');
     await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
     const again = await page.locator('.story-line strong').allInnerTexts();
@@ -125,7 +125,7 @@ for (const release of ['8e28db5', 'ebfde5d']) {
       await using reader = await Visitor.open(browser, opened.url);
       await reader.ready();
       const { page } = reader;
-      await page.getByText('Healthy').waitFor();
+      await page.getByText('Healthy', { exact: true }).waitFor();
       await page.locator('.container', { hasText: /hosting Jupyter/i }).waitFor();
       await reader.show('Incidents');
       await page.locator('.view').getByText('SIGKILL to the leader').first().waitFor();

@@ -67,7 +67,7 @@ test('one search leads to everything, time is zoomed into, and Back leads to whe
   await page.keyboard.press('Enter');
   await page.getByText('All views show').waitFor();
   await page.keyboard.press('z');
-  await page.getByRole('button', { name: 'All of it' }).waitFor();
+  await page.getByRole('button', { name: 'All time' }).waitFor();
   assert.match(page.url(), /from=\d+&to=\d+/);
   await page.keyboard.press('Control+k');
   await page.keyboard.type('member');

@@ -26,7 +26,7 @@ test('a container that was killed is shown as lost within 300 ms after the daemo
   const knownMs = new Promise<number>((resolve) => {
     inspector.feed.read(
       (event) => {
-        if (event.type === '@inspector.decision' && event.sentence.includes(' is lost')) resolve(Date.now());
+        if (event.type === '@inspector.decision' && event.code === 'container.lost') resolve(Date.now());
       },
       () => {},
     );
@@ -41,7 +41,7 @@ test('a container that was killed is shown as lost within 300 ms after the daemo
   context.diagnostic(`shown ${tookMs} ms after the daemon knew; the machine stalled for up to ${stalledMs.toFixed(0)} ms`);
   assert.ok(tookMs <= 300 + 2 * stalledMs, `${tookMs} ms, with stalls of ${stalledMs} ms`);
   await inspector.whole();
-  await page.getByText('Healthy').waitFor();
+  await page.getByText('Healthy', { exact: true }).waitFor();
   const successor = page.locator('.container', { hasText: victim.replace(/\d+$/, '2') });
   await successor.getByText('Follower', { exact: true }).waitFor();
   const troubles = await page.locator('.lane .block.bad').allTextContents();
@@ -74,7 +74,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   const { page } = visitor;
   const victim = inspector.killFollower();
   await inspector.whole();
-  await page.getByText('Healthy').waitFor();
+  await page.getByText('Healthy', { exact: true }).waitFor();
 
   // The last failure before now that is the loss itself.
   await visitor.show('Event log');
@@ -129,7 +129,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
   assert.doesNotMatch(page.url(), /at=/);
   await visitor.show('Cluster');
-  await page.getByText('Healthy').waitFor();
+  await page.getByText('Healthy', { exact: true }).waitFor();
   visitor.assertClean();
 });
 
@@ -140,7 +140,7 @@ test('with failures only, steps lead from failure to failure; the slider leads a
   const { page } = visitor;
   const victim = inspector.killFollower();
   await inspector.whole();
-  await page.getByText('Healthy').waitFor();
+  await page.getByText('Healthy', { exact: true }).waitFor();
   await page.keyboard.press('f');
   await page.getByRole('button', { name: 'Failures only', pressed: true }).waitFor();
   const told: string[] = [];

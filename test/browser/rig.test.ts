@@ -60,7 +60,7 @@ test(
     // What it must not wait for is tested in live.test.ts: the time itself is the machine's, which still builds what stands by.
     context.diagnostic(`first view after ${firstMs.toFixed(0)} ms`);
     await visitor.ready();
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
     for (const { name: node, address, agent } of cluster.nodes) {
       const card = page
         .getByRole('region', { name: new RegExp(agent) })
@@ -85,7 +85,7 @@ test(
     const same = page.locator(`[data-container="${slot}"]`);
     await same.getByText(/Lost/).first().waitFor();
     context.diagnostic(`shown as lost ${(performance.now() - killedMs).toFixed(0)} ms after the kill was asked for`);
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
     context.diagnostic(`shown as mended ${(performance.now() - killedMs).toFixed(0)} ms after the kill was asked for`);
     await same.getByText('Follower', { exact: true }).waitFor();
 
@@ -98,7 +98,7 @@ test(
     await visitor.show('Cluster');
     await page.getByText('2 of 3 containers are members').waitFor();
     await page.keyboard.press('l');
-    await page.getByText('Healthy').waitFor();
+    await page.getByText('Healthy', { exact: true }).waitFor();
     visitor.assertClean();
   },
 );

@@ -43,7 +43,7 @@ test('dragging over the strip zooms into that part of time, a link has it, and a
   await page.mouse.move(...(await pointAt(page, 0.5)));
   assert.match(await visitor.text('.time-preview'), /^\d\d:\d\d:\d\d\.\d{3} · .+ · .+ leads, term \d+ · epoch \d+$/);
   await brush(page, 0.6, 0.3);
-  await page.getByRole('button', { name: 'All of it' }).waitFor();
+  await page.getByRole('button', { name: 'All time' }).waitFor();
   const wide = await spanOf(page);
   await brush(page, 0.25, 0.75);
   const narrow = await spanOf(page);
@@ -65,7 +65,7 @@ test('dragging over the strip zooms into that part of time, a link has it, and a
   await page.keyboard.press('l');
   await brush(page, 0.3, 0.6);
   await page.mouse.dblclick(...(await pointAt(page, 0.5)));
-  await page.getByRole('button', { name: 'All of it' }).waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: 'All time' }).waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
   visitor.assertClean();
   other.assertClean();

@@ -22,7 +22,7 @@ test('the cluster: agents with their containers, the leader, where Jupyter is, a
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
-  await page.getByText('Healthy').waitFor();
+  await page.getByText('Healthy', { exact: true }).waitFor();
   for (let k = 1; k <= 3; k += 1)
     assert.equal(
       await page

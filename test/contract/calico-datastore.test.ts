@@ -49,7 +49,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
         name: 'RegentError',
         code: 'REGENT_CALICO_POOL',
         message: 'IPPool(other) CIDR overlaps with IPPool(regent) CIDR 10.60.0.0/16',
-        next: 'Take addresses that no pool has.',
+        next: 'Choose a range that no pool uses.',
       });
     }
     assert.deepEqual(await replay.keys(), keys);

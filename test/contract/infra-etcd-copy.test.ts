@@ -66,7 +66,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     await put('one');
     startMachineAnew();
     breakDatabase();
-    assert.match((await mend()) ?? '', /^a power loss has broken the files of the infra etcd: it goes on as it was at 20.*Z$/);
+    assert.match((await mend()) ?? '', /^a power loss corrupted the infra etcd: restored its copy of 20.*Z$/);
     assert.equal(await read(), 'one');
     assert.equal(await mend(), null, 'once');
   });
@@ -76,7 +76,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     startMachineAnew();
     breakDatabase();
     writeFileSync(join(folder, 'infra-etcd.copy'), 'torn');
-    assert.match((await mend()) ?? '', /it begins anew, with a new token and new keys/);
+    assert.match((await mend()) ?? '', /it starts empty, with a new token and new keys/);
     assert.ok(!existsSync(data()));
   });
 

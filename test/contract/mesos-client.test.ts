@@ -403,7 +403,7 @@ test('calls without a subscription, calls that are refused and calls that are no
     return call.type === 'REVIVE' || call.type === 'SUPPRESS';
   };
   await assert.rejects(made.call(calls.revive()), code('REGENT_MESOS_REFUSED', /refused REVIVE: 400 The stream ID/));
-  await assert.rejects(made.call(calls.suppress()), code('REGENT_MESOS_UNREACHABLE', /did not take SUPPRESS/));
+  await assert.rejects(made.call(calls.suppress()), code('REGENT_MESOS_UNREACHABLE', /did not accept SUPPRESS/));
   await assert.rejects(made.call({ type: 'KILL', kill: {} } as unknown as SchedulerCall), /Call.Kill.task_id is missing/);
   await made.call(calls.decline(['o']));
   subscription.close();

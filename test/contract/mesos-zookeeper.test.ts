@@ -191,13 +191,13 @@ for (const [what, make, code, says] of [
     'whose node is no MasterInfo',
     () => new FakeZooKeeper('/mesos', { 'json.info_0000000001': 'x' }),
     'REGENT_MESOS_BROKEN',
-    /describes no master/,
+    /invalid master record/,
   ],
   [
     'that does not let us in',
     () => Object.assign(new FakeZooKeeper('/mesos', {}), { credentials: 'u:p' }),
     'REGENT_ZOOKEEPER',
-    /does not let us read/,
+    /permission denied/,
   ],
 ] as const) {
   test(`a ZooKeeper ${what} ends the try by name`, async (t) => {

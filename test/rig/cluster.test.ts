@@ -387,7 +387,7 @@ describe('a cluster on the rig', { concurrency: 1 }, () => {
     await withLock(name, 5_000, async () => {
       const { status, err } = await regent('down', '--name', name, '--purge');
       assert.equal(status, 1);
-      assert.match(err, /is at work on/);
+      assert.match(err, /holds the lock on/);
       assert.deepEqual((await failing()).ids, []);
     });
   });

@@ -227,10 +227,10 @@ function named(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonClient {
     const why = wordsOf(error);
     throw new RegentError(
       'REGENT_CALICO_UNREACHABLE',
-      `Calico's datastore (etcd at ${endpointsOf(servers).join(', ')}) cannot be asked: ${why}`,
+      `request to Calico's datastore (etcd at ${endpointsOf(servers).join(', ')}) failed: ${why}`,
       {
         cause: error,
-        next: 'Look whether that etcd runs (`./regent logs infra-etcd` in a rig), then try again.',
+        next: 'Check that this etcd is running (on a local cluster: `./regent logs infra-etcd`), then retry.',
       },
     );
   };
@@ -257,7 +257,7 @@ async function refuseOverlap(etcd: EtcdJsonClient, name: string, cidr: string): 
     const { metadata, spec } = JSON.parse(value) as Resource<{ readonly cidr: string }>;
     if (metadata.name === name || !overlap(spec.cidr, cidr)) continue;
     throw new RegentError('REGENT_CALICO_POOL', `IPPool(${name}) CIDR overlaps with IPPool(${metadata.name}) CIDR ${spec.cidr}`, {
-      next: 'Take addresses that no pool has.',
+      next: 'Choose a range that no pool uses.',
     });
   }
 }

@@ -42,7 +42,7 @@ export class CommandRunner {
       stream.on('error', () => undefined);
       stream.on('close', () => {
         onEnd();
-        const ended = new RegentError('REGENT_DOCKER', 'the container ended, or what runs commands in it');
+        const ended = new RegentError('REGENT_DOCKER', 'the container or its command runner exited');
         reject(ended);
         for (const waiting of this.#waiting.values()) waiting.reject(ended);
         this.#waiting.clear();
@@ -58,7 +58,7 @@ export class CommandRunner {
     return new Promise<ExecResult>((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#waiting.delete(id);
-        reject(new RegentError('REGENT_DOCKER', `a command in a container did not end within ${timeoutMs / 1_000} s`));
+        reject(new RegentError('REGENT_DOCKER', `a command in a container timed out after ${timeoutMs / 1_000} s`));
       }, timeoutMs);
       const settle =
         <T>(how: (value: T) => void) =>
@@ -86,7 +86,7 @@ export class CommandRunner {
     this.#waiting.delete(Number(id));
     if (typeof exitCode === 'number' && typeof stdout === 'string' && typeof stderr === 'string')
       waiting.resolve({ exitCode, stdout, stderr });
-    else waiting.reject(new RegentError('REGENT_DOCKER', 'a container answered a command with something else than its result'));
+    else waiting.reject(new RegentError('REGENT_DOCKER', 'a container returned an invalid command result'));
   }
 }
 

@@ -19,7 +19,7 @@ const membershipTimeoutMs = 700;
 /** etcd's words for "ask again": members were not connected long enough, or the learner lags behind. */
 const notYet = /unhealthy cluster|can only promote|too many learner|not enough started/i;
 
-const next = 'Look whether the containers of its members run: `./regent status`.';
+const next = 'Check that the containers are running: `./regent status`.';
 
 export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): EtcdCluster {
   const clients = new EtcdClients(members);
@@ -116,7 +116,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
             .commit(),
         ),
       );
-      if (!succeeded) throw new RegentError('REGENT_ETCD_NOT_YET', 'the right to serve was given to another container meanwhile');
+      if (!succeeded) throw new RegentError('REGENT_ETCD_NOT_YET', 'the serving lease was granted to another container meanwhile');
       return header.revision;
     },
 
@@ -144,7 +144,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
           ),
         );
         const wrong = endpoints.filter((_, k) => read[k] !== value).map(({ taskId }) => taskId);
-        if (wrong.length > 0) throw new RegentError('REGENT_ETCD_UNREACHABLE', `${wrong.join(', ')} read something else`);
+        if (wrong.length > 0) throw new RegentError('REGENT_ETCD_UNREACHABLE', `${wrong.join(', ')} returned a different value`);
       } finally {
         await lease.revoke().catch(() => undefined);
       }

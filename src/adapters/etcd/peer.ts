@@ -43,9 +43,9 @@ export async function callElection(access: TlsAccess, voter: MemberStatus & Etcd
     const said = await body.text();
     if (statusCode >= 300) throw new Error(`${statusCode} ${said.trim()}`);
   } catch (error) {
-    throw new RegentError('REGENT_ETCD_UNREACHABLE', `${voter.taskId} does not call an election at once: ${wordsOf(error)}`, {
+    throw new RegentError('REGENT_ETCD_UNREACHABLE', `cannot trigger an election on ${voter.taskId}: ${wordsOf(error)}`, {
       cause: error,
-      next: 'Nothing to do: it calls one after its election timeout.',
+      next: 'No action is needed: the election timeout triggers one.',
     });
   } finally {
     await agent.destroy();

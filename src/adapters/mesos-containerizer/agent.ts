@@ -17,8 +17,7 @@ export interface AgentQuestion<T> {
 }
 
 const loginUnknown =
-  'Give the principal and the secret that the masters and the agents know (--mesos-principal, --mesos-secret-file; ' +
-  "the agents' `--http_credentials`).";
+  'Set --mesos-principal and --mesos-secret-file to credentials that the masters and the agents (`--http_credentials`) accept.';
 
 /** What comes of a TLS handshake with a program that speaks none: an answer that is not TLS, or, from a Mesos agent, the connection's end. */
 const speakNoTls = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ECONNRESET'];
@@ -36,7 +35,7 @@ export async function askAgent<T>(
   { what, path, call, read }: AgentQuestion<T>,
   withinMs: number,
 ): Promise<T> {
-  const next = `Look whether the Mesos agent at ${agent} runs, then try again: while it is away, its containers cannot be seen from here.`;
+  const next = `Check that the Mesos agent at ${agent} is running, then retry.`;
   try {
     const { statusCode, text } = await exchange(agent, path, access, {
       method: call === undefined ? 'GET' : 'POST',
@@ -45,16 +44,14 @@ export async function askAgent<T>(
       signal: AbortSignal.timeout(withinMs),
     });
     if (statusCode !== 200)
-      throw new RegentError(
-        'REGENT_MESOS_REFUSED',
-        `the Mesos agent at ${agent} was asked for ${what} and refused: ${statusCode} ${text.slice(0, 200)}`,
-        { next: statusCode === 401 || statusCode === 403 ? loginUnknown : next },
-      );
+      throw new RegentError('REGENT_MESOS_REFUSED', `the Mesos agent at ${agent} refused ${what}: ${statusCode} ${text.slice(0, 200)}`, {
+        next: statusCode === 401 || statusCode === 403 ? loginUnknown : next,
+      });
     return read(JSON.parse(text));
   } catch (error) {
     if (error instanceof RegentError) throw error;
     const why = wordsOf(error);
-    throw new RegentError('REGENT_MESOS_UNREACHABLE', `the Mesos agent at ${agent} cannot be asked for ${what}: ${why}`, {
+    throw new RegentError('REGENT_MESOS_UNREACHABLE', `cannot query the Mesos agent at ${agent} for ${what}: ${why}`, {
       cause: error,
       next,
     });
@@ -86,7 +83,7 @@ async function exchange(
   } catch (error) {
     if (!speakNoTls.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     if (access.secret === undefined) return await ask('http');
-    throw new RegentError('REGENT_MESOS_UNREACHABLE', `the Mesos agent at ${agent} does not speak TLS, so it is not told the secret`, {
+    throw new RegentError('REGENT_MESOS_UNREACHABLE', `the Mesos agent at ${agent} does not use TLS, so the secret is not sent`, {
       cause: error,
       next: 'Start the agent with TLS, as the masters are (LIBPROCESS_SSL_ENABLED=true, with its key and certificate), then try again.',
     });

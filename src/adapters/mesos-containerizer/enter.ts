@@ -54,7 +54,7 @@ export function runInside(pid: number, command: readonly string[], timeoutMs: nu
   return new Promise<ExecResult>((resolve, reject) => {
     execFile('setpriv', args, { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: longestAnswer }, (error, stdout, stderr) => {
       if (error !== null && typeof error.code !== 'number')
-        reject(new RegentError('REGENT_MESOS_CONTAINER', `a command did not end: ${error.message}`, { cause: error }));
+        reject(new RegentError('REGENT_MESOS_CONTAINER', `a command did not finish: ${error.message}`, { cause: error }));
       else resolve({ exitCode: error === null ? 0 : Number(error.code), stdout, stderr });
     });
   }).finally(() => rmSync(folder, { recursive: true, force: true }));

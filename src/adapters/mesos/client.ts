@@ -43,7 +43,7 @@ export function createMesosClient(options: MesosClientOptions): MesosClient {
   const { encoding = 'protobuf', timeoutMs = defaultTimeoutMs, principal } = options;
   const masters = typeof options.masters === 'string' ? parseMasters(options.masters) : options.masters;
   if (masters === null) {
-    throw new RegentError('REGENT_USAGE', `${JSON.stringify(options.masters)} is no address of Mesos masters`, {
+    throw new RegentError('REGENT_USAGE', `${JSON.stringify(options.masters)} is not a valid Mesos master address`, {
       next: 'Give http://host:port, a list of them, or zk://host:port,…/path.',
     });
   }

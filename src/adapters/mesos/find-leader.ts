@@ -23,14 +23,14 @@ export async function findLeader(masters: ZooKeeperMasters, scheme: 'http' | 'ht
 export function leaderUrl(data: string, scheme: 'http' | 'https', path: string): string {
   const url = masterUrl(data, scheme);
   if (url === null)
-    throw new RegentError('REGENT_MESOS_BROKEN', `what ZooKeeper has in ${path} describes no master`, {
-      next: 'Look whether that is the path that the masters were given with --zk.',
+    throw new RegentError('REGENT_MESOS_BROKEN', `invalid master record in ZooKeeper at ${path}`, {
+      next: "Check that this path matches the masters' --zk.",
     });
   return url;
 }
 
 export function noLeader(path: string): RegentError {
-  return new RegentError('REGENT_MESOS_UNREACHABLE', `ZooKeeper knows of no leading master in ${path}`, {
-    next: 'Look whether the masters run, and whether they were given the same path with --zk.',
+  return new RegentError('REGENT_MESOS_UNREACHABLE', `ZooKeeper has no leading master in ${path}`, {
+    next: 'Check that the masters are running and use this path in --zk.',
   });
 }

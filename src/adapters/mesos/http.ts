@@ -50,7 +50,7 @@ export function createMasterHttp({ principal, secret, ca, encoding, timeoutMs }:
         target = redirectTarget(target, response.headers['location']);
       }
       throw new RegentError('REGENT_MESOS_REFUSED', `${url} redirects more than ${maxRedirects} times`, {
-        next: 'Look at the masters: do they agree on their leader?',
+        next: 'Check that the masters agree on their leader.',
       });
     },
     async post(url, body, headers) {
@@ -102,7 +102,7 @@ export async function readBytes(body: Dispatcher.ResponseData['body'], maxBytes 
 /** Mesos leaves the scheme out: `//host:port/path`. The secret goes along, so never from TLS to none. */
 export function redirectTarget(from: string, location: string | string[] | undefined): string {
   if (typeof location !== 'string' || !URL.canParse(location, from))
-    throw new RegentError('REGENT_MESOS_REFUSED', `${from} redirects to nowhere`);
+    throw new RegentError('REGENT_MESOS_REFUSED', `${from} redirects without a valid location`);
   const target = new URL(location, from);
   const isAllowed = target.protocol === 'https:' || (target.protocol === 'http:' && !from.startsWith('https:'));
   if (!isAllowed) throw new RegentError('REGENT_MESOS_REFUSED', `${from} redirects to ${target.href}, which is not allowed`);

@@ -27,7 +27,7 @@ interface StatusMessage {
 }
 
 const timeoutMs = 10_000;
-const next = 'Look whether the Mesos masters run, then try again.';
+const next = 'Check that the Mesos masters are running, then retry.';
 
 /**
  * Asks the leading master. Rejects with `REGENT_MESOS_REFUSED` or `REGENT_MESOS_UNREACHABLE`.
@@ -38,7 +38,7 @@ const next = 'Look whether the Mesos masters run, then try again.';
 export async function callOperator(access: string | MesosAccess, call: Message, withinMs: number = timeoutMs): Promise<Message> {
   const { masters, ...credentials }: MesosAccess = typeof access === 'string' ? { masters: access } : access;
   const http = createMasterHttp({ ...credentials, encoding: 'json', timeoutMs: withinMs });
-  let reason: unknown = new UsageError(`${masters} is no address of Mesos masters`);
+  let reason: unknown = new UsageError(`${masters} is not a valid Mesos master address`);
   try {
     for (const base of await masterUrls(masters, credentials.ca, withinMs)) {
       try {
@@ -59,7 +59,7 @@ export async function callOperator(access: string | MesosAccess, call: Message, 
         reason =
           error instanceof RegentError
             ? error
-            : new RegentError('REGENT_MESOS_UNREACHABLE', `the Mesos master at ${base} cannot be asked: ${wordsOf(error)}`, {
+            : new RegentError('REGENT_MESOS_UNREACHABLE', `cannot query the Mesos master at ${base}: ${wordsOf(error)}`, {
                 cause: error,
                 next,
               });

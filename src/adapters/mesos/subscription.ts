@@ -98,7 +98,7 @@ export function openSubscription(
   const broken = (why: string, cause?: unknown): RegentError =>
     new RegentError('REGENT_MESOS_BROKEN', `${url ?? 'the master'} does not speak the scheduler API: ${why}`, {
       cause,
-      next: 'Look whether that is a Mesos master.',
+      next: 'Check that this is a Mesos master.',
     });
 
   const call = async (message: SchedulerCall): Promise<void> => {
@@ -107,7 +107,7 @@ export function openSubscription(
     const answer = await http
       .post(url, encodeCall(message, frameworkId, encoding), { 'mesos-stream-id': streamId })
       .catch((cause: unknown) => {
-        throw new RegentError('REGENT_MESOS_UNREACHABLE', `${url ?? 'the Mesos master'} did not take ${what}: ${wordsOf(cause)}`, {
+        throw new RegentError('REGENT_MESOS_UNREACHABLE', `${url ?? 'the Mesos master'} did not accept ${what}: ${wordsOf(cause)}`, {
           cause,
         });
       });
@@ -118,7 +118,9 @@ export function openSubscription(
   const awaitFirst = (): void => {
     goneTimer = setTimeout(
       () =>
-        end(new RegentError('REGENT_MESOS_SILENT', `${url ?? 'the master'} took the subscription and said nothing for ${timeoutMs} ms`)),
+        end(
+          new RegentError('REGENT_MESOS_SILENT', `${url ?? 'the master'} accepted the subscription but sent no event for ${timeoutMs} ms`),
+        ),
       timeoutMs,
     );
   };
@@ -147,7 +149,7 @@ export function openSubscription(
 
   const receive = (event: SchedulerEvent): void => {
     if (event.type === 'SUBSCRIBED') {
-      if (event.subscribed === undefined) throw broken('SUBSCRIBED says nothing');
+      if (event.subscribed === undefined) throw broken('SUBSCRIBED is empty');
       frameworkId = event.subscribed.framework_id.value;
       isSubscribed = true;
       listenFor(event.subscribed.heartbeat_interval_seconds);
@@ -177,7 +179,7 @@ export function openSubscription(
         nextOf(response.statusCode),
       );
     const id = response.headers['mesos-stream-id'];
-    if (typeof id !== 'string') throw broken('it gives no Mesos-Stream-Id');
+    if (typeof id !== 'string') throw broken('the Mesos-Stream-Id header is missing');
     streamId = id;
     awaitFirst();
     const decoder = new RecordDecoder(maxRecordBytes);
@@ -223,7 +225,7 @@ export function openSubscription(
         const found = leaderUrl(data, scheme, masters.path);
         clearTimeout(deadline);
         if (leader !== null && found !== leader)
-          end(new RegentError('REGENT_MESOS_LEADER_CHANGED', `${found} leads now, no longer ${leader}`));
+          end(new RegentError('REGENT_MESOS_LEADER_CHANGED', `the leading master changed from ${leader} to ${found}`));
         leader = found;
         resolve(found);
       })
@@ -274,8 +276,8 @@ function errorOf(message: string): RegentError {
 
 function nextOf(status: number): { next?: string } {
   if (status === 401 || status === 403)
-    return { next: 'Give the principal and the secret that the masters know (--mesos-principal, --mesos-secret-file).' };
-  return status === 503 ? { next: 'Nothing: the master is still recovering, it is asked again.' } : {};
+    return { next: 'Set --mesos-principal and --mesos-secret-file to credentials that the masters accept.' };
+  return status === 503 ? { next: 'The master is still recovering. Regent retries automatically.' } : {};
 }
 
 export function notSubscribed(call: SchedulerCall): RegentError {

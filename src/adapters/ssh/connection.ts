@@ -135,7 +135,7 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
     let channel: ClientChannel | undefined;
     const unreachable = (why: string): void => {
       signal.removeEventListener('abort', abort);
-      reject(new RegentError('REGENT_NODE_UNREACHABLE', `a command in ${host} did not end: ${why}`, { next }));
+      reject(new RegentError('REGENT_NODE_UNREACHABLE', `a command in ${host} did not finish: ${why}`, { next }));
     };
     const abort = (): void => {
       channel?.close();
@@ -152,7 +152,7 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
       const isTooMuch = (): boolean => {
         if (stdout.length + stderr.length <= longestAnswer) return false;
         stream.close();
-        unreachable(`it said more than ${longestAnswer / 1024} KiB`);
+        unreachable(`its output exceeds ${longestAnswer / 1024} KiB`);
         return true;
       };
       stream.on('data', (chunk: Buffer) => void (isTooMuch() || (stdout += chunk.toString('utf8'))));

@@ -38,7 +38,7 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
     },
 
     async rebuildEtcd(node, signal) {
-      return (await pool.run(node, 'making etcd the only member', script('force-new-cluster'), signal)).trim();
+      return (await pool.run(node, 'forcing a new etcd cluster', script('force-new-cluster'), signal)).trim();
     },
 
     async readEtcdUsage(node, signal) {
@@ -60,7 +60,7 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
     },
 
     async restoreSnapshot(node, file, signal) {
-      if (!/^[\w.-]+$/.test(file)) throw new RegentError('REGENT_NODE_FAILED', 'that is no name of a snapshot');
+      if (!/^[\w.-]+$/.test(file)) throw new RegentError('REGENT_NODE_FAILED', 'invalid snapshot name');
       await snapshots(node, 'restoring a snapshot of etcd', `restore ${file}`, signal);
     },
   };

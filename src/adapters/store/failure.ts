@@ -8,6 +8,6 @@ export function storeFailure(servers: EtcdServers, error: unknown): RegentError 
   return new RegentError(
     'REGENT_STORE_UNREACHABLE',
     refusal === null ? `the infra etcd at ${endpointsOf(servers).join(', ')} did not answer` : `the infra etcd refused: ${refusal}`,
-    { cause: error, next: 'Look at `./regent logs infra-etcd`.' },
+    { cause: error, next: 'Check `./regent logs infra-etcd`.' },
   );
 }

@@ -31,13 +31,9 @@ type Parser<T> = (value: unknown) => T | undefined;
 export function readValue<T>({ key, value }: Standing, parse: Parser<T>): T {
   const parsed = tryValue(value, parse);
   if (parsed === undefined)
-    throw new RegentError(
-      'REGENT_STORE_CORRUPT',
-      `the value of ${key} in the infra etcd is not what a daemon writes: ${excerptOf(value)}`,
-      {
-        next: `Write the value that was there before with \`etcdctl put ${key} VALUE\`, or delete the key: ${whatDeletionMeans(key)}.`,
-      },
-    );
+    throw new RegentError('REGENT_STORE_CORRUPT', `the value of ${key} in the infra etcd is invalid: ${excerptOf(value)}`, {
+      next: `Restore the previous value with \`etcdctl put ${key} VALUE\`, or delete the key: ${whatDeletionMeans(key)}.`,
+    });
   return parsed;
 }
 
@@ -124,13 +120,13 @@ export function isCorrupt({ key, value }: Standing): boolean {
 
 function whatDeletionMeans(key: string): string {
   const name = key.split('/').slice(3).join('/');
-  if (name === 'daemon') return 'a daemon takes charge then';
-  if (name === 'names') return 'the names are given anew then';
-  if (name === 'exposure') return 'the address is closed then, and opened anew';
-  if (name === 'orders') return 'no agent counts as drained then, and Regent is not paused';
+  if (name === 'daemon') return 'a daemon then becomes active';
+  if (name === 'names') return 'the hostnames are then reassigned';
+  if (name === 'exposure') return 'the route is then closed and reopened';
+  if (name === 'orders') return 'this clears all drains and the pause';
   if (name === 'rollout') return "new containers then follow the daemon's settings";
-  if (name.startsWith('intents/')) return 'its container is ended then, and another one launched';
-  return 'where no task of the cluster runs any more, a new framework is made then';
+  if (name.startsWith('intents/')) return 'its container is then replaced';
+  return 'a new framework is then registered, if no task of the cluster still runs';
 }
 
 /** Enough of it to recognize it by. */

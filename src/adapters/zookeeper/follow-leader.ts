@@ -34,7 +34,7 @@ export async function followLeader(options: FollowOptions, onLeader: (data: stri
     // What was learnt from a session that worked is out of date now: the caller begins anew.
     if (outcome.wasOpen) break;
   }
-  throw new RegentError('REGENT_ZOOKEEPER', `ZooKeeper cannot be asked for the leading master: ${failures.join('; ')}`, {
+  throw new RegentError('REGENT_ZOOKEEPER', `cannot query ZooKeeper for the leading master: ${failures.join('; ')}`, {
     next: 'Check that these servers are running and reachable from this host.',
   });
 }
@@ -73,7 +73,7 @@ function followOn(
         },
       );
     const refused = (error: number): void =>
-      end(error === errors.noAuth || error === errors.authFailed ? `it does not let us read ${path}` : `error ${error}`);
+      end(error === errors.noAuth || error === errors.authFailed ? `permission denied for ${path}` : `error ${error}`);
 
     const look = (): void =>
       ask('getChildren', path, true, (error, body) => {

@@ -125,7 +125,7 @@ test('where no other voter answers the leadership stays, and that is said', asyn
     members: () => Promise.resolve([voter('a', 1), voter('b', 2)]),
     statuses: () => Promise.resolve([]),
   });
-  await assert.rejects(ask(defineHandOverActor(port), { leader, avoid: [] }), /no other member of etcd than a votes and answers/);
+  await assert.rejects(ask(defineHandOverActor(port), { leader, avoid: [] }), /no voting member other than a responds/);
   assert.ok(!calls.some(([name]) => name === 'moveLeader'));
 });
 
@@ -266,7 +266,7 @@ test('learners never go on alone; that all that may live are learners is told, a
     ask(defineRecoverActor(port, shell.port), { endpoints, taskId }) as Promise<unknown>;
   const voteless = { kind: 'voteless', taskIds: ['a'] };
   assert.deepEqual(await rebuilt(['a']), voteless);
-  await assert.rejects(rebuilt(['a', 'b']), /these may still live: a, b/);
+  await assert.rejects(rebuilt(['a', 'b']), /possibly still running: a, b/);
   assert.deepEqual(await recovered(null), voteless, 'by the word of an operator the others are dead');
   await assert.rejects(recovered('a'), { code: 'REGENT_NO_VOTE' });
   await assert.rejects(recovered('b'), /b does not answer/, 'an operator who names a silent member loses no other one');

@@ -52,14 +52,14 @@ test('an agent of Mesos without TLS, which ends a connection that does not begin
   );
   await withAgent(server, async (agent) => {
     assert.deepEqual(await agentFlagsOf(agent, { masters: 'https://master:5050' }), flags);
-    await assert.rejects(agentFlagsOf(agent, { ...login, masters: 'https://master:5050' }), { message: /does not speak TLS/ });
+    await assert.rejects(agentFlagsOf(agent, { ...login, masters: 'https://master:5050' }), { message: /does not use TLS/ });
   });
 });
 
 test('an agent without TLS is not told the secret of masters that speak TLS', async () => {
   const masters = 'https://master:5050';
   await withAgent(createServer(answer), (agent) =>
-    assert.rejects(agentFlagsOf(agent, { ...login, masters }), { code: 'REGENT_MESOS_UNREACHABLE', message: /does not speak TLS/ }),
+    assert.rejects(agentFlagsOf(agent, { ...login, masters }), { code: 'REGENT_MESOS_UNREACHABLE', message: /does not use TLS/ }),
   );
   const open: RequestListener = (_, response) => response.end(JSON.stringify({ flags }));
   await withAgent(createServer(open), async (agent) => assert.deepEqual(await agentFlagsOf(agent, { masters }), flags));

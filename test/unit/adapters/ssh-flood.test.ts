@@ -47,7 +47,7 @@ test('a small packet does not wait until the one before has been confirmed', () 
 
 test('an answer without an end is given up, with its reason', async () => {
   const answer = connection.run('flood', { signal: new AbortController().signal });
-  await assert.rejects(answer, { code: 'REGENT_NODE_UNREACHABLE', message: /it said more than 1024 KiB/ });
+  await assert.rejects(answer, { code: 'REGENT_NODE_UNREACHABLE', message: /its output exceeds 1024 KiB/ });
 });
 
 test('lines without an end are heard at a bounded pace', async () => {

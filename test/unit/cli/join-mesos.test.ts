@@ -65,11 +65,11 @@ test('where no master answers, up ends with status 3 before anything is made', a
   const masters = 'http://127.61.9.9:5050';
   await assert.rejects(findMaster({ masters }, 100), (error: unknown) => {
     assert.ok(error instanceof MachineError);
-    assert.match(error.message, /the Mesos master at http:\/\/127\.61\.9\.9:5050 cannot be asked/);
+    assert.match(error.message, /cannot query the Mesos master at http:\/\/127\.61\.9\.9:5050:/);
     assert.match(error.next ?? '', /Nothing was made/);
     return true;
   });
   const output = { out: () => undefined, err: () => undefined, move: () => undefined, json: false, quiet: true, redraw: false };
-  await assert.rejects(up({ name, mesos: masters }, output), /the Mesos master at .* cannot be asked/);
+  await assert.rejects(up({ name, mesos: masters }, output), /cannot query the Mesos master at .*:/);
   assert.ok(!existsSync(`/run/regent/${name}`) && !existsSync(`/var/lib/regent/${name}`));
 });

@@ -62,7 +62,7 @@ describe('what runs commands in a container', () => {
     const { runner } = start();
     await runner.ready;
     const mark = `${process.pid}${Date.now()}`;
-    await assert.rejects(runner.run(['sh', '-c', `sleep 60.${mark} & wait`], 300), /did not end within 0\.3 s/);
+    await assert.rejects(runner.run(['sh', '-c', `sleep 60.${mark} & wait`], 300), /timed out after 0\.3 s/);
     const find = ['sh', '-c', `while grep -lzs "[6]0.${mark}" /proc/[0-9]*/cmdline | grep -q .; do sleep 0.02; done`];
     assert.equal((await runner.run(find, 10_000)).exitCode, 0);
     runner.close();
@@ -71,22 +71,22 @@ describe('what runs commands in a container', () => {
   test('rejects what it was to run when its container ends, and says so once', async () => {
     const { runner, child, ended } = start();
     await runner.ready;
-    const waiting = assert.rejects(runner.run(['sleep', '60'], 30_000), /the container ended/);
+    const waiting = assert.rejects(runner.run(['sleep', '60'], 30_000), /runner exited/);
     child.kill('SIGKILL');
     await waiting;
     assert.equal(ended(), 1);
   });
 
   test('is not ready where the container has no Python', async () => {
-    await assert.rejects(start(['false']).runner.ready, /the container ended/);
+    await assert.rejects(start(['false']).runner.ready, /runner exited/);
   });
 
   test('believes no answer of another shape: in there the user of notebooks may write it', async () => {
     const say = (line: string) => start(['sh', '-c', `echo '{"ready":true}'; read -r asked; echo '${line}'; cat`]).runner;
     const wrong = say('{"id":1,"exitCode":"0","stdout":{}}');
-    await assert.rejects(wrong.run(['true'], 10_000), /something else than its result/);
+    await assert.rejects(wrong.run(['true'], 10_000), /invalid command result/);
     wrong.close();
-    await assert.rejects(say('<html>').run(['true'], 10_000), /the container ended/);
+    await assert.rejects(say('<html>').run(['true'], 10_000), /runner exited/);
   });
 });
 

@@ -15,7 +15,7 @@ const nothing = (): Promise<void> => Promise.resolve();
 test('a lock is had by one at a time, in a place that no other account enters, and leaves nothing behind', async () => {
   await hold(0, async () => {
     assert.equal(statSync(folder).mode & 0o777, 0o700);
-    await assert.rejects(hold(0, nothing), { code: 'REGENT_BUSY', message: `another regent (process ${process.pid}) is at work on a` });
+    await assert.rejects(hold(0, nothing), { code: 'REGENT_BUSY', message: `another regent (process ${process.pid}) holds the lock on a` });
   });
   assert.ok(!existsSync(folder));
 });
