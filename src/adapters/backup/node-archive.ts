@@ -7,7 +7,7 @@ const program = '/usr/lib/regent/python/regent_backup.py';
 /** Python's exit status if it cannot open the program. */
 const programMissing = 2;
 
-/** @throws {RegentError} `REGENT_BACKUP_INCOMPLETE`, possibly after the last chunk */
+/** @throws {RegentError} `REGENT_BACKUP_INCOMPLETE` or `REGENT_BACKUP_STALE_FILE`, possibly after the last chunk */
 export async function* archiveFromNode(
   ssh: SshOptions,
   snapshotKey: string,
@@ -30,7 +30,9 @@ export async function* archiveFromNode(
     if (status === programMissing)
       throw new RegentError('REGENT_OLDER_CONTAINERS', 'the node image is too old for backups', { next: 'Run `./regent upgrade`.' });
     const reason = typeof status === 'number' ? lastLine.slice(-300) : 'the container or its backup process stopped';
-    throw new RegentError('REGENT_BACKUP_INCOMPLETE', `cannot read all of the cluster's data: ${reason}`, {
+    // GlusterFS and NFS can fail a read of a file that another client replaces at that moment.
+    const code = reason.endsWith(': Stale file handle') ? 'REGENT_BACKUP_STALE_FILE' : 'REGENT_BACKUP_INCOMPLETE';
+    throw new RegentError(code, `cannot read all of the cluster's data: ${reason}`, {
       next: 'Earlier backups are unchanged. Check `./regent status`, and try again.',
     });
   } finally {

@@ -1,5 +1,5 @@
 /**
- * Backups in a restic repository. Each is two snapshots with the same tags: the archive, then the manifest. restic also saves a stream that
+ * Backups in a restic repository. Each is two snapshots tagged with its id: the archive, then the manifest. restic also saves a stream that
  * ended early, so an archive counts only once its manifest exists.
  */
 import { createHash, randomBytes } from 'node:crypto';
@@ -34,7 +34,8 @@ const archivePath = '/files.tar';
 const manifestPath = '/manifest.json';
 const repositoryEntries = ['data', 'index', 'keys', 'locks', 'snapshots', 'lost+found'];
 const timeoutsMs = { open: 60_000, transfer: 15 * 60_000, prune: 6 * 3_600_000 };
-const lockRetriesMs = [0, 3_000, 10_000];
+const transientCodes = ['REGENT_BACKUP_LOCKED', 'REGENT_BACKUP_STALE_FILE'];
+const retryDelaysMs = [0, 3_000, 10_000];
 
 export class BackupRepository {
   readonly #access: RepositoryAccess;
@@ -57,29 +58,10 @@ export class BackupRepository {
   /** Creates the repository if it does not exist. */
   async save(cluster: ClusterIdentity, archive: ArchiveSource, readState: () => Promise<ClusterState>): Promise<Backup> {
     await this.list().catch((error: unknown) => (hasCode(error, 'REGENT_NO_REPOSITORY') ? this.#create() : Promise.reject(error)));
-    const backup = { id: randomBytes(6).toString('hex'), ...cluster, atMs: Date.now(), bytes: 0 };
-    const tags = ['regent', `backup=${backup.id}`, `cluster=${backup.cluster}`, `cluster-id=${backup.clusterId}`, `at=${backup.atMs}`];
-    const upload = (path: string, input: ArchiveSource): Promise<void> => {
-      const labels = [`--host=${backup.cluster}`, `--tag=${tags.join()}`];
-      return this.#write(['backup', '--force', '--stdin', `--stdin-filename=${path}`, ...labels], timeoutsMs.transfer, input);
-    };
-
-    let archiveSha256 = '';
-    await upload(archivePath, async function* (signal) {
-      const hash = createHash('sha256');
-      let bytes = 0;
-      for await (const chunk of archive(signal)) {
-        hash.update(chunk);
-        bytes += chunk.length;
-        yield chunk;
-      }
-      backup.bytes = bytes;
-      archiveSha256 = hash.digest('hex');
-    });
+    const { backup, archiveSha256 } = await this.#retry(() => this.#saveArchive(cluster, archive));
     const repository = this.#access.location;
     const manifest: Manifest = { format: formats.backup, regentVersion: version, repository, archiveSha256, ...(await readState()) };
-    tags.push(`bytes=${backup.bytes}`);
-    await upload(manifestPath, () => [Buffer.from(JSON.stringify(manifest))]);
+    await this.#retry(() => this.#upload(backup, manifestPath, () => [Buffer.from(JSON.stringify(manifest))]));
     if (!(await this.list()).some(({ id }) => id === backup.id))
       throw new RegentError('REGENT_BACKUP_REPOSITORY', `the new backup is missing from ${repository}`);
     return backup;
@@ -92,7 +74,8 @@ export class BackupRepository {
     const isAbandoned = (backup: Backup): boolean =>
       isSameCluster(backup, latest) && backup.atMs < latest.atMs && !complete.some(({ id }) => id === backup.id);
     const unwanted = this.#parts.filter(({ backup }) => expired.includes(backup.id) || isAbandoned(backup));
-    if (unwanted.length > 0) await this.#write(['forget', '--prune', ...unwanted.map(({ snapshotId }) => snapshotId)], timeoutsMs.prune);
+    const forget = ['forget', '--quiet', '--prune', ...unwanted.map(({ snapshotId }) => snapshotId)];
+    if (unwanted.length > 0) await this.#retry(() => text(this.#run(forget, timeoutsMs.prune)));
     return expired;
   }
 
@@ -132,15 +115,34 @@ export class BackupRepository {
     await text(this.#run(['init'], timeoutsMs.open));
   }
 
-  async #write(args: readonly string[], idleTimeoutMs: number, input?: ArchiveSource): Promise<void> {
+  /** Each attempt has its own id, so that a manifest never refers to the remains of an earlier one. */
+  async #saveArchive(cluster: ClusterIdentity, archive: ArchiveSource): Promise<{ backup: Backup; archiveSha256: string }> {
+    const backup = { id: randomBytes(6).toString('hex'), ...cluster, atMs: Date.now(), bytes: 0 };
+    const hash = createHash('sha256');
+    await this.#upload(backup, archivePath, async function* (signal) {
+      for await (const chunk of archive(signal)) {
+        hash.update(chunk);
+        backup.bytes += chunk.length;
+        yield chunk;
+      }
+    });
+    return { backup, archiveSha256: hash.digest('hex') };
+  }
+
+  async #upload({ id, cluster, clusterId, atMs, bytes }: Backup, path: string, input: ArchiveSource): Promise<void> {
+    const tags = `regent,backup=${id},cluster=${cluster},cluster-id=${clusterId},at=${atMs}${path === manifestPath ? `,bytes=${bytes}` : ''}`;
+    const args = ['backup', '--quiet', '--force', '--stdin', `--stdin-filename=${path}`, `--host=${cluster}`, `--tag=${tags}`];
+    await text(this.#run(args, timeoutsMs.transfer, input));
+  }
+
+  async #retry<T>(write: () => Promise<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       try {
-        await text(this.#run([...args, '--quiet'], idleTimeoutMs, input));
-        return;
+        return await write();
       } catch (error) {
-        if (!hasCode(error, 'REGENT_BACKUP_LOCKED') || attempt === lockRetriesMs.length) throw error;
+        if (!transientCodes.some((code) => hasCode(error, code)) || attempt === retryDelaysMs.length) throw error;
       }
-      await delay(lockRetriesMs[attempt], undefined, { signal: this.#signal });
+      await delay(retryDelaysMs[attempt], undefined, { signal: this.#signal });
       // This removes stale locks only.
       await text(this.#run(['unlock'], timeoutsMs.open));
     }

@@ -64,7 +64,13 @@ export const finishShareRestore = (share: string): Promise<void> => remove(stagi
 async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<void> {
   // With --ignore-zeros, tar reads its input to the end, where the checksum is verified.
   const options = ['--extract', '--file=-', '--numeric-owner', '--same-permissions', '--ignore-zeros', '--warning=none'];
-  const tar = spawn('tar', options, { cwd: folder, stdio: ['pipe', 'ignore', 'pipe'], env: { PATH: process.env['PATH'] } });
+  // Each write to the share is a round trip, and tar's default size is 10 KiB.
+  const largeWrites = ['--record-size=1M', '--read-full-records'];
+  const tar = spawn('tar', [...options, ...largeWrites], {
+    cwd: folder,
+    stdio: ['pipe', 'ignore', 'pipe'],
+    env: { PATH: process.env['PATH'] },
+  });
   const [failure, stderr] = await Promise.all([
     pipeline(archive, tar.stdin).catch((error: unknown) => error),
     text(tar.stderr),

@@ -12,6 +12,8 @@ import { snapshotKey } from '../../adapters/store/key-file.ts';
 import { isSameCluster, type Backup, type BackupResult, type ClusterIdentity } from '../../domain/backups.ts';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
+import type { Settings } from '../../domain/settings.ts';
+import type { ClusterStatus } from '../../domain/status.ts';
 import type { ContainerContext } from '../../machines/container/context.ts';
 import type { DaemonContext } from '../context.ts';
 import { historySecret } from './history.ts';
@@ -59,9 +61,15 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   const servers = infraEtcdFrom(settings.infraEtcd, settings);
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
-    ...readHostFiles({ ...settings, nodes: daemon.status().size }, warn),
+    ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn),
     secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret)),
   };
+}
+
+/** `scale` and `apply` override the settings that the daemon started with. */
+function changedAtRunTime({ size, applied }: ClusterStatus): Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel'>> {
+  if (applied === undefined) return { nodes: size };
+  return { nodes: size, cpus: applied.cpus, mem: applied.memMib, image: applied.image, logLevel: applied.logLevel as Settings['logLevel'] };
 }
 
 /** Prefers a follower, to spare the kernels. The choice is random, so that one broken container cannot fail every retry. */

@@ -9,6 +9,7 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { restic } from '../../../src/adapters/backup/restic.ts';
+import { RegentError } from '../../../src/domain/errors.ts';
 import { until } from '../../patience.ts';
 import { cluster, emptyState, newFolder } from './fixtures.ts';
 
@@ -50,6 +51,17 @@ test("retention removes a stale lock, expired backups and failed ones, but not t
   assert.deepEqual(await repository.expire(latest, '1'), [first.id]);
   assert.deepEqual([entries('snapshots').length, entries('locks')], [3, []]);
   assert.ok(bytes.equals(await buffer(repository.readArchive(latest, await repository.readManifest(latest)))));
+});
+
+test('a stale file handle starts the archive over', async () => {
+  let attempts = 0;
+  function* staleOnce(): Generator<Buffer> {
+    yield bytes.subarray(0, 1000);
+    if (attempts++ === 0) throw new RegentError('REGENT_BACKUP_STALE_FILE', 'stale');
+    yield bytes.subarray(1000);
+  }
+  const backup = await repository.save(cluster, staleOnce, emptyState);
+  assert.ok(bytes.equals(await buffer(repository.readArchive(backup, await repository.readManifest(backup)))));
 });
 
 test('a wrong password, a missing repository and a folder with other files each have their own error', async () => {

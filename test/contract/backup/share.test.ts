@@ -72,10 +72,11 @@ test('an unmounted share, an unreadable file and a path that could not be restor
 test('a file that changes while it is read is named in a warning', async () => {
   const share = newFolder();
   writeFileSync(join(share, 'run:1.log'), Buffer.alloc(5_000_000, 'x'));
+  writeFileSync(join(share, 'temporary'), '');
   const child = spawn('unshare', archiver(share));
   await once(child.stdout, 'readable');
   appendFileSync(join(share, 'run:1.log'), 'more');
-  writeFileSync(join(share, 'new'), '');
+  renameSync(join(share, 'temporary'), join(share, 'new'));
   const [warnings] = await Promise.all([text(child.stderr), text(child.stdout), once(child, 'close')]);
   assert.match(warnings, /^\['run:1.log changed while it was read[^']*'\]/);
   assert.equal(child.exitCode, 0);

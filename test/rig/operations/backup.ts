@@ -43,7 +43,8 @@ async function contents() {
     keyFile: readFileSync(keyPath(name), 'hex'),
     token: await regent('token'),
     certificate: settings['tls-cert'] === undefined ? null : readFileSync(settings['tls-cert'], 'utf8'),
-    settings: ['listen', 'mem', 'standbys', 'backup-keep'].map((flag) => settings[flag]),
+    applied: (await api.status()).applied,
+    settings: ['listen', 'standbys', 'backup-keep'].map((flag) => settings[flag]),
   };
 }
 
@@ -97,7 +98,7 @@ export function backupTests(): void {
     await regent('down', '--purge');
     const moved = join(scratch, 'moved backups');
     renameSync(repository, moved);
-    rmSync(passwordFile);
+    for (const file of [passwordFile, join(scratch, 'requirements.txt')]) rmSync(file, { force: true });
     const restore = () =>
       start(process.execPath, [main, 'restore', '--repository', moved], { env: { ...process.env, RESTIC_PASSWORD: password } });
 

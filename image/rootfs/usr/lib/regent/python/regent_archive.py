@@ -13,6 +13,7 @@ EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./notebooks/.probe-[0-9]*")
 TAR_OPTIONS = (
     "--create",
     "--file=-",
+    "--record-size=128K",
     "--verbose",
     "--quoting-style=escape",
     "--numeric-owner",
@@ -27,8 +28,14 @@ TAR_OPTIONS = (
 )
 PATH_MAX = 4096
 MAX_WARNINGS = 20
-ESCAPE = re.compile(r"\\(?:[0-7]{3}|.)")
-CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File removed before we read it|File shrank by .*)")
+CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File shrank by .*)")
+REMOVED = re.compile(r"tar: (.*): File removed before we read it")
+
+
+def unescape(name: str) -> bytes:
+    """tar uses C escapes, and in messages it also escapes colons."""
+    plain_colons = re.sub(r"(\\\\)|\\(:)", r"\1\2", name)
+    return plain_colons.encode().decode("unicode_escape").encode("latin-1")
 
 
 def mount_id(path: str) -> list[str]:
@@ -60,12 +67,15 @@ def write_archive(scratch: str) -> list[str]:
             if not line.startswith("tar: "):
                 latest = line
                 # tar archives such a path, but cannot extract it.
-                if len(ESCAPE.sub("?", line).encode()) >= PATH_MAX:
+                if len(unescape(line)) >= PATH_MAX:
                     error = f"a path is too long to be restored: {line[:100]}"
             elif changed := CHANGED.fullmatch(line):
-                # Other names are folders or deleted files, which are not damaged. tar escapes colons in messages only.
-                if changed[1].replace("\\:", ":") == latest.replace("\\:", ":") and len(warnings) < MAX_WARNINGS:
+                # Other names are folders, whose change damages nothing.
+                if unescape(changed[1]) == unescape(latest):
                     warnings.append(f"{latest[2:200]} changed while it was read, so its copy may be inconsistent")
+            elif removed := REMOVED.fullmatch(line):
+                if os.path.lexists(unescape(removed[1])):
+                    warnings.append(f"{removed[1][2:200]} was deleted and created again meanwhile, so it is not in the backup")
             else:
                 error = line.removeprefix("tar: ")
             if error:
@@ -74,4 +84,4 @@ def write_archive(scratch: str) -> list[str]:
     # Status 1 means that files changed.
     if tar.returncode not in (0, 1):
         sys.exit(f"tar exited with status {tar.returncode}")
-    return warnings
+    return warnings[:MAX_WARNINGS]
