@@ -215,3 +215,15 @@ export const nodeWatchWords = {
   enough: rest('enough CPU'),
   short: say('CPU-starved', 'the agent to give the container more CPU', "Reduce the agent's load, or raise `--cpus`."),
 } as const satisfies Words;
+
+const abortRollout = 'To roll back, run `./regent apply --abort`.';
+
+export const rolloutWords = {
+  idle: rest('no rollout'),
+  saving: say('saving', 'the infra etcd to store the rollout', seeInfraEtcd),
+  waiting: say('waiting for members', 'every container to be an etcd voter before the rollout continues', abortRollout),
+  blocked: say('blocked', 'a new container to be placed or to serve Jupyter', 'If this lasts, the rollout is rolled back.'),
+  checking: say('checking', 'a new container to pass its health check', abortRollout),
+  replacingFollower: say('replacing a follower', 'the rollout to stop a follower', abortRollout),
+  replacingLeader: say('replacing the leader', 'an updated container to take over as leader', abortRollout),
+} satisfies Words;

@@ -373,8 +373,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/maintenance.actions',
     'drained-all-at-once',
     'all containers of a drained agent are ended at once',
-    'if (leaving.length === 0 || !isAllWell(context) || ',
-    'if (leaving.length === 0 || !(isAllWell(context) || context.size > 0) || ',
+    'if (!isAllWell(context) || ',
+    'if (!(isAllWell(context) || context.size > 0) || ',
   ),
   part(
     'cluster/maintenance.actions',
@@ -394,8 +394,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/maintenance.actions',
     'spread-while-missing',
     'a container is moved while another one is missing',
-    'return isCrowded(context.reports) && isAllWell(context) &&',
-    'return isCrowded(context.reports) && (isAllWell(context) || context.size > 0) &&',
+    'isCrowded(context.reports) && isAllWell(context) &&',
+    'isCrowded(context.reports) && (isAllWell(context) || context.size > 0) &&',
   ),
   part(
     'cluster/maintenance.actions',
@@ -622,8 +622,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/session.region',
     'no-reconcile',
     'Mesos is not asked after tasks when it is found again',
-    "'reconcile',\n            'placeOffers',\n            {",
-    "'placeOffers',\n            {",
+    "'reconcile',\n            'placeOffers',",
+    "'placeOffers',",
   ),
   part(
     'cluster/containers.actions',

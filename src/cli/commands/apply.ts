@@ -10,6 +10,8 @@ import { describePlan, followRollout, rollOut } from '../rollout.ts';
 export async function apply(options: Options, output: Output): Promise<number> {
   const cluster = await findCluster(options);
   if (options['abort'] === true) return abort(cluster, options, output);
+  if (!cluster.isLocal && (await cluster.api.status()).isLocal === true)
+    throw new UsageError('the images and saved settings of a local cluster are on its host', { next: 'Run apply there, with --name.' });
   const { change, expected, execute } = cluster.isLocal
     ? await (await import('../local-cluster/change-request.ts')).localRequest(cluster, options, output)
     : deploymentRequest(options);
