@@ -18,7 +18,7 @@ while asked and time.monotonic()<end:
 
 export async function probeClosed(world: ObservedWorld, { containers }: Sight, probes: Probes): Promise<void> {
   const listeners = await world.listeners();
-  probes.check(listeners.length > 0, 'what listens around the containers cannot be seen');
+  probes.check(listeners.length > 0, "cannot list the control plane's listeners");
   const targets = listeners.map(({ address, port }) => `${address}:${port}`);
   await Promise.all(
     containers.map(async ({ id }) => {
@@ -26,7 +26,7 @@ export async function probeClosed(world: ObservedWorld, { containers }: Sight, p
       const { exitCode, stdout, stderr } = await inside(world, id, `python3 -c ${shellQuote(tryAll)} ${targets.join(' ')}`, {
         timeoutMs: 12_000,
       });
-      if (!probes.check(exitCode === 0, `what ${container} reaches cannot be tried: ${whyNot(exitCode, stderr)}`)) return;
+      if (!probes.check(exitCode === 0, `cannot probe the network from ${container}: ${whyNot(exitCode, stderr)}`)) return;
       const open = stdout.split('\n');
       for (const { address, port, of } of listeners)
         probes.check(!open.includes(`${address}:${port}`), `${container} reaches ${address}:${port} of ${of}`);

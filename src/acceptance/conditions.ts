@@ -78,21 +78,21 @@ const network: Condition = async (world, { running, containers, tasks }, probes)
     if (
       !probes.check(
         address !== null && isInPool(address, world),
-        `container ${short(id)} has ${address ?? 'no address'}, which is not of ${world.pool}`,
+        `container ${short(id)} has ${address ?? 'no address'}, which is outside ${world.pool}`,
       )
     )
       continue;
-    probes.check(addresses.filter((other) => other === address).length === 1, `${address} is had by more than one container`);
+    probes.check(addresses.filter((other) => other === address).length === 1, `${address} is assigned to more than one container`);
     const holders = endpoints.filter((endpoint) => endpoint.addresses.includes(address ?? ''));
     probes.check(holders.length === 1, `${address} belongs to ${holders.length} endpoints in Calico's datastore`);
     const told = tasks.find((task) => task.taskId === taskId)?.address;
-    probes.check(told === address, `Mesos says ${told ?? 'no address'} of ${taskId ?? short(id)}, which has ${address}`);
+    probes.check(told === address, `Mesos reports ${told ?? 'no address'} for ${taskId ?? short(id)}, which has ${address}`);
   }
   const leaked = await leakedIn(
     world,
     running.map(({ address }) => address),
   );
-  probes.check(leaked.length === 0, `no container has any more, but Calico's datastore keeps: ${leaked.join(', ')}`);
+  probes.check(leaked.length === 0, `leaked in Calico's datastore: ${leaked.join(', ')}`);
   // A closed port answers with a reset: reached is reached, whatever listens.
   const reach = `import socket,sys
 for a in sys.argv[1:]:
@@ -134,10 +134,10 @@ const etcd: Condition = async (world, sight, probes) => {
   const leaders = new Set(statuses.map(({ leaderId, raftTerm }) => `${leaderId} in term ${raftTerm}`));
   probes.check(
     leaders.size === 1 && settledLeader(statuses, world.size) !== null,
-    `the members name ${[...leaders].join(', ') || 'no leader'}`,
+    `the members report these leaders: ${[...leaders].join(', ') || 'no leader'}`,
   );
   const clusters = new Set(statuses.map(({ clusterId }) => clusterId ?? 'none'));
-  probes.check(clusters.size === 1, `the members are of different clusters: ${[...clusters].join(', ')}`);
+  probes.check(clusters.size === 1, `the members belong to different clusters: ${[...clusters].join(', ')}`);
   const round = `${Date.now()}-${Math.random()}`;
   await Promise.all(
     endpoints.map(async (writer) => {
@@ -167,7 +167,7 @@ const names: Condition = async (world, sight, probes) => {
       sorted([...table.values()]) === addresses,
       `${short(id)} has other addresses than the containers: ${[...table.values()].join(', ')}`,
     );
-    probes.check(stdout === first?.stdout, `${short(id)} has another table than ${short(first?.id ?? '')}`);
+    probes.check(stdout === first?.stdout, `the hosts files of ${short(id)} and ${short(first?.id ?? '')} differ`);
     probes.check(
       leader !== null && table.get(nameAt(world.name, 0)) === leader.address,
       `${nameAt(world.name, 0)} is ${table.get(nameAt(world.name, 0)) ?? 'missing'} in ${short(id)}, ` +
@@ -195,7 +195,7 @@ const ssh: Condition = async (world, sight, probes) => {
       });
       for (const name of wanted) {
         const line = lastLine(stdout, name);
-        probes.check(line.trim() === `${name} 0`, `${short(id)} does not log in to ${name}: ${line.trim() || whyNot(exitCode, stderr)}`);
+        probes.check(line.trim() === `${name} 0`, `${short(id)} cannot log in to ${name}: ${line.trim() || whyNot(exitCode, stderr)}`);
       }
       probes.check(/stricthostkeychecking (yes|true)/i.test(stdout), `${short(id)} does not check host keys strictly`);
       const refusal = lastLine(stdout, 'root');
@@ -207,7 +207,7 @@ const ssh: Condition = async (world, sight, probes) => {
       );
       const said = await world.asRoot(address ?? 'no-address', `${logIn} ${next} id -un`).catch((error: unknown) => messageOf(error));
       const root = typeof said === 'string' ? said : said.stdout.trim() || whyNot(said.exitCode, said.stderr);
-      probes.check(root === 'root', `root of ${short(id)} does not log in to ${next} as root: ${root}`);
+      probes.check(root === 'root', `root of ${short(id)} cannot log in to ${next} as root: ${root}`);
     }),
   );
 };
@@ -224,7 +224,7 @@ const jupyter: Condition = async (world, sight, probes) => {
   await Promise.all(
     sight.running.map(async ({ id, address }) => {
       const { exitCode, stdout, stderr } = await inside(world, id, jupyterListeners, { timeoutMs: 4_000 });
-      if (!probes.check(exitCode === 0, `whether ${short(id)} serves Jupyter cannot be seen: ${stderr.trim() || `status ${exitCode}`}`))
+      if (!probes.check(exitCode === 0, `cannot check whether ${short(id)} serves Jupyter: ${stderr.trim() || `status ${exitCode}`}`))
         return;
       const serves = stdout.trim() !== '';
       probes.check(
@@ -246,7 +246,7 @@ const outside: Condition = async (world, _sight, probes) => {
   )
     return;
   const health = typeof answer === 'string' ? null : ((await answer.json()) as { name?: string; state?: string });
-  probes.check(health?.state === 'open', `the gateway at ${world.outside.url} exposes nothing`);
+  probes.check(health?.state === 'open', `the gateway at ${world.outside.url} has no open route`);
 };
 
 const probesOf: Readonly<Record<ConditionId, Condition>> = {
@@ -302,7 +302,7 @@ const conditionWithinMs = 30_000;
 
 function within(work: Promise<void>, ms: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`the probes did not end within ${ms / 1000} s`)), ms);
+    const timer = setTimeout(() => reject(new Error(`the probes timed out after ${ms / 1000} s`)), ms);
     work.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

@@ -32,7 +32,7 @@ export async function probeJupyter(
 
   const made = await ask('/api/kernels', { method: 'POST', body: JSON.stringify({ name: 'python3' }) });
   if (
-    probes.check(made.status === 201, `a kernel is not started: ${made.status} ${made.ok ? '' : String(await bodyOf(made)).slice(0, 200)}`)
+    probes.check(made.status === 201, `cannot start a kernel: ${made.status} ${made.ok ? '' : String(await bodyOf(made)).slice(0, 200)}`)
   ) {
     const { id } = JSON.parse(String(await bodyOf(made))) as { id: string };
     try {
@@ -54,7 +54,7 @@ export async function probeJupyter(
   const file = `verify-${randomUUID()}.ipynb`;
   const notebook = { cells: [], metadata: {}, nbformat: 4, nbformat_minor: 5 };
   const saved = await ask(`/api/contents/${file}`, { method: 'PUT', body: JSON.stringify({ type: 'notebook', content: notebook }) });
-  if (probes.check(saved.ok, `a notebook is not saved: ${saved.status} ${saved.ok ? '' : String(await bodyOf(saved)).slice(0, 200)}`)) {
+  if (probes.check(saved.ok, `cannot save a notebook: ${saved.status} ${saved.ok ? '' : String(await bodyOf(saved)).slice(0, 200)}`)) {
     // That what one container has in the shared directory is in all of them is C6.
     const reader = sight.containers.find(({ address }) => address === leader?.address);
     const { exitCode } = reader === undefined ? { exitCode: -1 } : await inside(world, reader.id, `test -s /shared/notebooks/${file}`);
@@ -90,20 +90,20 @@ async function probeFiles(ask: (path: string, init?: RequestInit) => Promise<Res
     body: JSON.stringify({ type: 'file', format: 'base64', content: pixel }),
   });
   await uploaded.body?.cancel();
-  if (!probes.check(uploaded.ok, `a file is not uploaded: ${uploaded.status}`)) return;
+  if (!probes.check(uploaded.ok, `cannot upload a file: ${uploaded.status}`)) return;
   for (const path of [`/files/${file}`, `/files/${file}?download=1`]) {
     const fetched = await ask(path);
     const bytes = await bodyOf(fetched);
     probes.check(
       fetched.status === 200 && bytes.equals(Buffer.from(pixel, 'base64')),
-      `a file that was uploaded is not fetched: ${fetched.status}, ${bytes.length} bytes`,
+      `cannot download an uploaded file: ${fetched.status}, ${bytes.length} bytes`,
     );
   }
   const deleted = await ask(`/api/contents/${file}`, { method: 'DELETE' });
-  probes.check(deleted.status === 204, `a file is not deleted: ${deleted.status}`);
+  probes.check(deleted.status === 204, `cannot delete a file: ${deleted.status}`);
   const gone = await ask(`/api/contents/${file}?content=0`);
   await gone.body?.cancel();
-  probes.check(gone.status === 404, `a file that was deleted is still there: ${gone.status}`);
+  probes.check(gone.status === 404, `a deleted file still exists: ${gone.status}`);
 }
 
 /** Prints the address that the kernel's own container has. */

@@ -61,11 +61,11 @@ async function probeMounts(world: ObservedWorld, ids: readonly string[], probes:
       const { exitCode, stdout, stderr } = await inside(world, id, describeShare, { timeoutMs });
       if (!probes.check(exitCode === 0, `${short(id)} cannot access /shared: ${whyNot(exitCode, stderr)}`)) return;
       const [type = '', device, parentDevice] = stdout.trim().split(' ');
-      probes.check(device !== parentDevice, `in ${short(id)} /shared is no mount of its own, but a folder of what is beneath`);
+      probes.check(device !== parentDevice, `/shared is not a mount point in ${short(id)}`);
       types.add(type);
     }),
   );
-  probes.check(types.size <= 1, `/shared is of different kinds: ${[...types].join(', ')}`);
+  probes.check(types.size <= 1, `/shared has different file system types: ${[...types].join(', ')}`);
 }
 
 async function probeBricks(world: ObservedWorld, probes: Probes): Promise<void> {

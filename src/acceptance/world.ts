@@ -132,7 +132,7 @@ export async function inside(world: ObservedWorld, id: string, script: string, o
 
 /** Why a command in a container did not do what it should: its own words, or how it ended. */
 export function whyNot(exitCode: number, stderr: string): string {
-  return stderr.trim() || (exitCode < 0 ? 'no answer in time' : `exit status ${exitCode}`);
+  return stderr.trim() || (exitCode < 0 ? 'timed out' : `exit status ${exitCode}`);
 }
 
 /** A word as the shell reads it back unchanged. */

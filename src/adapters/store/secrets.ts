@@ -53,23 +53,22 @@ const isTlsAuthority = (secret: string): boolean => {
 };
 
 const kinds: Readonly<Record<string, SecretKind>> = {
-  'jupyter-token': { hasShape: isToken, deleted: 'Jupyter has another token then, and `./regent up` prints the address with it' },
-  'jupyter-cookie': { hasShape: isToken, deleted: 'users of Jupyter log in again then' },
+  'jupyter-token': { hasShape: isToken, deleted: 'Jupyter then gets a new token, which `./regent up` prints' },
+  'jupyter-cookie': { hasShape: isToken, deleted: 'Jupyter users must then log in again' },
   'inspector-token': {
     hasShape: isToken,
-    deleted: 'the inspector has another token then, and `./regent inspect` prints the address with it',
+    deleted: 'the inspector then gets a new token, which `./regent inspect` prints',
   },
-  'ssh-host-ca': { hasShape: isKeyRing, deleted: 'containers get certificates of another authority then' },
-  'ssh-user-ca': { hasShape: isKeyRing, deleted: 'containers get certificates of another authority then' },
+  'ssh-host-ca': { hasShape: isKeyRing, deleted: 'containers then get certificates from a new CA' },
+  'ssh-user-ca': { hasShape: isKeyRing, deleted: 'containers then get certificates from a new CA' },
   'ssh-daemon-key': {
     hasShape: isKeyRing,
-    deleted: 'the containers let no daemon in then, so run `./regent down` before and `./regent up` after it; files in /shared stay',
+    deleted: 'this locks the daemon out of the containers, so run `./regent down` before and `./regent up` after it; files in /shared stay',
   },
   'api-ca': { hasShape: isTlsAuthority, deleted: 'all API credentials become invalid' },
   'etcd-ca': {
     hasShape: isTlsAuthority,
-    deleted:
-      'etcd in the containers answers no daemon then, so run `./regent down` before and `./regent up` after it; files in /shared stay',
+    deleted: 'this locks the daemon out of etcd, so run `./regent down` before and `./regent up` after it; files in /shared stay',
   },
 };
 
@@ -121,7 +120,7 @@ function keyId(key: Buffer): string {
 
 function otherKey({ name, clusterName }: SecretPlace): RegentError {
   return new RegentError('REGENT_KEY_FILE', `the secret ${name} of ${clusterName} was not sealed with this key file`, {
-    next: 'Give the daemon the key file that the cluster was made with.',
+    next: 'Use the key file that the cluster was created with.',
   });
 }
 
@@ -129,11 +128,11 @@ function spoilt({ name, clusterName }: SecretPlace): RegentError {
   const key = `/regent/${clusterName}/secrets/${name}`;
   return new RegentError(
     'REGENT_SECRET_SPOILT',
-    `the secret ${name} of ${clusterName} was exchanged or spoilt: what ${key} in the infra etcd holds was not sealed under that name`,
+    `the secret ${name} of ${clusterName} was swapped or corrupted: ${key} in the infra etcd was not sealed under that name`,
     {
       next:
-        `Write the value that was there before with \`etcdctl put ${key} VALUE\`, or delete the key: ` +
-        `${kinds[name]?.deleted ?? 'another one is made then'}. Find out what else writes there.`,
+        `Restore the previous value with \`etcdctl put ${key} VALUE\`, or delete the key: ` +
+        `${kinds[name]?.deleted ?? 'it is then regenerated'}. Find out what else writes there.`,
     },
   );
 }

@@ -26,16 +26,16 @@ function shell(script: string): Promise<ExecResult> {
 
 test('a system that cannot be asked is told in the words of its adapter, once', async () => {
   const { world } = new FakeCluster();
-  const why = new RegentError('REGENT_ETCD_UNREACHABLE', 'etcd does not answer: no answer in time', {
+  const why = new RegentError('REGENT_ETCD_UNREACHABLE', 'etcd does not answer: timed out', {
     cause: new Error('4 DEADLINE_EXCEEDED: Deadline exceeded after 0.703s'),
   });
   const [result] = await verifyWorld({ ...world, etcd: { ...world.etcd, members: () => Promise.reject(why) } }, ['C3']);
-  assert.deepEqual(result?.failed, ['etcd does not answer: no answer in time']);
+  assert.deepEqual(result?.failed, ['etcd does not answer: timed out']);
 });
 
 describe('C2', () => {
   const leakSentences = async (cluster: FakeCluster): Promise<readonly string[]> =>
-    (await condition(cluster, 'C2')).failed.filter((sentence) => sentence.startsWith('no container has'));
+    (await condition(cluster, 'C2')).failed.filter((sentence) => sentence.startsWith('leaked in'));
   const left = { address: '10.9.0.9', containerId: 'gone' };
 
   test('is satisfied where what Calico keeps is had by containers, strays included', async () => {
@@ -63,9 +63,7 @@ describe('C2', () => {
       await new Promise(setImmediate);
       context.mock.timers.tick(500);
     }
-    assert.deepEqual(await told, [
-      "no container has any more, but Calico's datastore keeps: 10.9.0.9 of gone, the endpoint gone with 10.9.0.8",
-    ]);
+    assert.deepEqual(await told, ["leaked in Calico's datastore: 10.9.0.9 of gone, the endpoint gone with 10.9.0.8"]);
   });
 });
 
@@ -87,7 +85,7 @@ describe('C3', () => {
   test('fails where a member is of another cluster', async () => {
     const cluster = new FakeCluster();
     cluster.clusterIds = { t3: '78' };
-    assert.deepEqual((await condition(cluster, 'C3')).failed, ['the members are of different clusters: 77, 78']);
+    assert.deepEqual((await condition(cluster, 'C3')).failed, ['the members belong to different clusters: 77, 78']);
   });
 });
 
@@ -119,7 +117,7 @@ describe('C5', () => {
   });
 
   test('fails where root does not log in, or as another account', async () => {
-    assert.match((await withSsh(refuse, 'echo regent'))[0] ?? '', /root of id1 does not log in to 10\.9\.0\.2 as root: regent/);
+    assert.match((await withSsh(refuse, 'echo regent'))[0] ?? '', /root of id1 cannot log in to 10\.9\.0\.2 as root: regent/);
     assert.match((await withSsh(refuse, refuse))[0] ?? '', /Permission denied/);
   });
 });
@@ -163,7 +161,7 @@ describe('C6', () => {
     const { failed } = await onOneAgent('');
     assert.deepEqual(
       failed.toSorted(),
-      ['id1', 'id2', 'id3'].map((id) => `in ${id} /shared is no mount of its own, but a folder of what is beneath`),
+      ['id1', 'id2', 'id3'].map((id) => `/shared is not a mount point in ${id}`),
     );
   });
 });
@@ -191,15 +189,15 @@ describe('C9', () => {
   test('does not hold where nothing can be tried, or nothing is known to listen', async () => {
     const cluster = new FakeCluster();
     cluster.answer = (id) => Promise.resolve({ exitCode: id === 'id3' ? 126 : 0, stdout: '', stderr: id === 'id3' ? 'no python3' : '' });
-    assert.deepEqual((await condition(cluster, 'C9')).failed, ['what id3 reaches cannot be tried: no python3']);
+    assert.deepEqual((await condition(cluster, 'C9')).failed, ['cannot probe the network from id3: no python3']);
     cluster.listeners = () => [];
-    assert.match((await condition(cluster, 'C9')).failed[0] ?? '', /cannot be seen/);
+    assert.match((await condition(cluster, 'C9')).failed[0] ?? '', /cannot list/);
   });
 });
 
 describe('C7', () => {
   const portSentences = async (cluster: FakeCluster): Promise<readonly string[]> =>
-    (await condition(cluster, 'C7')).failed.filter((sentence) => /Jupyter/.test(sentence) && /^(id|whether)/.test(sentence));
+    (await condition(cluster, 'C7')).failed.filter((sentence) => /Jupyter/.test(sentence) && /^(id|cannot check)/.test(sentence));
 
   test('is not satisfied by a container in which nothing can be run', async () => {
     const cluster = new FakeCluster();
@@ -207,7 +205,7 @@ describe('C7', () => {
       id === 'id3'
         ? Promise.resolve({ exitCode: 126, stdout: '', stderr: 'no shell' })
         : Promise.resolve({ exitCode: 0, stdout: id === 'id1' ? 'LISTEN' : '', stderr: '' });
-    assert.deepEqual(await portSentences(cluster), ['whether id3 serves Jupyter cannot be seen: no shell']);
+    assert.deepEqual(await portSentences(cluster), ['cannot check whether id3 serves Jupyter: no shell']);
   });
 
   test('sees what listens with ss and without, and tells "nothing" from "unknown"', async () => {
