@@ -339,7 +339,7 @@ for (const [code, cause] of [
 test('root installs restic only when backups are used', async () => {
   using checkout = new FakeCheckout();
   const file = join(checkout.folder, 'a=b.yaml');
-  writeFileSync(file, '{ "nodes": 3, "backup-repository": "/backup" }');
+  writeFileSync(file, '\uFEFF{ "nodes": 3, "backup-repository": "/backup" }', 'utf16le');
   for (const [args, environment, isUsed] of [
     [['backup'], {}, true],
     [['restore'], {}, true],
