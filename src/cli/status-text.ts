@@ -1,4 +1,5 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
+import type { ContainerSettings } from '../domain/changes.ts';
 import { sayDecision } from '../domain/decisions.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus } from '../domain/status.ts';
@@ -51,6 +52,8 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     ),
     [containerTable(status, verbose)],
     [
+      ...(status.applied === undefined ? [] : [`Size      ${status.size} containers, each with ${resourcesOf(status.applied)}`]),
+      ...rolloutLine(status),
       `Snapshot  ${snapshot === undefined ? 'none yet' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
       ...backupLine(status),
       ...(report.versions === undefined ? [] : [`Version   ${report.versions.text}`]),
@@ -72,6 +75,15 @@ function warningsOf({ distrusted, starved, backup }: ClusterStatus): readonly st
   const failure = backup?.lastFailure;
   const isBackupFailing = failure != null && failure.atMs > (backup?.lastSuccess?.atMs ?? 0);
   return [...distrusted, ...starved, ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : [])];
+}
+
+const resourcesOf = ({ cpus, memMib }: ContainerSettings): string => `${cpus} CPU and ${memMib} MiB`;
+
+function rolloutLine({ rollout }: ClusterStatus): readonly string[] {
+  if (rollout === undefined || rollout.phase === 'complete') return [];
+  const { phase, from, to, reason } = rollout;
+  const image = to.image === from.image ? '' : `${to.image} with `;
+  return [`Rollout   to ${image}${resourcesOf(to)}: ${stateLabel(phase)}${reason === '' ? '' : ` (${reason})`}`];
 }
 
 function backupLine({ backup }: ClusterStatus): readonly string[] {

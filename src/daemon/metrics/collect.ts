@@ -4,6 +4,7 @@ import { measureMember } from '../../adapters/etcd/measure.ts';
 import { healBacklog } from '../../adapters/heal-backlog.ts';
 import { etcdLimits } from '../../domain/etcd-limits.ts';
 import { catalog, eventCodes } from '../../domain/events/catalog.ts';
+import { rolloutPhases } from '../../domain/rollout.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import { version } from '../../installation.ts';
 import { Scrape } from '../../serving/metrics-registry.ts';
@@ -45,7 +46,8 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
       'Expiry of the TLS certificate in use.',
       daemon.tls && daemon.tls.expiresMs / 1000,
     );
-    scrape.counter('regent_failovers_total', 'Moves of Jupyter to another container, including planned ones.', counters.failovers);
+    scrape.counter('regent_failovers_total', 'Unplanned moves of Jupyter to another container.', counters.failovers);
+    scrape.counter('regent_switchovers_total', 'Moves of Jupyter for a rollout or a drain.', counters.switchovers);
     scrape.counter(
       'regent_events_total',
       'Events by code.',
@@ -67,13 +69,18 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
 }
 
 function addCluster(scrape: Scrape, daemon: DaemonContext): void {
-  const { whole, state, size, snapshots, backup } = daemon.status();
-  const { quotaMib } = etcdLimits(daemon.actor.getSnapshot().context.need.memMillis / 1000, daemon.settings.etcdQuota);
+  const { whole, state, size, snapshots, backup, applied, rollout } = daemon.status();
+  const quotaBytes = applied && etcdLimits(applied.memMib, daemon.settings.etcdQuota).quotaMib * 1024 ** 2;
   scrape.gauge('regent_cluster_healthy', 'Whether nothing is left to repair.', whole);
   scrape.gauge('regent_cluster_paused', 'Whether repair and failover are suspended.', state.startsWith('paused'));
   scrape.gauge('regent_cluster_size', 'The desired number of containers.', size);
+  scrape.gauge(
+    'regent_rollout_phase',
+    '1 for the phase of the latest rollout.',
+    rolloutPhases.map((phase) => [{ phase }, phase === rollout?.phase]),
+  );
   scrape.gauge('regent_mesos_subscribed', 'Whether the daemon is subscribed to a Mesos master.', isSubscribed(state));
-  scrape.gauge('regent_etcd_quota_bytes', 'The size above which etcd refuses puts.', quotaMib * 1024 ** 2);
+  scrape.gauge('regent_etcd_quota_bytes', 'The size above which etcd refuses puts.', quotaBytes);
   scrape.gauge(
     'regent_etcd_snapshot_timestamp_seconds',
     'Time of the newest etcd snapshot.',

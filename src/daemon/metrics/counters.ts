@@ -1,21 +1,34 @@
 /** The only metrics that cannot be computed at scrape time. */
 import type { DaemonContext } from '../context.ts';
 
-export interface Counters {
+export class Counters {
   /** By event code. */
-  readonly events: ReadonlyMap<string, number>;
-  readonly failovers: number;
+  readonly events = new Map<string, number>();
+  failovers = 0;
+  switchovers = 0;
+  #routed: string | null = null;
+  #wasTransferring = false;
+  #isMovePlanned = false;
+
+  /** @param isTransferring whether maintenance is transferring the leadership, which can end before or after the route has moved */
+  observeRoute(routed: string | null, isTransferring: boolean): void {
+    if (routed !== null && routed !== this.#routed) {
+      if (this.#routed !== null) this[this.#isMovePlanned ? 'switchovers' : 'failovers'] += 1;
+      this.#routed = routed;
+      this.#isMovePlanned = false;
+    }
+    if (isTransferring && !this.#wasTransferring) this.#isMovePlanned = true;
+    this.#wasTransferring = isTransferring;
+  }
 }
 
 export function startCounters(daemon: DaemonContext): Counters {
-  const counters = { events: new Map<string, number>(), failovers: 0 };
+  const counters = new Counters();
   daemon.onEvent(({ code }) => counters.events.set(code, (counters.events.get(code) ?? 0) + 1));
-  let routed: string | null = null;
   daemon.actor.subscribe({
-    next: ({ context: { exposed } }) => {
-      if (exposed.container === null) return;
-      if (routed !== null && routed !== exposed.container) counters.failovers += 1;
-      routed = exposed.container;
+    next: (snapshot) => {
+      const routed = snapshot.context.exposed.container;
+      counters.observeRoute(routed, snapshot.matches({ serving: { maintenance: 'handingOver' } }));
     },
     // The daemon's own subscription handles it. Without this callback, XState would rethrow it.
     error: () => undefined,

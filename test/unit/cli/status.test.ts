@@ -62,6 +62,13 @@ test('a failed backup is a problem until a later one succeeds', () => {
   assert.doesNotMatch(text({}), /Backup/);
 });
 
+test('a rollout is shown until it completes, and a rollback with its reason', () => {
+  const from = { image: 'a', cpus: 1, memMib: 512 };
+  const rollout = { id: 1, from, to: { ...from, image: 'b' }, phase: 'rolledBack', reason: 'Jupyter exited' } as const;
+  assert.match(text({ rollout }), /^Rollout +to b with 1 CPU and 512 MiB: rolled back \(Jupyter exited\)$/m);
+  assert.doesNotMatch(text({ rollout: { ...rollout, phase: 'complete' } }), /Rollout/);
+});
+
 test('raw state paths appear only with --verbose', () => {
   assert.doesNotMatch(text({}), /serving\.|alive\./);
   assert.match(text({}, {}, true), /alive\.member\.leader\.hostingJupyter.*task-1[^]*serving\.session\.subscribed/);

@@ -1,4 +1,4 @@
-"""Replaces the token of a running Jupyter server. Logins and connections made with the old token end; kernels and terminals keep running."""
+"""Replaces the token of a running Jupyter. Logins and connections made with the old token end; kernels and terminals keep running."""
 
 import hmac
 import json
