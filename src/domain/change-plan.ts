@@ -1,14 +1,24 @@
 /** Turns a requested change into a plan. */
 import { fromSpec, toSpec, type AppliedSettings, type Change, type ChangePlan } from './changes.ts';
-import { RegentError } from './errors.ts';
+import { RegentError, UsageError } from './errors.ts';
 import { etcdLimits } from './etcd-limits.ts';
-import { describeSpec, isActive, isAdvancing, isSameSpec, replacementOrder, type Rollout, type RolloutView } from './rollout.ts';
+import {
+  describeSpec,
+  isActive,
+  isAdvancing,
+  isSameSpec,
+  nextRollout,
+  replacementOrder,
+  type Rollout,
+  type RolloutView,
+} from './rollout.ts';
 
 export interface RunningCluster {
   readonly applied: AppliedSettings;
   readonly rollout: Rollout | undefined;
   readonly view: RolloutView;
   readonly etcdQuotaMib: number | undefined;
+  readonly etcdUsedMib: number;
   readonly nameOf: (taskId: string) => string | null;
 }
 
@@ -18,7 +28,7 @@ export interface RunningCluster {
  * @throws {RegentError} `REGENT_NOT_NOW` if a different rollout is in progress
  */
 export function planChange(change: Change, cluster: RunningCluster): ChangePlan {
-  const { applied, rollout: latest, view, etcdQuotaMib, nameOf } = cluster;
+  const { applied, rollout: latest, view, etcdQuotaMib, etcdUsedMib, nameOf } = cluster;
   const rollout = rolloutFor(change, cluster);
   const from = { ...applied, ...(rollout && fromSpec(rollout.from)) };
   const to = { ...applied, ...(rollout && fromSpec(rollout.to)), logLevel: change.logLevel ?? applied.logLevel };
@@ -26,6 +36,10 @@ export function planChange(change: Change, cluster: RunningCluster): ChangePlan 
   const replace = order.map((taskId) => ({ taskId, name: nameOf(taskId), isLeader: taskId === view.leader }));
   const quotaBefore = etcdLimits(from.memMib, etcdQuotaMib).quotaMib;
   const quotaAfter = etcdLimits(to.memMib, etcdQuotaMib).quotaMib;
+  if (rollout !== latest && quotaAfter < Math.min(quotaBefore, etcdUsedMib))
+    throw new UsageError(`mem: etcd holds ${etcdUsedMib} MiB, but its quota would drop to ${quotaAfter} MiB`, {
+      next: 'Choose more memory, or delete keys and wait for the compaction.',
+    });
   const warnings = [
     ...(replace.some(({ isLeader }) => isLeader) ? ['kernels and terminals stop when the leader is replaced'] : []),
     ...(quotaAfter < quotaBefore ? [`the etcd quota follows the memory, and drops from ${quotaBefore} to ${quotaAfter} MiB`] : []),
@@ -47,9 +61,9 @@ function rolloutFor({ image, cpus, memMib, logLevel }: Change, { applied, rollou
       });
   }
   const current = toSpec(applied);
-  // A daemon may have been restarted with untested settings, so the first rollout falls back to what the leader runs.
-  const proven = latest === undefined ? view.containers.find(({ taskId }) => taskId === view.leader)?.spec : undefined;
-  const next: Rollout = { id: (latest?.id ?? 0) + 1, from: proven ?? current, to: target(applied), phase: 'canary', reason: '' };
+  // A daemon may have been restarted with untested settings, so a rollout falls back to what the leader runs.
+  const proven = !isActive(latest) ? view.containers.find(({ taskId }) => taskId === view.leader)?.spec : undefined;
+  const next = nextRollout(latest, proven ?? current, target(applied), current);
   const launched = { ...view, containers: view.containers.filter(({ phase }) => phase !== 'wanted') };
   return isSameSpec(next.to, current) && replacementOrder(next, launched).length === 0 ? null : next;
 }

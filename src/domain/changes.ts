@@ -26,7 +26,7 @@ export interface ChangePlan {
   readonly warnings: readonly string[];
 }
 
-export interface RolloutStatus extends Omit<Rollout, 'from' | 'to'> {
+export interface RolloutStatus extends Omit<Rollout, 'from' | 'to' | 'superseded'> {
   readonly from: ContainerSettings;
   readonly to: ContainerSettings;
 }

@@ -19,6 +19,8 @@ export interface Rollout {
   readonly phase: (typeof rolloutPhases)[number];
   /** The cause of the rollback; otherwise empty. */
   readonly reason: string;
+  /** Earlier specs, which the settings of a daemon or a standby may still hold. */
+  readonly superseded: readonly ContainerSpec[];
 }
 
 type Container = Pick<ContainerReport, 'taskId' | 'phase' | 'address' | 'spec' | 'why' | 'isEvicted'>;
@@ -56,10 +58,22 @@ export function isActive(rollout: Pick<Rollout, 'phase'> | undefined): boolean {
   return isAdvancing(rollout) || rollout?.phase === 'rollingBack';
 }
 
-/** The spec of the last successful rollout, which overrides the daemon's settings. */
+export function nextRollout(latest: Rollout | undefined, from: ContainerSpec, to: ContainerSpec, configured: ContainerSpec): Rollout {
+  const earlier = [configured, ...(latest === undefined ? [] : knownSpecs(latest))];
+  const superseded = earlier.filter((spec, k) => earlier.findIndex((other) => isSameSpec(other, spec)) === k);
+  return { id: (latest?.id ?? 0) + 1, from, to, phase: 'canary', reason: '', superseded };
+}
+
+const knownSpecs = ({ from, to, superseded }: Rollout): readonly ContainerSpec[] => [from, to, ...superseded];
+
+/** The outcome of the last rollout overrides the daemon's settings, except for a value that no rollout has seen: that was edited since. */
 export function settledSpec(configured: ContainerSpec, rollout: Rollout | undefined): ContainerSpec {
   if (rollout === undefined) return configured;
-  return rollout.phase === 'complete' ? rollout.to : rollout.from;
+  if (isActive(rollout)) return rollout.from;
+  const outcome = rollout.phase === 'complete' ? rollout.to : rollout.from;
+  const pick = <K extends keyof ContainerSpec>(key: K): ContainerSpec[K] =>
+    knownSpecs(rollout).some((spec) => spec[key] === configured[key]) ? outcome[key] : configured[key];
+  return { image: pick('image'), cpusMillis: pick('cpusMillis'), memMillis: pick('memMillis') };
 }
 
 /** The spec for the next launch. An untested spec goes only to a container that the quorum does not need. */

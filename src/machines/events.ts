@@ -128,7 +128,9 @@ export type ClusterToSnapshots =
   | { type: 'etcd.identified'; clusterId: string }
   | SnapshotOrder;
 
-export type RolloutCommand = { type: 'rollout.start'; from: ContainerSpec; to: ContainerSpec } | { type: 'rollout.abort' };
+export type RolloutCommand =
+  | { type: 'rollout.start'; from: ContainerSpec; to: ContainerSpec; configured: ContainerSpec }
+  | { type: 'rollout.abort' };
 /** Cluster → rollout. */
 export type ClusterToRollout = RolloutCommand | { type: 'cluster.changed'; view: RolloutView };
 /** Rollout → cluster. */

@@ -8,7 +8,7 @@ import type { SimWorld } from './world.ts';
 /** As `regent apply`; false if no daemon receives the command. */
 export function startRollout(world: SimWorld, change: Partial<ContainerSpec>): boolean {
   const from = settledSpec(initialSpec, world.store.rollout);
-  return world.daemons.order(world.daemonPlace, { type: 'rollout.start', from, to: { ...from, ...change } });
+  return world.daemons.order(world.daemonPlace, { type: 'rollout.start', from, to: { ...from, ...change }, configured: initialSpec });
 }
 
 /** Another container with the same image, if the health check can detect that this image is broken. */

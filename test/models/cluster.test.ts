@@ -78,7 +78,7 @@ const formed: StoredCluster = {
 };
 
 const spec = { image: 'node', cpusMillis: 500, memMillis: 500_000 };
-const rollout = { id: 1, from: spec, to: { ...spec, image: 'new' }, reason: '' };
+const rollout = { id: 1, from: spec, to: { ...spec, image: 'new' }, reason: '', superseded: [] };
 
 const events: readonly AnyEventObject[] = [
   ...(

@@ -55,10 +55,10 @@ function observing(judge: (step: Step, retiring: string | null, passed: Readonly
 describeStatechart(rolloutMachine, {
   inputs: [
     { rollout: undefined },
-    ...['canary', 'rolling', 'rollingBack'].map((phase) => ({ rollout: { id: 1, from, to, phase, reason: 'a test' } })),
+    ...['canary', 'rolling', 'rollingBack'].map((phase) => ({ rollout: { id: 1, from, to, phase, reason: 'a test', superseded: [] } })),
   ],
   events: () => [
-    { type: 'rollout.start', from, to },
+    { type: 'rollout.start', from, to, configured: from },
     { type: 'rollout.abort' },
     ...views.map((each) => ({ type: 'cluster.changed', view: each })),
   ],

@@ -94,6 +94,8 @@ export const parseRollout: Parser<Rollout> = (value) =>
   isCount(value['id']) &&
   isSpec(value['from']) &&
   isSpec(value['to']) &&
+  Array.isArray(value['superseded']) &&
+  value['superseded'].every(isSpec) &&
   rolloutPhases.some((phase) => phase === value['phase']) &&
   isText(value['reason'])
     ? (value as unknown as Rollout)

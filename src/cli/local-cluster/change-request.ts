@@ -74,16 +74,17 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
       const isLoaded = change.image === undefined || isSameImage || (isActive(rollout) && rollout?.to.image === change.image);
       const prepared = isLoaded ? change : { ...change, image: await loadImage() };
       const { rolloutId, isResumed, to } = await planRollout(api, prepared);
+      // An earlier rollout may have finished while the image was built.
+      await settlePendingChange(name);
       const update: SettingsUpdate = {
         saved: savedValues(['cpus', 'mem', ...imageFlags]),
         daemon: {
           image: to.image,
           cpus: String(to.cpus),
           mem: String(to.memMib),
-          notebook: settings.notebook,
-          requirements: settings.requirements ?? null,
+          ...(readsImage && { notebook: settings.notebook, requirements: settings.requirements ?? null }),
         },
-        imageInputs,
+        ...(readsImage && { imageInputs }),
       };
       if (rolloutId === null && !isActive(rollout)) await saveSettings(name, update);
       if (rolloutId !== null && !isResumed) await recordPendingChange(name, { ...update, rolloutId, to });

@@ -1,5 +1,7 @@
 /** Changes settings of the running cluster, and reports the ones in effect. */
 import { waitFor } from 'xstate';
+import { EtcdClients } from '../../adapters/etcd/clients.ts';
+import { measureMember } from '../../adapters/etcd/measure.ts';
 import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { planChange } from '../../domain/change-plan.ts';
 import { differences, fromSpec, toSpec, type AppliedSettings, type Change } from '../../domain/changes.ts';
@@ -11,11 +13,12 @@ import { readSettings, settingSpecs, type Settings } from '../../domain/settings
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
 import type { ClusterActor } from '../cluster-logic.ts';
-import type { Feature } from '../context.ts';
+import type { DaemonContext, Feature } from '../context.ts';
 
 type Snapshot = ReturnType<ClusterActor['getSnapshot']>;
 
-export const apply: Feature = ({ actor, api, log, settings, emit, extendStatus }) => {
+export const apply: Feature = (daemon) => {
+  const { actor, api, log, settings, emit, extendStatus } = daemon;
   const context = (): ClusterContext => actor.getSnapshot().context;
   const configured: AppliedSettings = { ...fromSpec({ ...context().need, image: settings.image }), logLevel: settings.logLevel };
   const logLevel = ({ orders: { logLevel: level = '' } }: ClusterContext): string =>
@@ -40,12 +43,15 @@ export const apply: Feature = ({ actor, api, log, settings, emit, extendStatus }
 
   extendStatus(() => {
     const { rollout } = context();
-    return { applied: applied(), ...(rollout && { rollout: { ...rollout, from: fromSpec(rollout.from), to: fromSpec(rollout.to) } }) };
+    if (rollout === undefined) return { applied: applied() };
+    const { id, phase, from, to, reason } = rollout;
+    return { applied: applied(), rollout: { id, phase, from: fromSpec(from), to: fromSpec(to), reason } };
   });
 
   api.handle(applyChange, async ({ dryRun = false, expected = {}, ...requested }) => {
     const change = validated(requested);
     await requireServing(actor);
+    const etcdUsedMib = (change.memMib ?? Infinity) < applied().memMib ? await measureEtcd(daemon) : 0;
     const { rollout, names } = context();
     const nameOf = (taskId: string): string | null => (names.includes(taskId) ? nameAt(settings.name, names.indexOf(taskId)) : null);
     const plan = planChange(change, {
@@ -53,11 +59,16 @@ export const apply: Feature = ({ actor, api, log, settings, emit, extendStatus }
       rollout,
       view: rolloutView(context()),
       etcdQuotaMib: settings.etcdQuota,
+      etcdUsedMib,
       nameOf,
     });
     const to = toSpec(plan.to);
     if (!dryRun && plan.rolloutId !== null && !plan.isResumed) {
-      await command(actor, { type: 'rollout.start', from: toSpec(plan.from), to }, () => context().rollout?.id !== rollout?.id);
+      await command(
+        actor,
+        { type: 'rollout.start', from: toSpec(plan.from), to, configured: toSpec(configured) },
+        () => context().rollout?.id !== rollout?.id,
+      );
       if (!isSameSpec(context().rollout?.to, to)) throw notNow('another rollout started at the same time');
     }
     if (!dryRun && plan.to.logLevel !== plan.from.logLevel)
@@ -78,6 +89,14 @@ const notNow = (message: string, next = 'Run `./regent status`.'): RegentError =
 
 const isSavingOrders = (snapshot: Snapshot): boolean =>
   snapshot.matches({ serving: { maintenance: 'recording' } }) || snapshot.matches({ serving: { maintenance: 'recordingAgain' } });
+
+async function measureEtcd({ actor, nodes, etcdAuthority }: DaemonContext): Promise<number> {
+  const leader = nodes().find(({ taskId }) => taskId === actor.getSnapshot().context.leader?.taskId);
+  const clients = new EtcdClients(etcdAuthority);
+  const usage = leader && (await measureMember(clients, leader).finally(() => clients.close()));
+  if (usage == null) throw notNow("cannot lower the memory while etcd's size is unknown");
+  return Math.ceil(usage.usedBytes / 2 ** 20);
+}
 
 /** Applies the limits of the settings with the same meaning. */
 function validated(change: Change): Change {

@@ -2,7 +2,16 @@
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
-import { describeSpec, isActive, isAdvancing, nextStep, type Rollout, type RolloutStep, type RolloutView } from '../../domain/rollout.ts';
+import {
+  describeSpec,
+  isActive,
+  isAdvancing,
+  nextRollout,
+  nextStep,
+  type Rollout,
+  type RolloutStep,
+  type RolloutView,
+} from '../../domain/rollout.ts';
 import type { ClusterToRollout, RolloutToCluster } from '../events.ts';
 import { limits } from '../limits.ts';
 import { promiseSlot } from '../slots.ts';
@@ -47,7 +56,7 @@ export const rollout = setup({
     noteView: assign(({ event }) => (event.type === 'cluster.changed' ? { view: event.view } : {})),
     begin: assign(({ context, event }) => {
       if (event.type !== 'rollout.start') return {};
-      const next: Rollout = { id: (context.rollout?.id ?? 0) + 1, from: event.from, to: event.to, phase: 'canary', reason: '' };
+      const next = nextRollout(context.rollout, event.from, event.to, event.configured);
       return { rollout: next, view: null, checked: [], failures: [] };
     }),
     enterPhase: assign(({ context }, { phase }: Pick<Rollout, 'phase'>) => ({ rollout: context.rollout && { ...context.rollout, phase } })),
