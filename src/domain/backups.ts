@@ -30,6 +30,7 @@ export interface BackupStatus {
   readonly lastFailure: { readonly atMs: number; readonly code: string; readonly message: string } | null;
 }
 
+const keptAtAnyAge = 3;
 const retryMs = 5 * 60_000;
 
 /** A success that lies in the future, because a clock was wrong, delays the next backup by one interval at most. */
@@ -52,7 +53,9 @@ export const newestFirst = <T extends Backup>(backups: readonly T[]): readonly T
 export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: Backup, keep: string): readonly T[] {
   const own = newestFirst(earlier).filter((backup) => isSameCluster(backup, latest) && backup.id !== latest.id);
   const keepMs = durationMs(keep);
-  if (keepMs !== null) return own.filter(({ atMs }) => atMs < latest.atMs - keepMs);
+  // Ages count from the previous backup, so that the first one after a restore or a long outage does not delete all others.
+  const referenceMs = Math.min(own[0]?.atMs ?? Infinity, latest.atMs);
+  if (keepMs !== null) return own.slice(keptAtAnyAge - 1).filter(({ atMs }) => atMs < referenceMs - keepMs);
   return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];
 }
 

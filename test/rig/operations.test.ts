@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { accessTests } from './operations/access.ts';
+import { applyTests } from './operations/apply.ts';
 import { backupOptions, backupTests } from './operations/backup.ts';
 import { healthy, removeCluster, startCluster } from './operations/cluster.ts';
 import { modelPathTests } from './operations/model-paths.ts';
@@ -18,5 +19,6 @@ describe('operations', { concurrency: 1 }, () => {
   describe('model paths', modelPathTests);
   describe('monitoring', monitoringTests);
   describe('access', accessTests);
+  describe('apply', applyTests);
   describe('backup', backupTests);
 });

@@ -55,9 +55,16 @@ export class BackupRepository {
     return this.#complete();
   }
 
-  /** Creates the repository if it does not exist. */
-  async save(cluster: ClusterIdentity, archive: ArchiveSource, readState: () => Promise<ClusterState>): Promise<Backup> {
-    await this.list().catch((error: unknown) => (hasCode(error, 'REGENT_NO_REPOSITORY') ? this.#create() : Promise.reject(error)));
+  /** Creates the repository if it is missing, unless `mustExist` is set. */
+  async save(
+    cluster: ClusterIdentity,
+    archive: ArchiveSource,
+    readState: () => Promise<ClusterState>,
+    { mustExist = false } = {},
+  ): Promise<Backup> {
+    await this.list().catch((error: unknown) =>
+      hasCode(error, 'REGENT_NO_REPOSITORY') && !mustExist ? this.#create() : Promise.reject(error),
+    );
     const { backup, archiveSha256 } = await this.#retry(() => this.#saveArchive(cluster, archive));
     const repository = this.#access.location;
     const manifest: Manifest = { format: formats.backup, regentVersion: version, repository, archiveSha256, ...(await readState()) };
@@ -130,7 +137,8 @@ export class BackupRepository {
   }
 
   async #upload({ id, cluster, clusterId, atMs, bytes }: Backup, path: string, input: ArchiveSource): Promise<void> {
-    const tags = `regent,backup=${id},cluster=${cluster},cluster-id=${clusterId},at=${atMs}${path === manifestPath ? `,bytes=${bytes}` : ''}`;
+    const size = path === manifestPath ? `,bytes=${bytes}` : '';
+    const tags = `regent,backup=${id},cluster=${cluster},cluster-id=${clusterId},at=${atMs}${size}`;
     const args = ['backup', '--quiet', '--force', '--stdin', `--stdin-filename=${path}`, `--host=${cluster}`, `--tag=${tags}`];
     await text(this.#run(args, timeoutsMs.transfer, input));
   }

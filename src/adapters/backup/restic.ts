@@ -28,7 +28,10 @@ export async function* restic(access: RepositoryAccess, args: readonly string[],
   options.signal?.throwIfAborted();
   // Compression must not take the CPU from etcd.
   const niceness = args[0] === 'backup' || args[0] === 'forget' ? '5' : '0';
-  const child = spawn('nice', ['-n', niceness, 'restic', '--no-cache', ...backendOptions(access), ...args], { cwd: '/', env: environment(access) });
+  const child = spawn('nice', ['-n', niceness, 'restic', '--no-cache', ...backendOptions(access), ...args], {
+    cwd: '/',
+    env: environment(access),
+  });
   const closed = once(child, 'close') as Promise<[number | null]>;
   closed.catch(() => undefined);
   let stderr = '';

@@ -1,7 +1,7 @@
 /**
  * Restores an archive into an empty share. Every step can be interrupted and repeated.
  *
- * GNU tar never writes through a link that it extracts, but it does follow one that already exists. So it always starts in a new folder that
+ * GNU tar never writes through a link that it extracts, but follows one that already exists. So it always starts in a new folder that
  * only root can reach, and the entries are moved into place once the archive is verified.
  */
 import { execFile, spawn } from 'node:child_process';

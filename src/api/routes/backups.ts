@@ -31,7 +31,7 @@ export const createBackup = streamRoute({
   method: 'POST',
   path: '/v1/backups',
   summary: 'Take a backup, after any that is running. Disconnecting cancels it',
-  request: s.object({ repository: s.optional(s.described(repository, 'Default: the configured repository')) }),
+  request: s.object({ repository: s.optional(s.described(repository, 'Only on the socket. Default: the configured repository')) }),
   line: s.object({
     bytes: s.integer('Read so far'),
     backup: s.optional(s.object<BackupResult>({ ...backupFields, warnings: s.array(s.string()) })),

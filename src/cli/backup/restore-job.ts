@@ -26,7 +26,7 @@ export interface RestoredSettings {
 }
 
 /**
- * Adapts the backup's settings to this machine, and writes nothing. A named file keeps its path if it is there unchanged; otherwise its copy
+ * Adapts the backup's settings to this machine, and writes nothing. A named file keeps its path if it is there unchanged; else its copy
  * goes into `folder`. If the backup came from the configured repository, that setting follows the location and credentials used now.
  */
 export function relocateSettings(

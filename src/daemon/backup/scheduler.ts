@@ -4,11 +4,16 @@ import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
 
-export type BackupHistory = Pick<BackupStatus, 'lastSuccess' | 'lastFailure'>;
+export interface BackupHistory extends Pick<BackupStatus, 'lastSuccess' | 'lastFailure'> {
+  /** Where `lastSuccess` is. */
+  readonly location?: string;
+}
+
 export type BackupJob = (signal: AbortSignal) => Promise<BackupResult>;
 
 export interface SchedulerOptions extends Pick<BackupStatus, 'repository' | 'intervalMs'> {
-  readonly scheduledJob: BackupJob;
+  /** A repository that held a backup must still exist: a new one could be on the mount point of a missing disk. */
+  readonly scheduledJob: (signal: AbortSignal, mustExist: boolean) => Promise<BackupResult>;
   /** This cluster's latest backup in the configured repository. */
   readonly findLatest: (signal: AbortSignal) => Promise<Backup | null>;
   readonly loadHistory: () => Promise<BackupHistory>;
@@ -39,7 +44,8 @@ export class BackupScheduler {
 
   status(): BackupStatus {
     const { repository, intervalMs } = this.#options;
-    return { repository, intervalMs, nextAtMs: this.#nextAtMs, isRunning: this.#isRunning, ...this.#history };
+    const { lastSuccess, lastFailure } = this.#history;
+    return { repository, intervalMs, nextAtMs: this.#nextAtMs, isRunning: this.#isRunning, lastSuccess, lastFailure };
   }
 
   /** Call it when this daemon becomes active. The repository decides what is due; if it is unreachable, a backup reports that. */
@@ -48,9 +54,9 @@ export class BackupScheduler {
     this.#isActive = true;
     return this.#queue.add('', async () => {
       this.#history = await loadHistory().catch(() => this.#history);
-      const latest = repository === null ? null : await findLatest(this.#stopping.signal).catch(() => null);
-      if (latest !== null && latest.atMs > (this.#history.lastSuccess?.atMs ?? 0))
-        this.#history = { ...this.#history, lastSuccess: latest };
+      if (repository === null) return;
+      const latest = await findLatest(this.#stopping.signal).catch(() => null);
+      if (latest !== null) await this.#record(repository, { lastSuccess: latest, location: repository });
       this.#plan(latest);
     });
   }
@@ -85,7 +91,8 @@ export class BackupScheduler {
     const overdueMs = Date.now() - this.#nextAtMs;
     if (overdueMs < 0) return this.#wakeIn(-overdueMs);
     if (overdueMs < healthWaitMs && !isHealthy()) return this.#wakeIn(healthCheckMs);
-    await this.#run(repository, scheduledJob, this.#stopping.signal, true).catch(() => this.#plan('failed'));
+    const job: BackupJob = (signal) => scheduledJob(signal, this.#history.location === repository);
+    await this.#run(repository, job, this.#stopping.signal, true).catch(() => this.#plan('failed'));
   }
 
   async #run(repository: string, job: BackupJob, signal: AbortSignal, isScheduled: boolean): Promise<BackupResult> {
@@ -98,21 +105,23 @@ export class BackupScheduler {
       report(createEvent('backup.completed', { repository, id: backup.id, bytes: backup.bytes }));
       if (warnings.length > 0) report(createEvent('backup.warning', { id: backup.id, reasons: warnings }));
       if (repository === this.#options.repository) this.#plan(backup);
-      await this.#record({ lastSuccess: backup });
+      await this.#record(repository, { lastSuccess: backup, location: repository });
       return { ...backup, warnings };
     } catch (error) {
       if (signal.aborted) report(createEvent('backup.cancelled', { repository }));
       signal.throwIfAborted();
       report(createEvent('backup.failed', { repository, reason: wordsOf(error) }));
       const code = error instanceof RegentError ? error.code : 'REGENT_UNEXPECTED';
-      await this.#record({ lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
+      await this.#record(repository, { lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
       throw error;
     } finally {
       this.#isRunning = false;
     }
   }
 
-  async #record(change: Partial<BackupHistory>): Promise<void> {
+  /** A backup to another repository must not hide the state of the configured one. */
+  async #record(repository: string, change: Partial<BackupHistory>): Promise<void> {
+    if (repository !== (this.#options.repository ?? repository)) return;
     this.#history = { ...this.#history, ...change };
     // The history only informs the status, so an unavailable store does not fail the backup.
     await this.#options.saveHistory(this.#history).catch(() => undefined);

@@ -33,7 +33,7 @@ export async function takeBackup(
   daemon: DaemonContext,
   access: RepositoryAccess,
   signal: AbortSignal,
-  onProgress: (bytes: number) => void = () => undefined,
+  { mustExist = false, onProgress }: { readonly mustExist?: boolean; readonly onProgress?: (bytes: number) => void },
 ): Promise<BackupResult> {
   const { settings } = daemon;
   const warnings = new Set<string>();
@@ -41,12 +41,12 @@ export async function takeBackup(
   const archive: ArchiveSource = async function* (stopping) {
     let bytes = 0;
     for await (const chunk of archiveFromNode(chooseSource(daemon), snapshotKey(settings.keyFile), stopping, warn)) {
-      onProgress((bytes += chunk.length));
+      onProgress?.((bytes += chunk.length));
       yield chunk;
     }
   };
   const repository = new BackupRepository(access, signal);
-  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn));
+  const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn), { mustExist });
   try {
     const ids = await repository.expire(backup, access.location === settings.backupRepository ? String(settings.backupKeep) : 'all');
     if (ids.length > 0) daemon.emit(createEvent('backup.expired', { ids }));

@@ -1,5 +1,6 @@
 import { checkAccess, configuredAccess, requirePasswordFile } from '../../adapters/backup/access.ts';
 import { createBackup, listBackups } from '../../api/routes/backups.ts';
+import { RegentError } from '../../domain/errors.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { isOperational } from '../../domain/status.ts';
 import { historyIn } from '../backup/history.ts';
@@ -17,7 +18,7 @@ export const backups: Feature = (daemon) => {
   const scheduler = new BackupScheduler({
     repository: settings.backupRepository ?? null,
     intervalMs: settings.backupRepository === undefined ? null : durationMs(settings.backupInterval),
-    scheduledJob: async (signal) => (await load()).takeBackup(daemon, configuredAccess(settings), signal),
+    scheduledJob: async (signal, mustExist) => (await load()).takeBackup(daemon, configuredAccess(settings), signal, { mustExist }),
     findLatest: async (signal) => (await load()).findLatest(daemon, configuredAccess(settings), signal),
     ...historyIn(daemon.store),
     isHealthy: () => isOperational(daemon.status()),
@@ -29,10 +30,16 @@ export const backups: Feature = (daemon) => {
 
   api.handle(listBackups, async (_, { signal }) => ({ backups: await (await load()).listRepository(configuredAccess(settings), signal) }));
 
-  api.stream(createBackup, async ({ repository }, { signal, send }) => {
+  api.stream(createBackup, async ({ repository }, { signal, send, client }) => {
+    // A backup contains the key file and the API's CA, which would outlast the client's certificate.
+    if (repository !== undefined && client !== null)
+      throw new RegentError('REGENT_FORBIDDEN', 'a remote client can back up only to the configured repository', {
+        next: "Omit --repository, or run the command on the daemon's host.",
+      });
     const access = repository === undefined ? configuredAccess(settings) : checkAccess(repository);
     let bytes = 0;
-    const job: BackupJob = async (stopping) => (await load()).takeBackup(daemon, access, stopping, (read) => (bytes = read));
+    const job: BackupJob = async (stopping) =>
+      (await load()).takeBackup(daemon, access, stopping, { onProgress: (read) => (bytes = read) });
     const progress = setInterval(() => send({ bytes }), progressEveryMs);
     const backup = await scheduler.request(access.location, job, signal).finally(() => clearInterval(progress));
     send({ bytes, backup });

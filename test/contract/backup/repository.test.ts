@@ -69,7 +69,11 @@ test('a wrong password, a missing repository and a folder with other files each 
   await assert.rejects(save({ password: 'wrong' }), { code: 'REGENT_BACKUP_PASSWORD' });
   const location = newFolder();
   mkdirSync(join(location, 'photos'));
-  await assert.rejects(new BackupRepository({ ...access, location }).list(), { code: 'REGENT_NO_REPOSITORY' });
+  const missing = new BackupRepository({ ...access, location });
+  await assert.rejects(
+    missing.save(cluster, () => [bytes], emptyState, { mustExist: true }),
+    { code: 'REGENT_NO_REPOSITORY' },
+  );
   await assert.rejects(save({ location }), { code: 'REGENT_USAGE' });
   assert.deepEqual(readdirSync(location), ['photos']);
 });

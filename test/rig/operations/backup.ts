@@ -115,7 +115,8 @@ export function backupTests(): void {
     assert.deepEqual(await contents(), expected);
     const outside = new Outside(listen, readCluster(name).settings['tls-cert']);
     const response = await outside.ask('/files/sample/two%20words', { headers: { authorization: `token ${expected.token}` } });
-    assert.equal(await response.text().finally(() => outside.close()), 'two words\n');
+    assert.equal(await response.text(), 'two words\n');
+    await outside.close();
     const next = JSON.parse(await regent('backup', '--json')) as Backup;
     assert.deepEqual([next.clusterId, (await api.status()).backup?.repository], [saved.clusterId, moved]);
   });

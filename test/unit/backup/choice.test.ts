@@ -18,6 +18,8 @@ test("retention counts only the cluster's own backups, and keeps the new one eve
     expiredBackups([...own, otherName, sameName, latest], latest, keep).map(({ id }) => id);
   assert.deepEqual(expired('2'), ['a2', 'a1']);
   assert.deepEqual(expired('1w'), ['a1']);
+  assert.deepEqual(expired('1d'), ['a1']);
+  assert.deepEqual(expired('2w', backup('new', 100)), []);
   assert.deepEqual(expired('all'), []);
   assert.deepEqual(expired('1', backup('new', 0)), ['a3', 'a2', 'a1']);
 });

@@ -51,9 +51,23 @@ test('a failed backup is retried, and the next daemon knows the last results', a
   await scheduler.request('/elsewhere', succeed, signal);
   await advance(5);
   assert.deepEqual(minutesOf('backup.failed'), [0, 5, 10]);
+  assert.equal(scheduler.status().lastSuccess, null);
+  await scheduler.request('/b', succeed, signal);
   const next = new BackupScheduler(options);
   await next.start();
-  assert.deepEqual([next.status().lastSuccess?.atMs, next.status().lastFailure?.message], [7 * minuteMs, 'disk full']);
+  assert.deepEqual([next.status().lastSuccess?.atMs, next.status().lastFailure?.message], [12 * minuteMs, 'disk full']);
+});
+
+test('the schedule may create the repository only until it has held a backup', async (t) => {
+  const scheduledJob = t.mock.fn<SchedulerOptions['scheduledJob']>(succeed);
+  const { scheduler, options, advance } = hourly(t, { scheduledJob, findLatest: fail });
+  for (const daemon of [scheduler, new BackupScheduler(options)]) {
+    await daemon.start();
+    await advance(1);
+    await daemon.stop();
+  }
+  const mustExist = scheduledJob.mock.calls.map((call) => call.arguments[1]);
+  assert.deepEqual(mustExist, [false, true]);
 });
 
 test('a degraded cluster is backed up after a short wait', async (t) => {

@@ -9,7 +9,7 @@ from pathlib import Path
 # `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
 RESTORE_FOLDER = ".regent/restore"
 # Earlier etcd snapshots, unfinished saves, and the files of health checks.
-EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./notebooks/.probe-[0-9]*")
+EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./notebooks/.probe-*")
 TAR_OPTIONS = (
     "--create",
     "--file=-",
