@@ -3,9 +3,30 @@ import { constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync } fro
 import { copyFile, link } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { cacheDirectory } from '../provision/image/image.ts';
-import { rigPaths } from './description.ts';
+import { command, tryCommand } from './command.ts';
+import { rigPaths, type RigDescription } from './description.ts';
 
 export const keptArchive = (name: string, tag: string): string => join(rigPaths(name).state, 'images', `${encodeURIComponent(tag)}.tar`);
+
+const isInCache = (path: string): boolean => dirname(path) === join(cacheDirectory(), 'image');
+
+/** It names the image's id. Empty if the archive cannot be read. */
+const manifestOf = async (path: string): Promise<string> => (await tryCommand('tar', ['-xOf', path, 'manifest.json'])).stdout;
+
+/** Users may rebuild their image under the same tag. This drops the kept archive if theirs differs. */
+export async function dropOutdatedArchive(name: string, tag: string, path: string): Promise<void> {
+  const kept = keptArchive(name, tag);
+  if (path === kept || isInCache(path) || !existsSync(path)) return;
+  if ((await manifestOf(path)) !== (await manifestOf(kept))) rmSync(kept, { force: true });
+}
+
+/** Removes the tag from the Docker engine if the user's archive has another image under it. No container may be running. */
+export async function dropOutdatedImage({ name, dockerHost }: RigDescription, tag: string, path: string): Promise<void> {
+  if (path === keptArchive(name, tag) || isInCache(path) || !existsSync(path)) return;
+  const { stdout: id } = await tryCommand('docker', ['-H', dockerHost, 'image', 'inspect', '--format', '{{.Id}}', tag]);
+  if (!(await manifestOf(path)).includes(id.trim().replace('sha256:', '')))
+    await command('docker', ['-H', dockerHost, 'image', 'rm', '--force', tag]);
+}
 
 /** Resolves to the kept archive's path. Does nothing if the source is gone: the Docker engine may still have the image. */
 export async function keepImageArchive(name: string, { tag, path }: { readonly tag: string; readonly path: string }): Promise<string> {
@@ -17,7 +38,7 @@ export async function keepImageArchive(name: string, { tag, path }: { readonly t
     renameSync(`${target}.partial`, target);
   };
   // Archives in the cache are never modified, but users may overwrite their own.
-  await (dirname(path) === join(cacheDirectory(), 'image') ? link(path, target).catch(copy) : copy());
+  await (isInCache(path) ? link(path, target).catch(copy) : copy());
   return target;
 }
 

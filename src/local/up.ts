@@ -9,7 +9,7 @@ import { readRig, requireKnownState, rigPaths, servicesFolder, writeRig, type Ri
 import { addDockerServices, awaitDocker, loadImage } from './docker.ts';
 import { takeAway } from './down.ts';
 import { forgetTheDead, noteAllDead } from './forget.ts';
-import { keepImageArchive, keptArchive, removeOtherArchives } from './image-archives.ts';
+import { dropOutdatedArchive, dropOutdatedImage, keepImageArchive, keptArchive, removeOtherArchives } from './image-archives.ts';
 import { journalOf, type Journal } from './journal.ts';
 import { machineLock, upkeepMs, withLock } from './lock.ts';
 import { prepareMachine } from './machine.ts';
@@ -69,6 +69,7 @@ async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: str
     phase('Docker engine and node image', async () => {
       await Promise.all([startService(services, 'containerd'), startService(services, 'dockerd')]);
       await awaitDocker(rig);
+      if (nothingRan) await dropOutdatedImage(rig, settings.imageTag, settings.imagePath);
       await loadImage(rig, settings);
     }),
     phase(rig.mesos === 'embedded' ? 'infra etcd, Calico and Mesos' : 'infra etcd and Calico', async () => {
@@ -86,6 +87,7 @@ async function makeRig(settings: RigSettings, phase: Phase, warn: (sentence: str
 /** Runs before any service starts, so that a running cluster always has its copy. */
 async function installVersion({ name, imageTag, imagePath }: RigSettings, isColdStart: boolean): Promise<void> {
   await addCommandVersion(name);
+  if (isColdStart) await dropOutdatedArchive(name, imageTag, imagePath);
   await keepImageArchive(name, { tag: imageTag, path: imagePath });
   versions.select(name, commandVersion());
   // In a running cluster, a rollout may need a second version or image.

@@ -11,7 +11,12 @@ import { thisCheckout } from './test-host.ts';
 
 const inCheckout = ({ host }: HostedCluster, file: string): string => host.path(join(thisCheckout, file));
 
-async function withEdit(cluster: HostedCluster, file: string, edit: (text: string) => string, work: () => Promise<void>): Promise<void> {
+export async function withEdit(
+  cluster: HostedCluster,
+  file: string,
+  edit: (text: string) => string,
+  work: () => Promise<void>,
+): Promise<void> {
   const original = readFileSync(inCheckout(cluster, file), 'utf8');
   writeFileSync(inCheckout(cluster, file), edit(original));
   await work().finally(() => writeFileSync(inCheckout(cluster, file), original));
@@ -33,12 +38,13 @@ async function assertRuns(cluster: HostedCluster, expected: string | undefined):
   assert.equal(version, expected);
   const services = processes.filter(({ role }) => /^(daemon|gateway|upkeep|felix|mesos)/.test(role));
   const executables = await cluster.host.sh(`readlink ${services.map(({ pid }) => `/proc/${pid}/exe`).join(' ')}`);
-  assert.equal(executables, `/var/lib/regent/.versions/${version}/node_modules/.bin/node\n`.repeat(10));
+  assert.equal(executables, `/var/lib/regent/.versions/${version}/node_modules/.bin/node\n`.repeat(services.length));
+  assert.ok(!services.some(({ role }) => role === 'gateway-spare'));
   assert.deepEqual(readdirSync(cluster.host.path('/var/lib/regent/.versions')).sort(), [version, `${cluster.name}@${version}`]);
   assert.match(await cluster.run('docker', 'images', '--quiet'), /^\w+\n$/);
 }
 
-async function assertRollsBack(cluster: HostedCluster, reason: RegExp): Promise<void> {
+export async function assertRollsBack(cluster: HostedCluster, reason: RegExp): Promise<void> {
   const before = await cluster.status();
   await assertNoRequestFails(cluster, async () => {
     const { exitCode, stdout, stderr } = await cluster.attempt('upgrade', '--json');
@@ -81,16 +87,6 @@ export function rollingUpgradeTests(get: () => HostedCluster): void {
     );
   });
 
-  test('rolls the services back if the first new container is unhealthy', async () => {
-    const cluster = get();
-    await withEdit(
-      cluster,
-      'image/rootfs/usr/lib/regent/init',
-      () => '#!/bin/sh\nexit 1\n',
-      () => assertRollsBack(cluster, /change was rolled back/),
-    );
-  });
-
   test('is upgraded without a failed request, although the command is killed midway', async () => {
     const cluster = get();
     const { host, name, launcher } = cluster;
@@ -117,7 +113,10 @@ export function rollingUpgradeTests(get: () => HostedCluster): void {
     await assertNoRequestFails(cluster, async () => {
       await killUpgradeWhen('service/gateway-spare/supervise/pid', /\d/);
       assert.deepEqual(tasksOf(await cluster.status()), tasksOf(before));
-      assert.match((await cluster.attempt('up')).stderr, /upgrade .* has not finished/);
+      assert.match(
+        (await host.run([`/var/lib/regent/${name}/current/regent`, 'up', '--name', name])).stderr,
+        /upgrade .* has not finished/,
+      );
       await killUpgradeWhen('upgrade.json', /"step":"containers"/);
       await cluster.run('upgrade');
     });

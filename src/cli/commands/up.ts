@@ -2,9 +2,10 @@ import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
+import { isFile } from '../../local/saved-settings.ts';
 import { readUpgradeRecord } from '../../local/upgrade/record.ts';
 import { launcherOf } from '../../local/versions/contents.ts';
-import { commandVersion, runningVersion } from '../../local/versions/running.ts';
+import { commandVersion, requireSameVersion, runningVersion } from '../../local/versions/running.ts';
 import { versions } from '../../local/versions/store.ts';
 import { labUrl } from '../addresses.ts';
 import { sayWhenInterrupted } from '../interrupted.ts';
@@ -17,7 +18,7 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
   const startedMs = performance.now();
   const startedAtMs = Date.now();
   const { name } = readSettings(sourcesOf(options, process.env));
-  deferToRunningVersion(name, output);
+  deferToRunningVersion(name, options['config'], output);
   sayWhenInterrupted(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
   const cluster = await startCluster(options, output);
   const { status } = cluster;
@@ -29,7 +30,7 @@ export async function up(options: Readonly<Record<string, unknown>>, output: Out
 }
 
 /** Only the running version knows the flags and files that its services need, so its `up` replaces this process. */
-function deferToRunningVersion(name: string, output: Output): void {
+function deferToRunningVersion(name: string, config: unknown, output: Output): void {
   const running = runningVersion(name);
   if (running === null) return;
   if (readUpgradeRecord(name) !== null)
@@ -37,6 +38,8 @@ function deferToRunningVersion(name: string, output: Output): void {
       next: `Run ${hint('upgrade', name)} to resume it, or ${hint('down', name)} to stop the cluster.`,
     });
   if (running === commandVersion()) return;
+  // This process has consumed a configuration that came from a pipe.
+  if (typeof config === 'string' && !isFile(config)) requireSameVersion(name);
   output.err(`regent: the running cluster keeps Regent ${running}; to switch to ${commandVersion()}, run ${hint('upgrade', name)}\n`);
   const launcher = launcherOf(versions.path(running));
   process.execve?.(launcher, [launcher, ...process.argv.slice(2)], process.env);

@@ -1,5 +1,4 @@
 /** Chooses how to upgrade a local cluster. */
-import { existsSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import { formats } from '../../domain/formats.ts';
 import { hint } from '../../domain/hint.ts';
@@ -10,13 +9,12 @@ import { membersOf } from '../../local/cgroups.ts';
 import { readRig, requireKnownState } from '../../local/description.ts';
 import { withLock } from '../../local/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../local/upgrade/compatibility.ts';
-import { restartMarker } from '../../local/upgrade/record.ts';
 import { commandVersion } from '../../local/versions/running.ts';
 import { versions } from '../../local/versions/store.ts';
 import { readConfig, requireRoot } from '../cluster-files.ts';
 import type { Output } from '../output.ts';
 import type { UpgradePlan } from './plan.ts';
-import { planRestart, planResumedRestart } from './restart.ts';
+import { canResumeRestart, planRestart, planResumedRestart } from './restart.ts';
 import { planRolling } from './rolling.ts';
 
 /** Holds a lock from planning until `execute` ends, so that only one upgrade of the cluster runs. */
@@ -27,7 +25,7 @@ export function withLocalPlan(name: string, output: Output, execute: (plan: Upgr
 
 async function planLocal(name: string, output: Output): Promise<UpgradePlan> {
   requireKnownState(name);
-  if (existsSync(restartMarker(name))) return planResumedRestart(name, output);
+  if (canResumeRestart(name)) return planResumedRestart(name, output);
   // If the daemon does not respond, the health check reports it.
   await settlePendingChange(name).catch(() => undefined);
   const rig = readRig(name);

@@ -1,5 +1,5 @@
 /** Upgrades a local cluster by stopping it and starting it again. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hasCode } from '../../api/errors.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
@@ -9,6 +9,7 @@ import { pruneImages } from '../../local/images.ts';
 import { checkKernel } from '../../local/preconditions.ts';
 import { restartMarker } from '../../local/upgrade/record.ts';
 import { commandVersion, runningVersion } from '../../local/versions/running.ts';
+import { readConfig } from '../cluster-files.ts';
 import type { Output } from '../output.ts';
 import { checkStart, startCluster } from '../start-cluster.ts';
 import { planStart, type StartPlan } from '../start-plan.ts';
@@ -29,6 +30,12 @@ export async function planRestart(rig: RigDescription, from: string | null, outp
     await restart(name, output);
   };
   return { name, from, to: commandVersion(), strategy: 'restart', steps: [prepareStep, stopStep, startStep], notes, run };
+}
+
+/** While the old cluster still runs, only the version that was checked and prepared may continue. */
+export function canResumeRestart(name: string): boolean {
+  const marker = restartMarker(name);
+  return existsSync(marker) && (readFileSync(marker, 'utf8') === commandVersion() || readConfig(name) === null);
 }
 
 export function planResumedRestart(name: string, output: Output): UpgradePlan {
@@ -57,7 +64,7 @@ async function checkRestart({ name, mesos, image }: RigDescription, output: Outp
 const mustStop = (name: string): boolean => readRig(name) !== null && runningVersion(name) !== commandVersion();
 
 async function restart(name: string, output: Output): Promise<void> {
-  writeFileSync(restartMarker(name), '', { flush: true });
+  writeFileSync(restartMarker(name), commandVersion(), { flush: true });
   try {
     if (mustStop(name)) await stopCluster(name, {}, output);
   } catch (error) {

@@ -121,6 +121,9 @@ function upgradeSteps(rig: RigDescription, record: UpgradeRecord, wanted: RigSet
     restoreServiceFiles(record.previousFiles);
     versions.select(name, record.from);
     await switchServices(rig, { ...target, copy: versions.path(record.from), isRollback: true });
+    // An unfinished upgrade that this one superseded may have replaced the containers.
+    const { api } = localCluster(name);
+    if ((await api.status()).applied?.image !== rig.image) await rollOut(api, { image: rig.image }, output);
     await removeUnused(rig);
   };
   const commit = async (): Promise<void> => {
