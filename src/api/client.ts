@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError, RegentError, wordsOf } from '../domain/errors.ts';
 import type { Order } from '../domain/orders.ts';
 import type { ClusterStatus } from '../domain/status.ts';
-import { decodeError, unsupportedByDaemon } from './errors.ts';
+import { decodeError, hasCode, unsupportedByDaemon } from './errors.ts';
 import { tunnelProtocol, type AnyRoute, type Route, type StreamRoute, type TunnelRoute } from './route.ts';
 import { getStatus, sendOrder } from './routes/cluster.ts';
 import { describeAddress, openConnection, type ApiAddress } from './transport.ts';
@@ -14,6 +14,8 @@ import { describeAddress, openConnection, type ApiAddress } from './transport.ts
 /** Long enough that a busy machine does not fail a command. */
 const defaultTimeoutMs = 15_000;
 const pollIntervalMs = 250;
+/** How long a restart of the daemon, or the takeover by a standby, may interrupt polling. */
+const failoverMs = 30_000;
 
 interface ClientOptions {
   /** Fills in what a daemon of an earlier release does not report. */
@@ -93,20 +95,30 @@ export class ApiClient {
   }
 
   /**
-   * Polls until `isDone` accepts a status, or throws. By default there is no deadline.
+   * Polls until `isDone` accepts a status, or throws. Outlasts a failover of the daemon. By default there is no deadline.
    *
    * @throws {RegentError} `REGENT_TIMEOUT`
    */
   async until(isDone: (status: ClusterStatus) => boolean, { timeoutMs = Infinity }: Deadline = {}): Promise<ClusterStatus> {
     const deadlineMs = performance.now() + timeoutMs;
-    for (;;) {
-      const status = await this.status();
+    for (let status = await this.status(); ; status = await this.#nextStatus(deadlineMs)) {
       if (isDone(status)) return status;
       if (performance.now() >= deadlineMs)
         throw new RegentError('REGENT_TIMEOUT', `timed out: ${status.waitingFor[0] ?? `the daemon's state is ${status.state}`}`, {
           next: 'The daemon continues any operation that it has started. Follow it with `./regent status --watch`.',
         });
+    }
+  }
+
+  async #nextStatus(deadlineMs: number): Promise<ClusterStatus> {
+    const giveUpAtMs = Math.min(deadlineMs, performance.now() + failoverMs);
+    for (;;) {
       await delay(pollIntervalMs);
+      try {
+        return await this.status();
+      } catch (error) {
+        if (!hasCode(error, 'REGENT_NO_DAEMON') || performance.now() >= giveUpAtMs) throw error;
+      }
     }
   }
 

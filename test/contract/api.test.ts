@@ -16,9 +16,10 @@ import { ApiClient } from '../../src/api/client.ts';
 import { maxBodyBytes } from '../../src/api/route.ts';
 import { issueCredentials, openSshTunnel, revokeCredentials } from '../../src/api/routes/access.ts';
 import { readLog } from '../../src/api/routes/diagnostics.ts';
+import { tryCommand } from '../../src/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { checkedRequest, descriptionText } from '../api/conformance.ts';
-import { assertRefused, freeAddress, regent, start, startRegent, type Background } from '../api/processes.ts';
+import { assertRefused, freeAddress, main, regent, start, type Background } from '../api/processes.ts';
 import { until } from '../patience.ts';
 
 const name = `api${process.pid.toString(36)}`;
@@ -37,7 +38,9 @@ const started: Background[] = [];
 let daemon: Background;
 
 async function startDaemon(awaited: string): Promise<Background> {
-  const program = startRegent('run', '--config', config);
+  // The settings come through a pipe, and the empty compile cache would make the daemon restart itself.
+  const script = 'NODE_COMPILE_CACHE="$3" exec "$0" "$1" run --config <(cat "$2")';
+  const program = start('bash', '-c', script, process.execPath, main, config, join(folder, 'cache'));
   started.push(program);
   await until(awaited, () => program.output().includes(awaited), 90_000, 50).catch(() => assert.fail(program.output()));
   return program;
@@ -184,15 +187,23 @@ test('commands refuse what they cannot do, and their hints repeat the selection'
   await assertRefused(['gateway', '--config', config], 3, /no IPv4 pool/);
 });
 
+test('down does not tear down a cluster that only the environment selects', async () => {
+  const env = { ...process.env, REGENT_NAME: name, REGENT_SOCKET: socket };
+  const { exitCode, stderr } = await tryCommand(process.execPath, [main, 'down', '--force'], { env });
+  assert.equal(exitCode, 0, stderr);
+  assert.match(stderr, /pass --config, --socket or --endpoint/);
+  assert.match((await api.status()).state, /^serving/);
+});
+
 test('a second daemon takes over the socket and the TLS port only when it becomes active', async () => {
   const client = overTls(await issue());
   const { pid } = await api.status();
+  const waiting = client.until((status) => status.pid !== pid);
   const second = await startDaemon('daemon started');
   assert.equal((await api.status()).pid, pid);
   await daemon.stop();
   daemon = second;
-  await until('the takeover', () => second.output().includes('serving the API on TLS'), 60_000, 50);
-  assert.notEqual((await client.status()).pid, pid);
+  assert.notEqual((await waiting).pid, pid, 'a waiting command survives the takeover');
   assert.equal((await api.status()).pid, (await client.status()).pid);
 });
 

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { restartIfCompiled } from '../../compile-cache.ts';
 import type { Feature } from '../../daemon/context.ts';
 import { configPath } from '../cluster-files.ts';
@@ -15,10 +16,13 @@ export async function run(options: Options): Promise<number> {
     verification,
     ...(isLocal ? [savedSize] : await upkeepFeatures()),
   ];
-  restartIfCompiled();
+  // The restarted process could not read a pipe again.
+  if (typeof options['config'] !== 'string' || !isPipe(options['config'])) restartIfCompiled();
   // Connections to removed containers may linger, and would keep the process alive.
   process.exit(await runDaemon(settings, features));
 }
+
+const isPipe = (path: string): boolean => /^\/(dev|proc)\//.test(path) || statSync(path, { throwIfNoEntry: false })?.isFIFO() === true;
 
 /** A local cluster has a service for these jobs, which can inspect its agents directly. */
 async function upkeepFeatures(): Promise<readonly Feature[]> {

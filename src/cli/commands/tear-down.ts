@@ -6,14 +6,14 @@ import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
 import type { Options } from '../cluster-selection.ts';
 import { takeSnapshot } from '../etcd-operations.ts';
 import type { Cluster } from '../find-cluster.ts';
-import { findLocalNameOrCluster } from '../local-cluster/prefer-local.ts';
+import { findClusterToStop } from '../local-cluster/prefer-local.ts';
 import { phasesOf, type Output } from '../output.ts';
 
 const stepDeadline = { timeoutMs: 180_000 };
 const maxSnapshots = 3;
 
 export async function tearDown(options: Options, output: Output): Promise<number> {
-  const cluster = await findLocalNameOrCluster(options);
+  const cluster = await findClusterToStop(options, (message) => output.err(`regent: ${message}\n`));
   if (typeof cluster === 'string') return (await import('./down.ts')).down({ ...options, name: cluster }, output);
   const { name, api } = cluster;
   const force = options['force'] === true;

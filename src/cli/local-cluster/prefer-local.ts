@@ -5,7 +5,7 @@ import { selectCluster, type Options } from '../cluster-selection.ts';
 import { findCluster, type Cluster } from '../find-cluster.ts';
 
 /**
- * For `down` and `logs`, which also work on a local cluster that is stopped or has no daemon. A daemon of `run` with the same name, or the
+ * For `logs`, which also works on a local cluster that is stopped or has no daemon. A daemon of `run` with the same name, or the
  * socket that it left behind, must not hide that cluster.
  *
  * @returns the name of a local cluster, or any other cluster
@@ -20,4 +20,21 @@ export async function findLocalNameOrCluster(options: Options): Promise<string |
     if (hasCode(error, 'REGENT_NO_DAEMON') && existsSync(rigPaths(name).state)) return name;
     throw error;
   });
+}
+
+/**
+ * For `down`. A cluster of `run` must be named unambiguously on the command line, so that neither a cleanup script nor a repeated `down` of
+ * a local cluster removes it.
+ *
+ * @returns the name of a local cluster, or any other cluster
+ */
+export async function findClusterToStop(options: Options, warn: (message: string) => void): Promise<string | Cluster> {
+  const selection = selectCluster(options, process.env);
+  if (selection.kind === 'local') return selection.name;
+  if (['config', 'socket', 'endpoint'].some((flag) => options[flag] !== undefined)) return findCluster(options);
+  const { name = 'regent' } = selection;
+  const hasNameOption = options['name'] !== undefined && options['name'] !== process.env['REGENT_NAME'];
+  if (hasNameOption && options['purge'] !== true && !existsSync(rigPaths(name).state)) return findCluster(options);
+  warn('this acts on the local cluster only; to stop a cluster of `run`, pass --config, --socket or --endpoint');
+  return name;
 }
