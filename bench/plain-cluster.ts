@@ -42,7 +42,7 @@ export class PlainCluster implements Disposable {
     // A signal that came while a program ran is heard now.
     await setImmediate();
     const beganMs = performance.now();
-    execFileSync('bash', [script, ...args], { stdio: 'ignore' });
+    execFileSync('bash', [script, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
     return performance.now() - beganMs;
   }
 }
