@@ -355,3 +355,23 @@ test('root installs restic only when backups are used', async () => {
     assert.equal(/missing: .*restic/.test(stderr), isUsed && isRoot, args.join(' '));
   }
 });
+
+test('a failed installation keeps the previous modules', async () => {
+  using checkout = new FakeCheckout();
+  await checkout.run(['status']);
+  writeFileSync(join(checkout.root, 'package-lock.json'), '{}');
+  checkout.program('npm', '[ "$1" = --version ] || { rm -rf node_modules; exit 1; }');
+  assert.equal((await checkout.run(['status'])).code, 3);
+  assert.ok(existsSync(join(checkout.root, 'node_modules/.bin/node')));
+});
+
+test('restore and upgrade install Docker only for a local cluster', async () => {
+  using checkout = new FakeCheckout();
+  writeFileSync(join(checkout.folder, 'up.yaml'), 'nodes: 3\n');
+  writeFileSync(join(checkout.folder, 'run.yaml'), 'infra-etcd: http://127.0.0.1:1\n');
+  const cases = { restore: true, 'restore --share /mnt': false, 'upgrade --config up.yaml': true, 'upgrade --config run.yaml': false };
+  for (const [line, isLocal] of Object.entries(cases)) {
+    const { stderr } = await checkout.run(line.split(' '), { from: checkout.folder });
+    assert.equal(/mmdebstrap|needs root/.test(stderr), isLocal, line);
+  }
+});
