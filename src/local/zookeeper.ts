@@ -29,7 +29,7 @@ export function checkZooKeeper(): void {
   const missing = [java, ...jars].filter((file) => !existsSync(file));
   if (missing.length > 0)
     throw new MachineError(`several masters need ZooKeeper, and this machine has no ${missing.join(', ')}`, {
-      next: 'Start through `./regent up --masters 3`, which installs it, or run: apt-get install libzookeeper-java default-jre-headless',
+      next: 'Repeat the command with --masters 3, which installs it, or run: apt-get install libzookeeper-java default-jre-headless',
     });
 }
 
