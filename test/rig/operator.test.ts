@@ -14,6 +14,7 @@ import { stopService } from '../../src/local/services.ts';
 import { checkedRequest } from '../api/conformance.ts';
 import { assertRefused, main, regent } from '../api/processes.ts';
 import { until } from '../patience.ts';
+import { restoresAfterLoss } from './operator/backup.ts';
 import {
   api,
   apiListen,
@@ -171,6 +172,8 @@ test('down removes the containers, and the next daemon has the keys', async () =
   await startDaemon();
   assert.equal(await asRoot('etcdctl get colour --print-value-only'), 'green');
 });
+
+test('restore rebuilds the share, the secrets and the configuration from a backup', restoresAfterLoss);
 
 test('the responses of a running cluster match the description', async () => {
   for (const line of ['GET /v1/status', 'GET /v1/agents', 'GET /v1/readiness'])
