@@ -34,7 +34,7 @@ export function renderCommands(program: Command): string {
     ];
     return [
       `## ${code(`${pathOf(command)} ${command.usage().replace(/\[options\] ?/, '')}`.trim())}`,
-      `${command.description().replace(/^./, (letter) => letter.toUpperCase())}.${others.length > 0 ? `\nTakes ${others.join(', ')}.` : ''}`,
+      `${command.description().replace(/^./, (first) => first.toUpperCase())}.${others.length > 0 ? `\nTakes ${others.join(', ')}.` : ''}`,
       ...(rows.length > 0 ? [tableOf(rows)] : []),
     ].join('\n\n');
   });
