@@ -41,7 +41,7 @@ test('the election is played by the button, a leader is crashed and a message lo
       .waitFor();
     // The scenario was left: no step of it is offered any more.
     assert.equal(await next.count(), 0);
-    await page.getByRole('button', { name: 'electionTimeout of A runs out' }).click();
+    await page.getByRole('button', { name: 'electionTimeout of A expires' }).click();
     await page
       .getByText(/A stands for election in term 2 and votes for itself/)
       .first()
