@@ -1,4 +1,6 @@
 /** An open-loop load on Jupyter: requests start at a fixed rate, however slow the responses are, and none is retried. */
+import type { RequestInit } from 'undici';
+import type { Outside } from '../src/adapters/outside.ts';
 
 export interface LoadResult {
   readonly requests: number;
@@ -7,14 +9,18 @@ export interface LoadResult {
 }
 
 /** Of every 25 requests, one saves a new file, one reads the last acknowledged file back, and the others ask for the user. */
-export function steadyLoad(origin: string, token: string, perSecond: number): { stop(): Promise<LoadResult> } {
+export function steadyLoad(gateway: Outside, token: string, perSecond: number): { stop(): Promise<LoadResult> } {
   const requests: Promise<void>[] = [];
   const failures: string[] = [];
   let slowestMs = 0;
   let saved: string | undefined;
 
   async function ask(path: string, init: RequestInit = {}): Promise<{ readonly content?: string; readonly identity?: object }> {
-    const response = await fetch(`${origin}/api/${path}`, { ...init, headers: { authorization: `token ${token}` }, signal: AbortSignal.timeout(30_000) });
+    const response = await gateway.ask(`/api/${path}`, {
+      ...init,
+      headers: { authorization: `token ${token}` },
+      signal: AbortSignal.timeout(30_000),
+    });
     const body = await response.text();
     if (!response.ok) throw new Error(`${path}: ${response.status} ${body.slice(0, 100)}`);
     return JSON.parse(body) as object;

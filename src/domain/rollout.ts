@@ -85,7 +85,7 @@ export function launchSpec(configured: ContainerSpec, rollout: Rollout | undefin
 }
 
 /** An earlier release recorded no spec. Its containers are replaced by a rollout, and kept by a rollback. */
-export function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>): boolean {
+function isOutdated(rollout: Rollout, { spec }: Pick<Container, 'spec'>): boolean {
   if (isAdvancing(rollout)) return !isSameSpec(spec, rollout.to);
   return rollout.phase === 'rollingBack' && spec !== undefined && !isSameSpec(spec, rollout.from);
 }

@@ -144,7 +144,12 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
     await until('it is told', isTold, 20_000, 250);
     const said = (await asRoot(`cat ${attackedRig().logDir}/gateway/current`)).out;
     assert.match(said, /refused: no daemon of this cluster wrote/);
-    assert.doesNotMatch(said, /"open","epoch":1000000/);
+    const opened = said
+      .split('\n')
+      .filter((line) => line.includes('"event":"open"'))
+      .join();
+    assert.match(opened, /"epoch":\d/);
+    assert.doesNotMatch(opened, /"epoch":1000000/);
   });
 });
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { steadyLoad } from '../../../bench/steady-load.ts';
 import { runCell } from '../../../src/acceptance/jupyter-probe.ts';
+import { Outside } from '../../../src/adapters/outside.ts';
 import { ApiClient } from '../../../src/api/client.ts';
 import { readCluster, socketPath } from '../../../src/cli/cluster-files.ts';
 import type { ChangePlan } from '../../../src/domain/changes.ts';
@@ -19,7 +20,9 @@ const api = new ApiClient({ socket: socketPath(name) });
 const docker = (...args: string[]) => command('docker', ['-H', readCluster(name).rig.dockerHost, ...args]);
 const saved = () => readSavedSettings(rigPaths(name), null);
 const containerIds = async () => (await healthy()).containers.map(({ containerId }) => containerId ?? '');
-const inspect = async (format: string) => [...new Set((await docker('inspect', '--format', format, ...(await containerIds()))).trim().split('\n'))];
+const inspect = async (format: string) => [
+  ...new Set((await docker('inspect', '--format', format, ...(await containerIds()))).trim().split('\n')),
+];
 
 export function applyTests(): void {
   test('a dry run plans the followers first, and neither it nor a refused change alters anything', async () => {
@@ -28,7 +31,12 @@ export function applyTests(): void {
     assert.deepEqual([plan.to.memMib, plan.replace.map(({ isLeader }) => isLeader)], [1024, [false, false, true]]);
     const config = join(scratch, 'resize.yaml');
     writeFileSync(config, 'nodes: 5\nmem: 1G\n');
-    for (const args of [['--mem', '1'], ['--image', config], ['--config', config]]) assert.equal((await tryRegent('apply', ...args)).exitCode, 2);
+    for (const args of [
+      ['--mem', '1'],
+      ['--image', config],
+      ['--config', config],
+    ])
+      assert.equal((await tryRegent('apply', ...args)).exitCode, 2);
     assert.deepEqual([await containerIds(), saved()], before);
   });
 
@@ -57,21 +65,34 @@ export function applyTests(): void {
     const requirements = join(scratch, 'requirements.txt');
     writeFileSync(requirements, 'roman==4.2\n');
     const change = ['--mem', '1100', '--cpus', '0.75', '--requirements', requirements];
-    const child = spawn(process.execPath, [main, 'apply', '--name', name, '--quiet', ...change], { stdio: ['ignore', 'ignore', 'inherit'] });
+    const child = spawn(process.execPath, [main, 'apply', '--name', name, '--quiet', ...change], {
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
     t.after(() => child.kill('SIGKILL'));
     const { pid } = await api.until(({ rollout }) => rollout?.phase === 'rolling' || child.exitCode !== null, { timeoutMs: 600_000 });
     assert.equal(child.exitCode, null);
-    const load = steadyLoad(`http://${listen}`, token, 10);
-    t.after(() => load.stop());
+    const gateway = new Outside(listen, readCluster(name).settings['tls-cert']);
+    const load = steadyLoad(gateway, token, 10);
+    t.after(() => load.stop().finally(() => gateway.close()));
     child.kill('SIGKILL');
     process.kill(pid, 'SIGKILL');
     await until('the settings are saved', () => saved().settings['mem'] === '1100', 300_000, 250);
     assert.deepEqual((await load.stop()).failures, []);
 
-    assert.deepEqual(await inspect('{{.HostConfig.Memory}} {{.HostConfig.CpuShares}} {{.Config.Image}}'), [`${1100 * 2 ** 20} 768 ${readCluster(name).rig.image}`]);
+    assert.deepEqual(await inspect('{{.HostConfig.Memory}} {{.HostConfig.CpuShares}} {{.Config.Image}}'), [
+      `${1100 * 2 ** 20} 768 ${readCluster(name).rig.image}`,
+    ]);
     assert.equal(await regent('ssh', '--root', `${name}-1`, '--', 'etcdctl', 'get', '--print-value-only', 'rollout'), 'kept');
-    const { id } = (await (await fetch(`http://${listen}/api/kernels?token=${token}`, { method: 'POST' })).json()) as { id: string };
-    assert.match(await runCell(`ws://${listen}/api/kernels/${id}/channels?token=${token}`, 'import roman; print(roman.toRoman(42))'), /XLII/);
+    const { id } = (await (await gateway.ask(`/api/kernels?token=${token}`, { method: 'POST' })).json()) as { id: string };
+    assert.match(
+      await runCell(
+        `${gateway.socketUrl}/api/kernels/${id}/channels?token=${token}`,
+        'import roman; print(roman.toRoman(42))',
+        false,
+        gateway.socketOptions,
+      ),
+      /XLII/,
+    );
     assert.equal((JSON.parse(await regent('apply', '--json', ...change)) as ChangePlan).rolloutId, null);
   });
 }
