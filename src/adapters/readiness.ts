@@ -11,23 +11,28 @@ import {
   unreadyReasons,
   type Readiness,
 } from '../domain/readiness.ts';
+import type { Settings } from '../domain/settings.ts';
 
 const timeoutMs = readinessTimeoutMs + 2_000;
 
+type Gateway = Pick<Settings, 'listen'> & Partial<Pick<Settings, 'tlsCert' | 'hostNames'>>;
+
 /** Never rejects. */
-export async function probeGateway({
-  listen,
-  tlsCert,
-}: {
-  readonly listen: string;
-  readonly tlsCert?: string | undefined;
-}): Promise<Readiness> {
+export async function probeGateway({ listen, tlsCert, hostNames: [hostName] = [] }: Gateway): Promise<Readiness> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  const readiness = await probe(listen, tlsCert !== undefined, signal);
+  // A wildcard address does not say which host runs the gateway.
+  const mayBeRemote = readiness.reason === 'gateway_unreachable' && listen.startsWith('0.0.0.0:') && hostName !== undefined;
+  return mayBeRemote ? probe(listen.replace('0.0.0.0', hostName), tlsCert !== undefined, signal) : readiness;
+}
+
+async function probe(address: string, isSecure: boolean, signal: AbortSignal): Promise<Readiness> {
   // No secret is sent, and the certificate file may differ from the certificate in use. The gateway reports its expiry itself.
-  const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
-  const [get, scheme] = tlsCert === undefined ? [getPlain, 'http'] : [getSecure, 'https'];
+  const options = { agent: false, rejectUnauthorized: false, signal };
+  const [get, scheme] = isSecure ? [getSecure, 'https'] : [getPlain, 'http'];
   const ask = async (path: string): Promise<{ readonly status: number | undefined; readonly body: string }> => {
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      get(`${scheme}://${listen}${path}`, options, resolve).on('error', reject),
+      get(`${scheme}://${address}${path}`, options, resolve).on('error', reject),
     );
     return { status: response.statusCode, body: await text(response) };
   };

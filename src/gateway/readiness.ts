@@ -9,7 +9,7 @@ import { sharedResult } from '../serving/shared-result.ts';
 
 const maxAgeMs = 1_000;
 
-/** Jupyter gets at most one probe per second, and none while nobody asks. */
+/** Jupyter gets at most one probe per second, and only on request. */
 export function createReadinessProbe(route: () => Exposure, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
   let current: { readonly epoch: number; readonly probe: () => Promise<number | null> } | undefined;
   return async () => {

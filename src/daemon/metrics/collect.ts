@@ -32,6 +32,8 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
       return null;
     });
 
+  // A slow infra etcd must not resolve the quorum alert.
+  let lastNodes: readonly StoredNode[] | null = null;
   return async () => {
     const isActive = daemon.store.isInCharge();
     const [nodes, backlogs] = await Promise.all([
@@ -63,7 +65,8 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
       [{ collector: 'storage' }, backlogs.every(({ entries }) => entries !== null)],
     ]);
     if (isActive) addCluster(scrape, daemon);
-    if (nodes !== null) await addEtcd(scrape, clients, nodes);
+    lastNodes = nodes ?? lastNodes;
+    if (isActive && lastNodes !== null) await addEtcd(scrape, clients, lastNodes);
     return scrape.text();
   };
 }

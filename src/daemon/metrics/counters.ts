@@ -1,4 +1,5 @@
 /** The only metrics that cannot be computed at scrape time. */
+import type { EventCode } from '../../domain/events/catalog.ts';
 import type { DaemonContext } from '../context.ts';
 
 export class Counters {
@@ -9,6 +10,11 @@ export class Counters {
   #routed: string | null = null;
   #wasTransferring = false;
   #isMovePlanned = false;
+
+  observeEvent(code: EventCode): void {
+    this.events.set(code, (this.events.get(code) ?? 0) + 1);
+    if (code === 'leader.transfer_failed') this.#isMovePlanned = false;
+  }
 
   /** @param isTransferring whether maintenance is transferring the leadership, which can end before or after the route has moved */
   observeRoute(routed: string | null, isTransferring: boolean): void {
@@ -24,7 +30,7 @@ export class Counters {
 
 export function startCounters(daemon: DaemonContext): Counters {
   const counters = new Counters();
-  daemon.onEvent(({ code }) => counters.events.set(code, (counters.events.get(code) ?? 0) + 1));
+  daemon.onEvent(({ code }) => counters.observeEvent(code));
   daemon.actor.subscribe({
     next: (snapshot) => {
       const routed = snapshot.context.exposed.container;

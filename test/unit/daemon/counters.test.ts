@@ -15,3 +15,11 @@ test('only an unplanned move to another container is a failover', () => {
   assert.deepEqual(count('a a! a - b'), [0, 1]);
   assert.deepEqual(count('a a! -! b! b! b - c'), [1, 1]);
 });
+
+test('a move after a failed transfer is a failover', () => {
+  const counters = new Counters();
+  counters.observeRoute('a', true);
+  counters.observeEvent('leader.transfer_failed');
+  counters.observeRoute('b', false);
+  assert.equal(counters.failovers, 1);
+});
