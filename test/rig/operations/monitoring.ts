@@ -122,7 +122,7 @@ export function monitoringTests(): void {
       process.kill(pid, 'SIGKILL');
       await regent('ssh', `${name}-0`, 'mkdir /shared/heal && for k in $(seq 20); do echo $k > /shared/heal/$k; done');
       await checkReports(null);
-      await prometheus.until('count(regent_storage_heal_pending_entries >= 20) == 2');
+      await prometheus.until('count(max by (brick) (regent_storage_heal_pending_entries) >= 20) == 2');
     } finally {
       await startService(servicesFolder(rig), 'bricks-agent3');
     }
