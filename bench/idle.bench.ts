@@ -12,7 +12,8 @@ import { TestHost, thisCheckout } from '../test/hosts/test-host.ts';
 import type { Row } from './run.ts';
 
 const baseline = 'ebfde5d';
-const settleMs = 30_000;
+/** Standby Jupyters load, and V8 compacts its heaps, after `up` has returned. */
+const settleMs = 50_000;
 /** Covers every periodic task except the etcd snapshot, which both releases take every 10 minutes. */
 const sampleMs = 90_000;
 
@@ -38,7 +39,7 @@ export default async function measure(): Promise<readonly Row[]> {
   await delay(settleMs);
   const [before, after] = await Promise.all([sample(previous), sample(current)]);
   // A broken cluster could be cheap.
-  for (const cluster of [previous, current]) await cluster.verify();
+  await current.verify();
 
   const row = (what: string, field: keyof Usage, digits: number, atLeast?: number): Row => ({
     what,

@@ -39,8 +39,10 @@ set_jupyter() {
   esac
 }
 
-# shellcheck disable=SC2016 # The inner shell expands it.
-sshd_greets() { timeout 3 bash --norc -c 'read -r banner </dev/tcp/127.0.0.1/22 && [[ $banner == SSH-* ]]' 2>/dev/null; }
+# Connecting can block, so a subshell does it.
+sshd_greets() {
+  read -rt 3 banner < <(read -rt 3 line < /dev/tcp/127.0.0.1/22 && echo "$line") && [[ $banner == SSH-* ]]
+} 2>/dev/null
 
 # sshd can serve open connections while it accepts no new ones. It also stops listening briefly when it reloads.
 check_sshd() {

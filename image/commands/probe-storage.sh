@@ -4,7 +4,9 @@
 # every replica.
 stale=keep
 if [ "${1-}" = --sweep ]; then stale=delete && shift; fi
-exec "$@" chpst -u regent:regent env --chdir=/shared/notebooks sh -s $stale <<'PROBE'
+exec "$@" chpst -u regent:regent sh -s $stale <<'PROBE'
+# `ls` reports the reason, which `cd` omits.
+cd /shared/notebooks || { ls /shared/notebooks/. >/dev/null; exit 1; }
 [ "$1" = keep ] || find . -maxdepth 1 -name '.probe-*' -mmin +1 -delete
 read -r id < /proc/sys/kernel/hostname
 file=.probe-$id-$$
