@@ -97,7 +97,7 @@ mesos-roles: ["*"]
 # (a folder with calico, calico-ipam and calico-felix)
 #calico-bin: DIR
 
-# etcd's heartbeat interval, in milliseconds; auto: a tenth of the election timeout
+# etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100
 # (auto, or 5 to 5000 ms, such as 500 or 2s)
 heartbeat-ms: auto
 

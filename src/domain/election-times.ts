@@ -17,6 +17,8 @@ const shortestMs = 500;
 /** etcd's own standard, made for machines of which nothing is known. */
 const longestMs = 1_000;
 const unmeasuredMs = longestMs;
+/** Heartbeats are the largest cost of an idle cluster. Six ticks of 90 ms detect a frozen leader as soon, on average, as ten of 50 ms. */
+const shortestAutoHeartbeatMs = 90;
 
 /**
  * Decides etcd's election times; a fixed setting wins. Else they follow from `stallMs`, for how long a process is held up at a time.
@@ -34,6 +36,11 @@ export function electionTimes({
   stallMs,
 }: Pick<Settings, 'heartbeatMs' | 'electionMs' | 'stallMs'>): ElectionTimes {
   const timeout = electionMs === 'auto' ? timeoutFor(stallMs) : { ms: electionMs, because: 'election-ms is set' };
+  if (heartbeatMs === 'auto' && electionMs === 'auto' && timeout.ms < shortestAutoHeartbeatMs * heartbeatsInTimeout) {
+    // etcd counts the timeout in whole heartbeats.
+    const ticks = Math.round(timeout.ms / shortestAutoHeartbeatMs);
+    return { heartbeatMs: shortestAutoHeartbeatMs, electionMs: ticks * shortestAutoHeartbeatMs, because: timeout.because };
+  }
   if (heartbeatMs === 'auto')
     return { heartbeatMs: Math.floor(timeout.ms / heartbeatsInTimeout) || 1, electionMs: timeout.ms, because: timeout.because };
   const leastMs = heartbeatMs * heartbeatsInTimeout;

@@ -15,9 +15,10 @@ describe("etcd's election times", () => {
   test('follow from the stalls that were measured, within bounds, and say so', () => {
     const cases: readonly (readonly [stallMs: number | undefined, heartbeatMs: number, electionMs: number, because: RegExp])[] = [
       [undefined, 100, 1_000, /stall-ms is not known/],
-      [0, 50, 500, /0 ms; raised to the minimum/],
-      [83, 50, 500, /83 ms; raised/],
-      [84, 50, 504, /84 ms$/],
+      [0, 90, 540, /0 ms; raised to the minimum/],
+      [83, 90, 540, /83 ms; raised/],
+      [84, 90, 540, /84 ms$/],
+      [120, 90, 720, /120 ms$/],
       [166, 99, 996, /166 ms$/],
       [167, 100, 1_000, /capped at the maximum/],
     ];

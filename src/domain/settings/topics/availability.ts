@@ -5,7 +5,7 @@ import { mebibytes, milliseconds, oneOf, orWord, wholeNumber } from '../values.t
 
 export const availabilitySettings = topic('Availability and etcd:', [
   setting('heartbeatMs', orWord('auto', milliseconds(5, 5_000)), {
-    help: "etcd's heartbeat interval, in milliseconds; auto: a tenth of the election timeout",
+    help: "etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100",
     fallback: 'auto',
     commands: ['up', 'run'],
   }),
