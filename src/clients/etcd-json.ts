@@ -96,6 +96,8 @@ export interface EtcdJsonClient {
   ): { stop(): void };
 }
 
+/** Even an up-to-date watch stream is replaced after this many checks, because a firewall may silently drop an idle connection. */
+const checksPerStream = 48;
 /** What the gateway makes of gRPC's UNAVAILABLE. */
 const unavailable = 503;
 /** What etcd says where it has forgotten a token, its users have changed since, or authentication was switched on. */
@@ -300,8 +302,10 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
           if (preferred === asked) nextEndpoint();
           onEnd(why);
         };
+        let checks = 0;
         const checkLater = (): void => {
-          const proceed = (isCurrent: boolean): void => (isOver ? undefined : isCurrent ? checkLater() : open());
+          checks += 1;
+          const proceed = (isCurrent: boolean): void => (isOver ? undefined : isCurrent && checks < checksPerStream ? checkLater() : open());
           const check = (): void => void isUnchanged(endpoints[asked] ?? '').then(proceed, (error: Error) => fail(error.message));
           nextCheck = setTimeout(check, checkWatchMs).unref();
         };

@@ -38,7 +38,7 @@ export function electionTimes({
   const timeout = electionMs === 'auto' ? timeoutFor(stallMs) : { ms: electionMs, because: 'election-ms is set' };
   if (heartbeatMs === 'auto' && electionMs === 'auto' && timeout.ms < shortestAutoHeartbeatMs * heartbeatsInTimeout) {
     // etcd counts the timeout in whole heartbeats.
-    const ticks = Math.round(timeout.ms / shortestAutoHeartbeatMs);
+    const ticks = Math.ceil(timeout.ms / shortestAutoHeartbeatMs);
     return { heartbeatMs: shortestAutoHeartbeatMs, electionMs: ticks * shortestAutoHeartbeatMs, because: timeout.because };
   }
   if (heartbeatMs === 'auto')

@@ -102,7 +102,7 @@ describe('a watch at a member of a real etcd', { skip: lacksEtcd }, () => {
       const opened = streams.length;
       await direct.put('/unrelated', 'value');
       await afterChecks();
-      assert.equal(streams.length, opened);
+      assert.ok(streams.length <= opened + 1, 'only age replaces an up-to-date stream');
       streams.at(-1)?.unpipe();
       await change();
     }
