@@ -88,6 +88,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     });
     for (const [key] of before) await replay.etcd.put(key, 'garbage');
     await until('what was spoilt is put right', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
+    await until('the repair is reported', () => told.length > 0);
     assert.ok(told.every(({ code, fields }) => code === 'calico.key_restored' && fields.damage === 'corrupted'));
     for (const [key] of before) await replay.etcd.delete(key);
     await until('all of it is put back', async () => JSON.stringify(await inUse()) === JSON.stringify(before));

@@ -68,7 +68,7 @@ async function checkCalico(etcd: EtcdServers): Promise<Result> {
       ? ok(`IP pools: ${keys.length}`)
       : warning('the infra etcd has no Calico IP pool', "Create one with calicoctl, or set infra-etcd to Calico's datastore.");
   } catch (cause) {
-    return error(wordsOf(cause), "Grant the daemon's etcd user access to /calico/.");
+    return error(wordsOf(cause), "Check that the infra etcd responds, and that the daemon's etcd user may read /calico/.");
   }
 }
 

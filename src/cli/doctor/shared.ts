@@ -29,7 +29,7 @@ export function sharedChecks(settings: Settings): Checks {
 
 /** Binds each configured address for a moment. `levelOf` rates one that is not available. */
 export function addressChecks(settings: Settings, levelOf: (flag: string) => typeof error): Checks {
-  const specs = settingSpecs.filter(({ flag }) => flag === 'inspect' || flag.endsWith('listen'));
+  const specs = settingSpecs.filter(({ flag }) => flag === 'inspect' || flag === 'metrics' || flag.endsWith('listen'));
   return Object.fromEntries(
     specs.map(({ key, flag }) => [
       flag,
