@@ -7,7 +7,7 @@ export const installationRoot: string = dirname(import.meta.dirname);
 export const { version } = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
 
 /** The launcher writes this marker when it copies an npm package. A checkout has none. */
-export const isInstalled: boolean = existsSync(join(import.meta.dirname, '.installed'));
+const isInstalled: boolean = existsSync(join(import.meta.dirname, '.installed'));
 
 /** What the user types to run Regent. */
 export const commandName: string = isInstalled ? 'regent' : './regent';

@@ -2,16 +2,8 @@
 import { fromSpec, toSpec, type AppliedSettings, type Change, type ChangePlan } from './changes.ts';
 import { RegentError, UsageError } from './errors.ts';
 import { etcdLimits } from './etcd-limits.ts';
-import {
-  describeSpec,
-  isActive,
-  isAdvancing,
-  isSameSpec,
-  nextRollout,
-  replacementOrder,
-  type Rollout,
-  type RolloutView,
-} from './rollout.ts';
+import { describeSpec, isSameSpec } from './container-spec.ts';
+import { isActive, isAdvancing, nextRollout, replacementOrder, type Rollout, type RolloutView } from './rollout.ts';
 
 export interface RunningCluster {
   readonly applied: AppliedSettings;

@@ -1,5 +1,6 @@
 /** What `regent apply` changes on a running cluster, in the units of the settings. */
-import type { ContainerSpec, Rollout } from './rollout.ts';
+import type { ContainerSpec } from './container-spec.ts';
+import type { Rollout } from './rollout.ts';
 
 export interface ContainerSettings {
   readonly image: string;

@@ -4,7 +4,7 @@
  */
 import type { SparedMember, WantedMember } from './membership.ts';
 import type { ReachableNode } from './observations.ts';
-import type { ContainerSpec } from './rollout.ts';
+import type { ContainerSpec } from './container-spec.ts';
 
 /** A container as its statechart reports it to the cluster's. */
 export interface ContainerReport {

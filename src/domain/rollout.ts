@@ -1,11 +1,6 @@
 /** A rolling change of the containers: what is stored about it, and what to do next. */
 import type { ContainerReport } from './container-reports.ts';
-import type { Need } from './placement.ts';
-
-/** The properties of a container that change only by replacing it. */
-export interface ContainerSpec extends Need {
-  readonly image: string;
-}
+import { isSameSpec, type ContainerSpec } from './container-spec.ts';
 
 /** In `canary`, at most one container is launched with the new spec. `complete` and `rolledBack` are final. */
 export const rolloutPhases = ['canary', 'rolling', 'complete', 'rollingBack', 'rolledBack'] as const;
@@ -41,14 +36,6 @@ export type RolloutStep =
   /** `blocked` may clear by itself, and is a failure if it lasts. */
   | { readonly kind: 'fail' | 'blocked'; readonly reason: string }
   | { readonly kind: 'check' | 'replaceFollower' | 'replaceLeader'; readonly taskId: string };
-
-export function isSameSpec(a: ContainerSpec | undefined, b: ContainerSpec): boolean {
-  return a?.image === b.image && a.cpusMillis === b.cpusMillis && a.memMillis === b.memMillis;
-}
-
-export function describeSpec({ image, cpusMillis, memMillis }: ContainerSpec): string {
-  return `${image}, ${cpusMillis / 1000} CPUs, ${memMillis / 1000} MiB`;
-}
 
 export function isAdvancing(rollout: Pick<Rollout, 'phase'> | undefined): boolean {
   return rollout?.phase === 'canary' || rollout?.phase === 'rolling';

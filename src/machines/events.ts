@@ -5,7 +5,8 @@ import type { InverseOffer, PlacementOffer } from '../domain/placement.ts';
 import type { Leader } from '../domain/leadership.ts';
 import type { ListedMember, SparedMember, WantedMember } from '../domain/membership.ts';
 import type { SnapshotOrder } from '../domain/orders.ts';
-import type { ContainerSpec, Rollout, RolloutView } from '../domain/rollout.ts';
+import type { ContainerSpec } from '../domain/container-spec.ts';
+import type { Rollout, RolloutView } from '../domain/rollout.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 
 /** An event for the root to emit. Statecharts send a whole `Reported`; the inspector's control may send text alone. */

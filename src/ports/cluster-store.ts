@@ -1,7 +1,8 @@
 import type { Exposure, GatewayReport } from '../domain/exposure.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { Orders } from '../domain/orders.ts';
-import type { ContainerSpec, Rollout } from '../domain/rollout.ts';
+import type { ContainerSpec } from '../domain/container-spec.ts';
+import type { Rollout } from '../domain/rollout.ts';
 
 /**
  * A launch that was decided, written down before Mesos hears of it. A daemon that starts later asks Mesos what became of the task.

@@ -3,7 +3,7 @@ import { createActor, type Actor, type EventFromLogic, type InspectionEvent } fr
 import { composeCluster } from '../composition.ts';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
-import type { ContainerSpec } from '../domain/rollout.ts';
+import type { ContainerSpec } from '../domain/container-spec.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';

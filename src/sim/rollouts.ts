@@ -1,6 +1,7 @@
 /** Starts simulated rollouts, and checks them against what really runs. */
 import type { AnyMachineSnapshot } from 'xstate';
-import { describeSpec, isActive, isSameSpec, settledSpec, type ContainerSpec } from '../domain/rollout.ts';
+import { describeSpec, isSameSpec, type ContainerSpec } from '../domain/container-spec.ts';
+import { isActive, settledSpec } from '../domain/rollout.ts';
 import { initialSpec } from './daemons.ts';
 import { defectOf } from './images.ts';
 import type { SimWorld } from './world.ts';

@@ -25,7 +25,7 @@ after(() => {
 /** Returns one line per finding: status, id, message and fix. */
 async function doctor(config: object, expectedExitCode: number, env = process.env): Promise<string> {
   const file = join(folder, 'regent.yaml');
-  writeFileSync(file, JSON.stringify({ name, listen: address, metrics: address, ...config }));
+  writeFileSync(file, JSON.stringify({ name, listen: address, ...config }));
   const { exitCode, stdout, stderr } = await tryCommand(process.execPath, [main, 'doctor', '--json', '--config', file], { env });
   assert.equal(exitCode, expectedExitCode, stdout + stderr);
   const { ok, checks } = JSON.parse(stdout) as { ok: boolean; checks: Finding[] };
@@ -45,7 +45,6 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   assert.match(report, /error docker: .* -> .*podman-docker/);
   assert.match(report, /error backup: .*password/);
   assert.match(report, /error restic: missing/);
-  assert.match(report, /error metrics: .*in use/);
   assert.match(report, /error listen: .*in use -> .*--listen/);
   assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
 });

@@ -1,7 +1,8 @@
 /** The model of the rollout statechart. The cluster may report any of its views at any time. */
 import assert from 'node:assert/strict';
 import type { Step } from '#model-tests';
-import type { ContainerSpec, Rollout, RolloutView } from '../../src/domain/rollout.ts';
+import type { ContainerSpec } from '../../src/domain/container-spec.ts';
+import type { Rollout, RolloutView } from '../../src/domain/rollout.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { rolloutMachine } from '../../src/machines/rollout.machine.ts';
 import type { RolloutContext } from '../../src/machines/rollout/setup.ts';

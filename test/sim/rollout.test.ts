@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drain, noOrders } from '../../src/domain/orders.ts';
-import type { ContainerSpec } from '../../src/domain/rollout.ts';
+import type { ContainerSpec } from '../../src/domain/container-spec.ts';
 import { brokenImage } from '../../src/sim/images.ts';
 import { startRollout } from '../../src/sim/rollouts.ts';
 import { SimWorld } from '../../src/sim/world.ts';

@@ -3,7 +3,7 @@ import type { ContainerReport } from '../../domain/container-reports.ts';
 import type { RemovalCause } from '../../domain/events/container.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
-import type { ContainerSpec } from '../../domain/rollout.ts';
+import type { ContainerSpec } from '../../domain/container-spec.ts';
 import { taskIdOf } from '../../domain/task-id.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { limits } from '../limits.ts';

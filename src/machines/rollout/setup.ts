@@ -2,16 +2,8 @@
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
-import {
-  describeSpec,
-  isActive,
-  isAdvancing,
-  nextRollout,
-  nextStep,
-  type Rollout,
-  type RolloutStep,
-  type RolloutView,
-} from '../../domain/rollout.ts';
+import { describeSpec } from '../../domain/container-spec.ts';
+import { isActive, isAdvancing, nextRollout, nextStep, type Rollout, type RolloutStep, type RolloutView } from '../../domain/rollout.ts';
 import type { ClusterToRollout, RolloutToCluster } from '../events.ts';
 import { limits } from '../limits.ts';
 import { promiseSlot } from '../slots.ts';
