@@ -68,9 +68,13 @@ test('nothing is shown as true that is not known any more: without a daemon, wit
   try {
     await visitor.ready();
     await wholeAgain.waitFor();
-    await page.getByRole('button', { name: 'Kill daemon', exact: true }).click();
+    // At this speed the outage lasts under a second, which a busy browser can miss.
+    demo.world.speed = 0;
+    assert.notEqual(demo.world.strike('kill-daemon'), null);
+    await demo.world.pass(1_000);
     await page.getByText('No daemon is active').waitFor();
     assert.equal(await page.locator('[data-container]').count(), 3, 'the containers run on');
+    demo.world.speed = 10;
     await wholeAgain.waitFor();
     assert.ok((await page.locator('.lane').last().locator('.block').count()) > 1, 'what was before the restart is still seen');
     visitor.assertClean();
