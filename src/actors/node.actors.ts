@@ -28,31 +28,33 @@ export function defineProvisionActor(shell: NodeShell) {
 
 export function defineStartEtcdActor(
   shell: NodeShell,
-  task: Pick<TaskTemplate, 'clusterName' | 'memMillis'>,
+  task: Pick<TaskTemplate, 'clusterName' | 'memMillis' | 'cpusMillis'>,
   tuning: EtcdTuning,
   origin: EtcdOrigin,
 ) {
-  return effect<void, { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number }>(
-    async ({ node, initialCluster, initialClusterState, memMillis = task.memMillis }, signal) => {
-      const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
-      const seed = await shell.startEtcd(
-        node,
-        {
-          name: node.taskId,
-          initialCluster,
-          initialClusterState,
-          // The same addresses and the same token would make the same member ids again (etcd: a hash of both); task ids come once.
-          clusterToken: `${task.clusterName}-of-${members.join('-')}`,
-          heartbeatMs: tuning.heartbeatMs,
-          electionMs: tuning.electionMs,
-          fsync: tuning.etcdFsync === 'always',
-          limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
-        },
-        signal,
-      );
-      if (seed !== null) origin.note(node.taskId, members, seed);
-    },
-  );
+  return effect<
+    void,
+    { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number; cpusMillis?: number }
+  >(async ({ node, initialCluster, initialClusterState, memMillis = task.memMillis, cpusMillis = task.cpusMillis }, signal) => {
+    const members = initialCluster.split(',').map((member) => member.replace(/=.*$/s, ''));
+    const seed = await shell.startEtcd(
+      node,
+      {
+        name: node.taskId,
+        initialCluster,
+        initialClusterState,
+        // The same addresses and the same token would make the same member ids again (etcd: a hash of both); task ids come once.
+        clusterToken: `${task.clusterName}-of-${members.join('-')}`,
+        heartbeatMs: tuning.heartbeatMs,
+        electionMs: tuning.electionMs,
+        fsync: tuning.etcdFsync === 'always',
+        limits: etcdLimits(memMillis / 1000, tuning.etcdQuota),
+        cpus: Math.ceil(cpusMillis / 1000),
+      },
+      signal,
+    );
+    if (seed !== null) origin.note(node.taskId, members, seed);
+  });
 }
 
 /** Covers every provisioned container in the store. One that fails does not hold up the others. */

@@ -71,8 +71,8 @@ export interface EtcdJsonClient {
   /** Does the operations if all comparisons hold. Returns the revision at which they were done, or `null`. */
   transaction(compares: readonly Compare[], operations: readonly Operation[]): Promise<string | null>;
   grantLease(ttlSeconds: number): Promise<string>;
-  /** Seconds left after the renewal; 0 where the lease is gone. */
-  keepAlive(lease: string): Promise<number>;
+  /** Seconds left after the renewal; 0 if the lease is gone. `revision` is the store's, as the member knows it. */
+  keepAlive(lease: string): Promise<{ readonly ttlSeconds: number; readonly revision: string | undefined }>;
   revokeLease(lease: string): Promise<void>;
   /**
    * Users and what they may do (etcd documentation, "API reference: etcdserver.Auth").
@@ -257,12 +257,12 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
     },
     async keepAlive(lease) {
       const { result, error } = (await call('/v3/lease/keepalive', { ID: lease })) as {
-        result?: { TTL?: string };
+        result?: { TTL?: string; header?: { revision?: string } };
         error?: { message?: string };
       };
       // Without a result nothing is said about the lease: it may live.
       if (result === undefined) throw new EtcdError(`etcd did not renew the lease: ${error?.message ?? 'no reason given'}`);
-      return Number(result.TTL ?? 0);
+      return { ttlSeconds: Number(result.TTL ?? 0), revision: result.header?.revision };
     },
     async revokeLease(lease) {
       await call('/v3/lease/revoke', { ID: lease });

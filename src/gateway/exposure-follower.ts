@@ -98,7 +98,7 @@ export class ExposureFollower {
       case 'grant':
         return this.#ask(this.#etcd.grantLease(command.ttlSeconds), (lease) => ({ type: 'lease.granted', lease }));
       case 'keepAlive':
-        return this.#ask(this.#etcd.keepAlive(command.lease), (ttlSeconds) => ({ type: 'lease.kept', ttlSeconds }));
+        return this.#ask(this.#etcd.keepAlive(command.lease), ({ ttlSeconds }) => ({ type: 'lease.kept', ttlSeconds }));
       case 'read':
         return this.#ask(this.#read(), (found) => ({ type: 'key.read', ...found }));
       case 'put': {

@@ -285,7 +285,7 @@ export const containerMachine = container.createMachine({
                   node: nodeOf(context),
                   initialCluster: context.initialCluster ?? '',
                   initialClusterState: context.initialClusterState,
-                  ...(context.spec && { memMillis: context.spec.memMillis }),
+                  ...(context.spec && { memMillis: context.spec.memMillis, cpusMillis: context.spec.cpusMillis }),
                 }),
                 onDone: {
                   target: 'catchingUp',

@@ -35,6 +35,8 @@ export interface EtcdStart {
    */
   readonly fsync: boolean;
   readonly limits: EtcdLimits;
+  /** CPUs that etcd may use at once. Default: all of the host's. */
+  readonly cpus?: number;
 }
 
 /** Something that a container's supervisor reported, or the end of the connection it came over. */

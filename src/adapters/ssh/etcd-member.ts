@@ -94,6 +94,8 @@ function etcdEnvironment(node: Node, start: EtcdStart): string {
     ETCD_QUOTA_BACKEND_BYTES: (start.limits.quotaMib + quotaHeadroomMib) * mib,
     ETCD_SNAPSHOT_COUNT: start.limits.raftEntries,
     ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES: start.limits.raftEntries,
+    // Spare scheduler threads wake up for every heartbeat.
+    ...(start.cpus !== undefined && { GOMAXPROCS: start.cpus }),
     GOMEMLIMIT: `${start.limits.heapMib}MiB`,
     // The passwords are random, so a slow hash would only delay logins.
     ETCD_BCRYPT_COST: 4,

@@ -26,7 +26,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
   return {
     ...route,
     ...createSecretStore(connection, writes),
-    takeCharge: (callbacks) => lock.acquire(callbacks, () => void restore().catch(() => undefined)),
+    takeCharge: (callbacks) => lock.acquire(callbacks, restore),
     isInCharge: lock.isHeld,
     close: lock.release,
     gatewaysFollowed: (epoch, signal) => awaitGateways(connection, epoch, signal),

@@ -28,7 +28,8 @@ export interface DaemonLock {
   onRestored: (keys: readonly string[]) => void;
   /** @throws {RegentError} `REGENT_DEPOSED` unless this daemon is active */
   readonly require: () => Charge;
-  readonly acquire: (options: Parameters<ClusterStore['takeCharge']>[0], onRenewed: () => void) => Promise<void>;
+  /** `audit` runs after each renewal, unless the store is unchanged since it last succeeded. */
+  readonly acquire: (options: Parameters<ClusterStore['takeCharge']>[0], audit: () => Promise<void>) => Promise<void>;
   readonly isHeld: () => boolean;
   readonly release: () => Promise<void>;
 }
@@ -86,7 +87,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
     }
   }
 
-  function keepAlive(onDeposed: (why: string) => void, onRenewed: () => void): void {
+  function keepAlive(onDeposed: (why: string) => void, audit: () => Promise<void>): void {
     const everyMs = (leaseTtlSeconds * 1000) / 3;
     const lose = (why: string): void => {
       if (lock.charge === null) return;
@@ -104,11 +105,12 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
         Math.max(0, aliveUntilMs - performance.now()),
       );
     };
+    let auditedRevision: string | undefined;
     const renew = async (): Promise<void> => {
       const lease = lock.charge?.lease;
       if (lease === undefined) return;
       const askedMs = performance.now();
-      const ttl = await heart.keepAlive(lease).catch(() => null);
+      const { ttlSeconds: ttl, revision } = await heart.keepAlive(lease).catch(() => ({ ttlSeconds: null, revision: undefined }));
       if (lock.charge?.lease !== lease) return;
       if (ttl === 0) {
         lose('the lease ran out');
@@ -117,7 +119,11 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
       if (ttl !== null) {
         aliveUntilMs = askedMs + ttl * 1000;
         armLapse();
-        onRenewed();
+        if (revision === undefined || revision !== auditedRevision)
+          audit().then(
+            () => (auditedRevision = revision),
+            () => undefined,
+          );
       }
       renewal = setTimeout(() => void renew(), ttl === null ? everyMs / 8 : everyMs);
     };
@@ -135,7 +141,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
       return lock.charge;
     },
 
-    async acquire({ signal, onDeposed, onRestored = () => undefined }, onRenewed) {
+    async acquire({ signal, onDeposed, onRestored = () => undefined }, audit) {
       lock.onRestored = onRestored;
       while (!(await tryToTakeCharge().catch(unreachable))) {
         await succession(signal).catch(unreachable);
@@ -144,7 +150,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
       }
       // What was read before another daemon was in charge may have changed since.
       mirror.noteRead([]);
-      keepAlive(onDeposed, onRenewed);
+      keepAlive(onDeposed, audit);
     },
 
     // Two clocks may differ, and a message may be under way: in the last tenth of the lease no daemon acts.

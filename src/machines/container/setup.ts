@@ -30,7 +30,7 @@ export const container = setup({
     provision: promiseSlot<Provisioned, { node: ReachableNode } & ProvisionOptions>('provision'),
     startEtcd: promiseSlot<
       void,
-      { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number }
+      { node: ReachableNode; initialCluster: string; initialClusterState: 'new' | 'existing'; memMillis?: number; cpusMillis?: number }
     >('startEtcd'),
     nodeWatch: nodeWatchMachine,
     cleanUp: promiseSlot<void, { taskId: string; node: ReachableNode | null; containerId: string | null }>('cleanUp'),

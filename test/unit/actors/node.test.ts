@@ -89,7 +89,7 @@ for (const [etcdFsync, fsync] of [
     await ask(
       defineStartEtcdActor(
         port,
-        { clusterName: 'token', memMillis: 512_000 },
+        { clusterName: 'token', memMillis: 512_000, cpusMillis: 500 },
         { heartbeatMs: 50, electionMs: 500, etcdFsync },
         new EtcdOrigin(),
       ),
@@ -112,6 +112,7 @@ for (const [etcdFsync, fsync] of [
           electionMs: 500,
           fsync,
           limits: etcdLimits(512),
+          cpus: 1,
         },
       ],
     ]);
