@@ -79,7 +79,7 @@ export class SimDaemons {
         authorizedKey: 'ssh-ed25519 AAAA',
         storagePath: undefined,
       },
-      tuning: { heartbeatMs: 50, electionMs: 500, etcdFsync: 'auto' },
+      tuning: { heartbeatMs: 90, electionMs: 540, etcdFsync: 'auto' },
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
     });
     const actor: ClusterActor = createActor(machine, {
