@@ -305,7 +305,8 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
         let checks = 0;
         const checkLater = (): void => {
           checks += 1;
-          const proceed = (isCurrent: boolean): void => (isOver ? undefined : isCurrent && checks < checksPerStream ? checkLater() : open());
+          const proceed = (isCurrent: boolean): void =>
+            isOver ? undefined : isCurrent && checks < checksPerStream ? checkLater() : open();
           const check = (): void => void isUnchanged(endpoints[asked] ?? '').then(proceed, (error: Error) => fail(error.message));
           nextCheck = setTimeout(check, checkWatchMs).unref();
         };

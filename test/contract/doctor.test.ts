@@ -49,6 +49,10 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
 });
 
+test('a taken metrics port is reported', async () => {
+  assert.match(await doctor({ listen: '127.0.0.1:1', metrics: address }, 1), /error metrics: .*in use/);
+});
+
 test('all problems of a run deployment are reported at once', async () => {
   const [keyFile = '', cert = '', key = ''] = ['open.key', 'cert.pem', 'key.pem'].map((file) => join(folder, file));
   writeFileSync(keyFile, Buffer.alloc(32), { mode: 0o644 });

@@ -74,9 +74,9 @@ test('machines of hundreds of states are drawn within seconds, and a long row of
 test('charts stay as legible as they are: few arrows cross, none is longer than it must be, and each opens in letters that can be read', async () => {
   const all = charts.map((chart) => legibilityOf(chart));
   const sum = (of: keyof Legibility): number => all.reduce((total, one) => total + one[of], 0);
-  assert.ok(sum('crossings') <= 60, `${sum('crossings')} crossings`);
+  assert.ok(sum('crossings') <= 6 * charts.length, `${sum('crossings')} crossings`);
   assert.ok(sum('overlaps') <= 5, `${sum('overlaps')} overlaps`);
-  assert.ok(sum('length') <= 200_000, `arrows of ${sum('length')} in all`);
+  assert.ok(sum('length') <= 20_000 * charts.length, `arrows of ${sum('length')} in all`);
   const engine = layoutEngine();
   for (const machine of machines) {
     const definition = definitionOf(machine);

@@ -11,6 +11,6 @@ test('a rig that stands is planned as it is; one of an older version, without ce
   assert.throws(() => planRig(trial, { standing: older, ...around }), {
     code: 'REGENT_OLDER_CONTAINERS',
     message: /^the cluster trial was started by an older release/,
-    next: /\.\/regent down/,
+    next: /\.\/regent upgrade/,
   });
 });

@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '../../..');
 
 /** bash(1), "Invocation": one whose standard input is a socket, as Node's pipes are, takes itself for a remote shell and reads ~/.bashrc. */
 test('no bash that our programs start runs what stands in the .bashrc of root', () => {
-  const starts = globSync('src/**/*.{ts,py,sh}', { cwd: root }).flatMap((file) =>
+  const starts = globSync('{src,image}/**/*.{ts,py,sh}', { cwd: root }).flatMap((file) =>
     readFileSync(join(root, file), 'utf8')
       .split('\n')
       .filter((line) => /\bbash\b.*\s'?-c\b/.test(line))
