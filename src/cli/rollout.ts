@@ -26,9 +26,10 @@ export function planRollout(client: ApiClient, change: Change): Promise<ChangePl
 export function describePlan({ from, to, replace, warnings, isResumed }: ChangePlan): readonly string[] {
   return [
     ...(isResumed ? ['resume the rollout in progress'] : []),
-    ...differences(from, to).map((each) => `change ${each.flag} from ${each.from} to ${each.to}`),
+    ...differences(from, to).map((each) => `change ${each.flag} from ${each.from} to ${each.to}${each.flag === 'mem' ? ' MiB' : ''}`),
     ...replace.map(
-      ({ taskId, name, isLeader }) => `${isLeader ? 'move Jupyter, then replace the leader' : 'replace the follower'} ${name ?? taskId}`,
+      ({ taskId, name, isLeader }) =>
+        `${isLeader ? 'move Jupyter, then replace the leader' : 'replace the follower'} ${taskId}${name === null ? '' : ` (now ${name})`}`,
     ),
     ...warnings.map((warning) => `warning: ${warning}`),
   ];

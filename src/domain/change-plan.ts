@@ -3,6 +3,7 @@ import { fromSpec, toSpec, type AppliedSettings, type Change, type ChangePlan } 
 import { RegentError, UsageError } from './errors.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { describeSpec, isSameSpec } from './container-spec.ts';
+import type { Need } from './placement.ts';
 import { isActive, isAdvancing, nextRollout, replacementOrder, type Rollout, type RolloutView } from './rollout.ts';
 
 export interface RunningCluster {
@@ -11,6 +12,8 @@ export interface RunningCluster {
   readonly view: RolloutView;
   readonly etcdQuotaMib: number | undefined;
   readonly etcdUsedMib: number;
+  /** Each agent's total resources; empty if unknown. */
+  readonly agents: readonly Need[];
   readonly nameOf: (taskId: string) => string | null;
 }
 
@@ -22,6 +25,7 @@ export interface RunningCluster {
 export function planChange(change: Change, cluster: RunningCluster): ChangePlan {
   const { applied, rollout: latest, view, etcdQuotaMib, etcdUsedMib, nameOf } = cluster;
   const rollout = rolloutFor(change, cluster);
+  if (rollout !== null && rollout !== latest) requireCapacity(rollout.to, cluster);
   const from = { ...applied, ...(rollout && fromSpec(rollout.from)) };
   const to = { ...applied, ...(rollout && fromSpec(rollout.to)), logLevel: change.logLevel ?? applied.logLevel };
   const order = rollout === null ? [] : replacementOrder(rollout, view);
@@ -37,6 +41,15 @@ export function planChange(change: Change, cluster: RunningCluster): ChangePlan 
     ...(quotaAfter < quotaBefore ? [`the etcd quota follows the memory, and drops from ${quotaBefore} to ${quotaAfter} MiB`] : []),
   ];
   return { rolloutId: rollout?.id ?? null, isResumed: rollout === latest, from, to, replace, warnings };
+}
+
+function requireCapacity({ cpusMillis, memMillis }: Need, { agents, view }: RunningCluster): void {
+  const places = agents.reduce((sum, agent) => sum + Math.floor(Math.min(agent.cpusMillis / cpusMillis, agent.memMillis / memMillis)), 0);
+  if (agents.length === 0 || places >= view.size) return;
+  const most = (key: keyof Need): number => Math.max(...agents.map((agent) => agent[key])) / 1000;
+  throw new UsageError(`the agents cannot hold ${view.size} containers of ${cpusMillis / 1000} CPUs and ${memMillis / 1000} MiB`, {
+    next: `Choose smaller values. No agent has more than ${most('cpusMillis')} CPUs or ${most('memMillis')} MiB.`,
+  });
 }
 
 function rolloutFor({ image, cpus, memMib, logLevel }: Change, { applied, rollout: latest, view }: RunningCluster): Rollout | null {

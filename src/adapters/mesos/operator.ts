@@ -1,6 +1,7 @@
 /** The Mesos operator API (v1), as far as `verify` asks it (Mesos documentation, "Operator HTTP API"). */
 import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
 import { parseMasters } from '../../domain/masters.ts';
+import type { Need } from '../../domain/placement.ts';
 import { decode, encode, type Message } from '../../protocols/mesos/codec.ts';
 import type { MesosAccess } from './access.ts';
 import { dockerIdOf } from './events.ts';
@@ -84,6 +85,19 @@ export async function activeAgents(access: string | MesosAccess): Promise<readon
     agents?: readonly { active: boolean; agent_info: { hostname: string } }[];
   };
   return agents.filter(({ active }) => active).map(({ agent_info }) => agent_info.hostname);
+}
+
+/** Each agent's total resources, including those in use. Empty if the master shows none for some agent. */
+export async function agentCapacities(access: MesosAccess, withinMs: number): Promise<readonly Need[]> {
+  const { agents = [] } = (await callOperator(access, { type: 'GET_AGENTS' }, withinMs))['get_agents'] as {
+    agents?: readonly { total_resources?: readonly { name: string; scalar?: { value: number } }[] }[];
+  };
+  const capacities = agents.map(({ total_resources: resources = [] }) => {
+    const millis = (kind: string): number =>
+      resources.reduce((sum, { name, scalar }) => sum + (name === kind ? Math.round((scalar?.value ?? 0) * 1000) : 0), 0);
+    return { cpusMillis: millis('cpus'), memMillis: millis('mem') };
+  });
+  return capacities.every(({ cpusMillis, memMillis }) => cpusMillis > 0 && memMillis > 0) ? capacities : [];
 }
 
 /** All living tasks of the frameworks of that name. */

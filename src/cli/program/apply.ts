@@ -11,9 +11,10 @@ export function addApplyCommand(program: Command, act: Act): void {
     before === undefined ? value : `${before},${value}`,
   );
   common(withCluster(command))
-    .description('change memory, CPUs, image, packages or log level while Jupyter keeps serving')
+    .description('change memory, CPUs, image, packages or log level, one container at a time')
     .option('--dry-run', 'only show the plan')
     .option('--abort', 'roll back the rollout in progress')
+    .addHelpText('after', '\nKernels stop when the leader is replaced. For the size, use scale; other settings need down and up.')
     .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
     .action(act(async (_, options, output) => (await import('../commands/apply.ts')).apply(options, output)));
 }

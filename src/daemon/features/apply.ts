@@ -2,6 +2,8 @@
 import { waitFor } from 'xstate';
 import { EtcdClients } from '../../adapters/etcd/clients.ts';
 import { measureMember } from '../../adapters/etcd/measure.ts';
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
+import { agentCapacities } from '../../adapters/mesos/operator.ts';
 import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { planChange } from '../../domain/change-plan.ts';
 import { differences, fromSpec, toSpec, type AppliedSettings, type Change } from '../../domain/changes.ts';
@@ -17,6 +19,8 @@ import type { ClusterActor } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 
 type Snapshot = ReturnType<ClusterActor['getSnapshot']>;
+
+const capacityTimeoutMs = 3_000;
 
 export const apply: Feature = (daemon) => {
   const { actor, api, log, settings, emit, extendStatus } = daemon;
@@ -53,6 +57,9 @@ export const apply: Feature = (daemon) => {
     const change = validated(requested);
     await requireServing(actor);
     const etcdUsedMib = (change.memMib ?? Infinity) < applied().memMib ? await measureEtcd(daemon) : 0;
+    const isLarger = (change.memMib ?? 0) > applied().memMib || (change.cpus ?? 0) > applied().cpus;
+    // Without access to Mesos' operator API, a lack of capacity ends in a rollback instead.
+    const agents = isLarger ? await agentCapacities(readMesosAccess(settings), capacityTimeoutMs).catch(() => []) : [];
     const { rollout, names } = context();
     const nameOf = (taskId: string): string | null => (names.includes(taskId) ? nameAt(settings.name, names.indexOf(taskId)) : null);
     const plan = planChange(change, {
@@ -61,6 +68,7 @@ export const apply: Feature = (daemon) => {
       view: rolloutView(context()),
       etcdQuotaMib: settings.etcdQuota,
       etcdUsedMib,
+      agents,
       nameOf,
     });
     const to = toSpec(plan.to);

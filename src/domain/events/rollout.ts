@@ -10,7 +10,7 @@ export const rolloutEvents = {
   ),
   'rollout.completed': defineEvent('info', { id: 'number' }, (f) => `rollout ${f.id} is complete`),
   'rollout.failed': defineEvent('error', { id: 'number', reason: 'string' }, (f) => `rolling back rollout ${f.id}: ${f.reason}`),
-  'rollout.rolled_back': defineEvent('warning', { id: 'number' }, (f) => `rollout ${f.id} is rolled back`),
+  'rollout.rolled_back': defineEvent('warning', { id: 'number' }, (f) => `rollout ${f.id} was rolled back`),
   'settings.overridden': defineEvent(
     'warning',
     { settings: 'strings' },

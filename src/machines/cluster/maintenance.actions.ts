@@ -110,7 +110,7 @@ export const maintenanceActions = {
     const report = step.kind === 'move' ? reportOfTask(context.reports, step.taskId) : undefined;
     if (report === undefined) return;
     if (leavingContainers(context).length === 0)
-      return enqueue.sendTo(containerId(report.slot), { type: 'condemn', why: 'a rollout replaces it', cause: 'rollout' });
+      return enqueue.sendTo(containerId(report.slot), { type: 'condemn', why: 'replaced by a rollout', cause: 'rollout' });
     const isTooMany = report.slot >= wantedSize(context);
     const isDrained = report.hostname !== null && context.orders.drained.includes(report.hostname);
     const cause = isTooMany ? 'scale_down' : isDrained ? 'drain' : 'maintenance';

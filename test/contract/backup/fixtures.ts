@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { ClusterState } from '../../../src/adapters/backup/manifest.ts';
 import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
-export const scratch = mkdtempSync(join(tmpdir(), 'regent-backup-'));
+const scratch = mkdtempSync(join(tmpdir(), 'regent-backup-'));
 process.on('exit', () => execFileSync('sh', ['-c', 'chmod -R u+rwx "$0"; rm -rf "$0"', scratch]));
 
 export const newFolder = (): string => mkdtempSync(join(scratch, 'folder-'));

@@ -33,6 +33,7 @@ export function applyTests(): void {
     writeFileSync(config, 'nodes: 5\nmem: 1G\n');
     for (const args of [
       ['--mem', '1'],
+      ['--mem', '900G'],
       ['--image', config],
       ['--config', config],
     ])
@@ -73,7 +74,10 @@ export function applyTests(): void {
     assert.equal(child.exitCode, null);
     const gateway = new Outside(listen, readCluster(name).settings['tls-cert']);
     const load = steadyLoad(gateway, token, 10);
-    t.after(() => load.stop().finally(() => gateway.close()));
+    t.after(async () => {
+      await load.stop();
+      await gateway.close();
+    });
     child.kill('SIGKILL');
     process.kill(pid, 'SIGKILL');
     await until('the settings are saved', () => saved().settings['mem'] === '1100', 300_000, 250);

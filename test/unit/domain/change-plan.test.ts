@@ -14,6 +14,7 @@ const cluster: RunningCluster = {
   view: { size: 3, containers, leader: 'a', isServing: true, shortage: '' },
   etcdQuotaMib: undefined,
   etcdUsedMib: 100,
+  agents: [],
   nameOf: () => null,
 };
 
@@ -21,6 +22,13 @@ test('memory is not lowered so far that the keys exceed the etcd quota', () => {
   assert.throws(() => planChange({ memMib: 512 }, cluster), /100 MiB.*64 MiB/);
   assert.equal(planChange({ memMib: 1024 }, cluster).replace.length, 3);
   assert.equal(planChange({ memMib: 512 }, { ...cluster, etcdQuotaMib: 128 }).replace.length, 3);
+});
+
+test('a size that the agents cannot hold is refused before a container stops', () => {
+  const agents = [8_000_000, 4_000_000].map((memMillis) => ({ cpusMillis: 4_000, memMillis }));
+  assert.equal(planChange({ memMib: 4_000 }, { ...cluster, agents }).replace.length, 3);
+  for (const change of [{ memMib: 4_001 }, { cpus: 5 }])
+    assert.throws(() => planChange(change, { ...cluster, agents }), { code: 'REGENT_USAGE' });
 });
 
 test('a rollout in progress is resumed by the same or an empty change, and refuses another', () => {
