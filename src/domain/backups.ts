@@ -1,4 +1,5 @@
 /** Backups in a repository: which one to restore, which ones expire, and when the next one is due. */
+import { formatSize, formatTime } from './backup-format.ts';
 import { RegentError, UsageError } from './errors.ts';
 import { durationMs } from './settings/units.ts';
 
@@ -72,20 +73,23 @@ export function chooseBackup<T extends Backup>(backups: readonly T[], cluster: s
   if (chosen === undefined) {
     const subject = `${isById ? ` "${wanted}"` : ''}${cluster === undefined ? '' : ` of the cluster "${cluster}"`}`;
     throw new RegentError('REGENT_NO_BACKUP', `the repository has no complete backup${subject}`, {
-      next: backups.length === 0 ? 'Check the location of the repository.' : `Its latest backups are: ${describeLatest(backups)}.`,
+      next: backups.length === 0 ? 'Check the location of the repository.' : `Its latest backups are:${describeLatest(backups)}`,
     });
   }
   if (isById && matching.length > 1) throw new UsageError(`several backup ids start with "${wanted}"`, { next: 'Pass a longer id.' });
   if (!matching.every((backup) => (wanted === 'latest' ? backup.cluster === chosen.cluster : isSameCluster(backup, chosen))))
     throw new UsageError('the repository has backups of several clusters', {
-      next: `Pass the id of a backup. The latest of each cluster, newest first: ${describeLatest(matching)}.`,
+      next: `Pass the id of a backup; the newest may be of a new, empty cluster. The latest of each cluster:${describeLatest(matching)}`,
     });
   return chosen;
 }
 
+export const describeBackup = ({ id, cluster, atMs, bytes }: Backup): string =>
+  `backup ${id} of ${cluster} (${formatTime(atMs)}, ${formatSize(bytes)})`;
+
 function describeLatest(backups: readonly Backup[]): string {
   return newestFirst(backups)
     .filter((backup, _, all) => all.find((other) => isSameCluster(backup, other)) === backup)
-    .map((backup) => `${backup.id} (${backup.cluster})`)
-    .join(', ');
+    .map((backup) => `\n    ${describeBackup(backup)}`)
+    .join('');
 }

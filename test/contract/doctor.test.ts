@@ -49,6 +49,11 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
 });
 
+test('a backup schedule without a repository gets a warning', async () => {
+  const report = await doctor({ 'backup-interval': 'daily', 'backup-keep': 3 }, 1);
+  assert.match(report, /warning backup: .*backup-interval, backup-keep.* -> .*backup-repository/);
+});
+
 test('a taken metrics port is reported', async () => {
   assert.match(await doctor({ listen: '127.0.0.1:1', metrics: address }, 1), /error metrics: .*in use/);
 });

@@ -1,16 +1,21 @@
-/** Reads --repository and its credentials. */
+/** Finds the repository that a command line means, and its credentials. */
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
-import { checkAccess, parseVariables, s3Variables, type RepositoryAccess } from '../../adapters/backup/access.ts';
+import { checkAccess, configuredAccess, parseVariables, s3Variables, type RepositoryAccess } from '../../adapters/backup/access.ts';
 import { readSettingFile } from '../../adapters/setting-files.ts';
 import { UsageError } from '../../domain/errors.ts';
+import { readSettings } from '../../domain/settings.ts';
 import { pathOrUrl } from '../../domain/settings/values.ts';
+import { rigPaths } from '../../local/description.ts';
+import { readSavedSettings } from '../../local/saved-settings.ts';
+import { selectCluster, type Options } from '../cluster-selection.ts';
+import { sourcesOf } from '../settings-sources.ts';
 
 /** A shell does not expand the tilde in `--option=~/path`. */
 export const absolutePath = (path: string): string => resolve(path.replace(/^~(?=\/|$)/, homedir));
 
 /** `undefined` without --repository. */
-export function givenRepository(options: Readonly<Record<string, unknown>>, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
+export function givenRepository(options: Options, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
   const { repository, passwordFile, credentialsFile } = options as Readonly<Record<string, string | undefined>>;
   if (repository === undefined) {
     if ((passwordFile ?? credentialsFile) !== undefined) throw new UsageError('--password-file and --credentials-file need --repository');
@@ -29,4 +34,12 @@ export function givenRepository(options: Readonly<Record<string, unknown>>, envi
         ? Object.fromEntries(inherited.map((name) => [name, environment[name] ?? '']))
         : parseVariables(readSettingFile(absolutePath(credentialsFile), '--credentials-file')),
   });
+}
+
+/** From --config, the environment or a local cluster's saved settings. `undefined` if none of them names a repository. */
+export function configuredRepository(options: Options, environment: NodeJS.ProcessEnv): RepositoryAccess | undefined {
+  const selection = selectCluster(options, environment);
+  const values = selection.kind === 'local' ? readSavedSettings(rigPaths(selection.name), null).settings : {};
+  const settings = readSettings([{ place: (flag) => `the saved setting ${flag}`, values }, ...sourcesOf(options, environment)]);
+  return settings.backupRepository === undefined ? undefined : configuredAccess(settings);
 }

@@ -5,12 +5,12 @@ import { stringify } from 'yaml';
 import { finishShareRestore, requireEmptyShare } from '../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import { describeBackup } from '../../domain/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
 import type { Output } from '../output.ts';
 import { sourcesOf } from '../settings-sources.ts';
-import { describeBackup } from './format.ts';
-import { hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
+import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -36,6 +36,7 @@ export async function restoreForRun(job: RestoreJob, share: string, folder: stri
       });
   for (const [path, content] of files) if (!existsSync(path)) writePrivateFile(path, content);
   await importSecrets({ servers: infraEtcdFrom(infraEtcd, settings), clusterName: name, keyFile }, manifest.secrets);
+  announceRestore(job, output);
   await restoreFiles(job, share, output);
   // The configuration comes last, so that no daemon starts with it too early.
   writePrivateFile(config, yaml);

@@ -6,9 +6,9 @@ import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
 import type { Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
-import type { Backup } from '../../domain/backups.ts';
+import { formatSize } from '../../domain/backup-format.ts';
+import { describeBackup, type Backup } from '../../domain/backups.ts';
 import { Progress, type Output } from '../output.ts';
-import { formatSize } from './format.ts';
 
 export interface RestoreJob {
   /** Of the restored cluster. */
@@ -63,6 +63,10 @@ export function writePrivateFile(path: string, content: Buffer | string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
   renameSync(`${path}.new`, path);
+}
+
+export function announceRestore({ backup }: RestoreJob, output: Output): void {
+  if (!output.quiet && !output.json) output.err(`regent: restoring ${describeBackup(backup)}\n`);
 }
 
 export function restoreFiles(

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { finishShareRestore } from '../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
+import { describeBackup } from '../../domain/backups.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { hint, nameHints } from '../../domain/hint.ts';
 import { parseInspect } from '../../domain/settings.ts';
@@ -18,8 +19,7 @@ import { mergeSettings } from '../merge-settings.ts';
 import type { Output } from '../output.ts';
 import { sourcesOf } from '../settings-sources.ts';
 import { startCluster } from '../start-cluster.ts';
-import { describeBackup } from './format.ts';
-import { relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
+import { announceRestore, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
 import { readRestoreRecord, restoreRecordPath, type RestoreRecord } from './restore-record.ts';
 import { unfinishedRestore } from './start-checks.ts';
 
@@ -44,6 +44,7 @@ async function restoreAndStart(job: RestoreJob, options: Options, output: Output
   const step = nextStep(job);
   if (step === 'data') await writeStateFolder(job, options, output);
   else output.err('regent: an earlier attempt has restored the data; starting the cluster\n');
+  announceRestore(job, output);
   const beforeDaemon = (rig: RigDescription): Promise<void> => restoreData(job, rig, step, output);
   const { settings, status, token } = await startCluster(options, output, { beforeDaemon });
   rmSync(restoreRecordPath(name), { force: true });

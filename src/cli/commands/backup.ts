@@ -1,8 +1,10 @@
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
 import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { createBackup, listBackups } from '../../api/routes/backups.ts';
-import { describeBackup, formatSize, formatTime } from '../backup/format.ts';
-import { givenRepository } from '../backup/repository-options.ts';
+import { formatSize, formatTime } from '../../domain/backup-format.ts';
+import { describeBackup, type Backup } from '../../domain/backups.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { configuredRepository, givenRepository } from '../backup/repository-options.ts';
 import { findCluster } from '../find-cluster.ts';
 import { Progress, table, type Output } from '../output.ts';
 
@@ -31,11 +33,22 @@ async function create(repository: RepositoryAccess | undefined, options: Options
 
 /** A given repository is read directly, because its cluster may be gone. */
 async function list(repository: RepositoryAccess | undefined, options: Options, output: Output): Promise<void> {
-  const { backups } =
-    repository === undefined
-      ? await (await findCluster(options)).api.call(listBackups, undefined, { timeoutMs: listTimeoutMs })
-      : { backups: await new BackupRepository(repository).list() };
+  const backups = await (repository === undefined ? listConfigured(options) : new BackupRepository(repository).list());
   const rows = backups.map(({ id, cluster, clusterId, atMs, bytes }) => [id, formatTime(atMs), formatSize(bytes), cluster, clusterId]);
   if (output.json) output.out(`${JSON.stringify({ backups })}\n`);
   else output.out(rows.length === 0 ? 'No backups.\n' : `${table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID'], ...rows])}\n`);
+}
+
+async function listConfigured(options: Options): Promise<readonly Backup[]> {
+  try {
+    const { api } = await findCluster(options);
+    return (await api.call(listBackups, undefined, { timeoutMs: listTimeoutMs })).backups;
+  } catch (error) {
+    if (!(error instanceof RegentError && ['REGENT_NOT_UP', 'REGENT_NO_DAEMON'].includes(error.code))) throw error;
+    const repository = configuredRepository(options, process.env);
+    if (repository !== undefined) return new BackupRepository(repository).list();
+    throw new RegentError(error.code, error.message, {
+      next: 'To read the repository directly, pass --repository and --password-file, or a --config file that sets backup-repository.',
+    });
+  }
 }

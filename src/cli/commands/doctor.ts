@@ -1,6 +1,6 @@
 import { readSetting, readSettings, settingSpecs, type SettingSource } from '../../domain/settings.ts';
 import { version } from '../../installation.ts';
-import { failure, runChecks, type Finding } from '../doctor/check.ts';
+import { failure, runChecks, warning, type Finding } from '../doctor/check.ts';
 import { deploymentChecks } from '../doctor/deployment.ts';
 import { localClusterChecks } from '../doctor/local-cluster.ts';
 import { table, type Output } from '../output.ts';
@@ -31,12 +31,26 @@ async function examine(options: Options, output: Output): Promise<readonly Findi
     const settings = readSettings(sources.map((source) => withValidValues(source, report)));
     const isForRun = sources.some(({ values }) => ['infra-etcd', 'key-file', 'network'].some((flag) => values[flag] !== undefined));
     const findings = await runChecks(isForRun ? deploymentChecks(settings, options) : localClusterChecks(settings, options, output));
+    const hasRepository = findings.some(({ id }) => id === 'backup');
     // That check would only repeat the first invalid value.
-    return [...invalid, ...findings.filter(({ id }) => id !== 'settings' || invalid.length === 0)];
+    return [
+      ...invalid,
+      ...findings.filter(({ id }) => id !== 'settings' || invalid.length === 0),
+      ...(hasRepository ? [] : unusedBackupSettings(sources)),
+    ];
   } catch (cause) {
     report(cause);
     return invalid;
   }
+}
+
+function unusedBackupSettings(sources: readonly SettingSource[]): readonly Finding[] {
+  const given = settingSpecs
+    .map(({ flag }) => flag)
+    .filter((flag) => flag.startsWith('backup-') && sources.some(({ values }) => (values[flag] ?? 'off') !== 'off'));
+  if (given.length === 0 || given.includes('backup-repository')) return [];
+  const message = `no backups are scheduled without a repository; ignoring ${given.join(', ')}`;
+  return [{ id: 'backup', ...warning(message, 'Set backup-repository and backup-password-file.') }];
 }
 
 /** Reports and drops each invalid value, so that it hides no other problem. */

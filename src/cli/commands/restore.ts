@@ -3,7 +3,6 @@ import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { chooseBackup } from '../../domain/backups.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
-import { describeBackup } from '../backup/format.ts';
 import { absolutePath, givenRepository } from '../backup/repository-options.ts';
 import { restoreForRun } from '../backup/restore-for-run.ts';
 import { restoreLocally } from '../backup/restore-locally.ts';
@@ -36,7 +35,6 @@ export async function restore([wanted]: readonly string[], options: Readonly<Rec
   const backup = backups.find(({ id, cluster }) => id === resumedId && cluster === chosen.cluster) ?? chosen;
   const job = { name, access, repository, backup, manifest: await repository.readManifest(backup) };
 
-  if (!output.quiet && !output.json) output.err(`regent: restoring ${describeBackup(backup)}\n`);
   sayWhenInterrupted(output.err, 'Repeat the command to continue.');
   if (share !== undefined && configDir !== undefined)
     await restoreForRun(job, absolutePath(share), absolutePath(configDir), options, output);

@@ -11,6 +11,9 @@ export interface BackupHistory extends Pick<BackupStatus, 'lastSuccess' | 'lastF
 
 export type BackupJob = (signal: AbortSignal) => Promise<BackupResult>;
 
+/** An ad hoc backup has the caller's location and credentials, so its failure says nothing about the cluster's own backups. */
+type BackupKind = 'scheduled' | 'manual' | 'adHoc';
+
 export interface SchedulerOptions extends Pick<BackupStatus, 'repository' | 'intervalMs'> {
   /** A repository that held a backup must still exist: a new one could be on the mount point of a missing disk. */
   readonly scheduledJob: (signal: AbortSignal, mustExist: boolean) => Promise<BackupResult>;
@@ -62,9 +65,9 @@ export class BackupScheduler {
   }
 
   /** @throws {RegentError} `REGENT_NOT_NOW` on a daemon that is not active, or the job's error */
-  async request(repository: string, job: BackupJob, signal: AbortSignal): Promise<BackupResult> {
+  async request(repository: string, job: BackupJob, signal: AbortSignal, kind: BackupKind = 'manual'): Promise<BackupResult> {
     if (!this.#isActive) throw new RegentError('REGENT_NOT_NOW', 'this daemon is not the active one', { next: 'Run `./regent status`.' });
-    return this.#queue.add('', () => this.#run(repository, job, AbortSignal.any([signal, this.#stopping.signal]), false));
+    return this.#queue.add('', () => this.#run(repository, job, AbortSignal.any([signal, this.#stopping.signal]), kind));
   }
 
   async stop(): Promise<void> {
@@ -92,14 +95,14 @@ export class BackupScheduler {
     if (overdueMs < 0) return this.#wakeIn(-overdueMs);
     if (overdueMs < healthWaitMs && !isHealthy()) return this.#wakeIn(healthCheckMs);
     const job: BackupJob = (signal) => scheduledJob(signal, this.#history.location === repository);
-    await this.#run(repository, job, this.#stopping.signal, true).catch(() => this.#plan('failed'));
+    await this.#run(repository, job, this.#stopping.signal, 'scheduled').catch(() => this.#plan('failed'));
   }
 
-  async #run(repository: string, job: BackupJob, signal: AbortSignal, isScheduled: boolean): Promise<BackupResult> {
+  async #run(repository: string, job: BackupJob, signal: AbortSignal, kind: BackupKind): Promise<BackupResult> {
     const { report } = this.#options;
     signal.throwIfAborted();
     this.#isRunning = true;
-    report(createEvent('backup.started', { repository, isScheduled }));
+    report(createEvent('backup.started', { repository, isScheduled: kind === 'scheduled' }));
     try {
       const { warnings, ...backup } = await job(signal);
       report(createEvent('backup.completed', { repository, id: backup.id, bytes: backup.bytes }));
@@ -112,7 +115,7 @@ export class BackupScheduler {
       signal.throwIfAborted();
       report(createEvent('backup.failed', { repository, reason: wordsOf(error) }));
       const code = error instanceof RegentError ? error.code : 'REGENT_UNEXPECTED';
-      await this.#record(repository, { lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
+      if (kind !== 'adHoc') await this.#record(repository, { lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
       throw error;
     } finally {
       this.#isRunning = false;

@@ -41,7 +41,8 @@ export const backups: Feature = (daemon) => {
     const job: BackupJob = async (stopping) =>
       (await load()).takeBackup(daemon, access, stopping, { onProgress: (read) => (bytes = read) });
     const progress = setInterval(() => send({ bytes }), progressEveryMs);
-    const backup = await scheduler.request(access.location, job, signal).finally(() => clearInterval(progress));
+    const kind = repository === undefined ? 'manual' : 'adHoc';
+    const backup = await scheduler.request(access.location, job, signal, kind).finally(() => clearInterval(progress));
     send({ bytes, backup });
   });
 };

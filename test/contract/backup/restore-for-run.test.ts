@@ -37,12 +37,12 @@ test('a restore for run writes the share, the secrets and a configuration, under
   rmSync(lost, { recursive: true });
 
   const args = ['--repository', location, '--from', 'lab', '--name', 'copy', '--mem', '700', '--share', share, '--config-dir', configDir];
-  const restore = () =>
-    tryCommand(process.execPath, [main, 'restore', '--json', ...args], {
+  const restore = (...flags: string[]) =>
+    tryCommand(process.execPath, [main, 'restore', ...flags, ...args], {
       env: { ...process.env, RESTIC_PASSWORD: 'secret' },
       timeoutMs: 240_000,
     });
-  const { exitCode, stdout, stderr } = await restore();
+  const { exitCode, stdout, stderr } = await restore('--json');
   assert.equal(exitCode, 0, stderr);
   const restored = gatherSettings({ config: JSON.parse(stdout).config }, {});
   assert.deepEqual([restored.name, restored.nodes, restored.mem], ['copy', 5, 700]);
@@ -52,5 +52,6 @@ test('a restore for run writes the share, the secrets and a configuration, under
   assert.deepEqual(configuredAccess(restored), access);
   assert.equal(await tokenOf('copy', restored.keyFile ?? '', 'b'), token);
   assert.equal(sampleFiles('list', share), sampleFiles('list', original));
-  assert.equal(JSON.parse((await restore()).stdout).error.code, 'REGENT_CLUSTER_EXISTS');
+  assert.equal(JSON.parse((await restore('--json')).stdout).error.code, 'REGENT_CLUSTER_EXISTS');
+  assert.doesNotMatch((await restore()).stderr, /restoring backup/);
 });

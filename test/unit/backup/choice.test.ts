@@ -29,7 +29,10 @@ test('a restore takes the latest backup, unless that could belong to another clu
   assert.equal(chooseBackup([...own, otherName], 'other', undefined).id, 'b1');
   assert.equal(chooseBackup([...own, sameName], 'lab', 'latest').id, 'a3');
   assert.equal(chooseBackup([...own, sameName], undefined, 'c').id, 'c1');
-  assert.throws(() => chooseBackup([...own, otherName], undefined, 'latest'), { code: 'REGENT_USAGE', next: /a3 \(lab\), b1 \(other\)/ });
+  assert.throws(() => chooseBackup([...own, otherName], undefined, 'latest'), {
+    code: 'REGENT_USAGE',
+    next: /a3 of lab \(1970-01-10T00:00:00Z, 0.0 MiB\)\n.*b1 of other/,
+  });
   assert.throws(() => chooseBackup([...own, sameName], 'lab', undefined), { code: 'REGENT_USAGE' });
   assert.throws(() => chooseBackup(own, undefined, 'a'), { code: 'REGENT_USAGE' });
   for (const id of ['', 'f']) assert.throws(() => chooseBackup(own, undefined, id), { code: 'REGENT_NO_BACKUP' });

@@ -87,3 +87,13 @@ test('backups never overlap, and stopping cancels the running and the waiting on
   await advance(70);
   assert.deepEqual([minutesOf('backup.started'), minutesOf('backup.cancelled'), scheduler.status().lastFailure], [[0], [131], null]);
 });
+
+for (const repository of ['/b', null])
+  test(`a failure with the caller's own credentials stays out of the status (configured: ${repository})`, async (t) => {
+    const { scheduler } = hourly(t, { repository, intervalMs: null });
+    await scheduler.start();
+    await assert.rejects(scheduler.request('/b', fail, signal, 'adHoc'), /disk full/);
+    assert.equal(scheduler.status().lastFailure, null);
+    await assert.rejects(scheduler.request('/b', fail, signal), /disk full/);
+    assert.equal(scheduler.status().lastFailure?.message, 'disk full');
+  });
