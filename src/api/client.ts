@@ -150,6 +150,10 @@ export class ApiClient {
       return new RegentError('REGENT_CREDENTIALS', `TLS authentication with ${at} failed (${code})`, {
         next: "The credentials are revoked or belong to another cluster. Issue new ones with the credentials command on the daemon's host.",
       });
+    if (/^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(code))
+      return new RegentError('REGENT_NO_DAEMON', `the server at ${at} does not serve TLS`, {
+        next: "Use the port of the daemon's api-listen setting.",
+      });
     return new RegentError('REGENT_NO_DAEMON', `the daemon at ${at} is not responding: ${wordsOf(error).trim() || code}`, {
       next: this.#options.adviceIfDown ?? 'Check that it is running, and read its log.',
     });

@@ -68,6 +68,7 @@ export const statusSchema = s.object<ClusterStatus>({
   ),
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
   backup: s.optional(backupStatus),
+  apiListenError: s.optional(s.string('Present while the daemon cannot listen on api-listen')),
   applied: s.optional(appliedSchema),
   rollout: s.optional(rolloutSchema),
   starved: messages('Containers whose etcd waits for CPU'),

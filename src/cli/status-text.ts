@@ -54,7 +54,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [
       ...(status.applied === undefined ? [] : [`Size      ${status.size} containers, each with ${resourcesOf(status.applied)}`]),
       ...rolloutLine(status),
-      `Snapshot  ${snapshot === undefined ? 'none yet' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
+      `Snapshot  ${snapshot === undefined ? 'none on the share yet (taken every 10 minutes)' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
       ...backupLine(status),
       ...(report.versions === undefined ? [] : [`Version   ${report.versions.text}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
@@ -71,10 +71,15 @@ const quorumAdvice = (name: string): string =>
   `etcd has lost its quorum. If the missing containers cannot come back, run ${hint('recover', name)}: ` +
   'etcd writes that the survivors had not received are lost, and files are kept.';
 
-function warningsOf({ distrusted, starved, backup }: ClusterStatus): readonly string[] {
+function warningsOf({ distrusted, starved, backup, apiListenError }: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;
   const isBackupFailing = failure != null && failure.atMs > (backup?.lastSuccess?.atMs ?? 0);
-  return [...distrusted, ...starved, ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : [])];
+  return [
+    ...distrusted,
+    ...starved,
+    ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
+    ...(apiListenError === undefined ? [] : [`cannot serve the API on TLS: ${apiListenError}. Free the port, or change api-listen.`]),
+  ];
 }
 
 const resourcesOf = ({ cpus, memMib }: ContainerSettings): string => `${cpus} CPU and ${memMib} MiB`;
@@ -88,7 +93,7 @@ function rolloutLine({ rollout }: ClusterStatus): readonly string[] {
 
 function backupLine({ backup }: ClusterStatus): readonly string[] {
   const last = backup?.lastSuccess;
-  if (last != null) return [`Backup    ${last.id.slice(0, 8)}, taken at ${new Date(last.atMs).toISOString()}`];
+  if (last != null) return [`Backup    ${last.id}, taken at ${new Date(last.atMs).toISOString()}`];
   return backup?.repository == null ? [] : ['Backup    none yet'];
 }
 

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import { maxBodyBytes, requestSchema, type AnyRoute } from '../api/route.ts';
+import type { JsonSchema } from '../api/schema.ts';
 import { RegentError, UsageError } from '../domain/errors.ts';
 
 const validators = new Map<AnyRoute, ValidateFunction>();
@@ -20,13 +21,23 @@ export async function readInput(route: AnyRoute, request: IncomingMessage): Prom
     validators.set(route, validate);
   }
   if (validate(input)) return input;
-  throw new UsageError(`invalid request: ${describe(validate.errors ?? [])}`, { next });
+  throw new UsageError(`invalid request: ${describeMismatch(route.request.json, input, validate.errors ?? [])}`, { next });
 }
 
-function describe(errors: readonly ErrorObject[]): string {
-  // In a tagged union, every alternative but the intended one fails on its tag or on a field that it alone requires.
-  const error = errors.find(({ instancePath }) => instancePath !== '' && instancePath !== '/type') ?? errors.at(-1);
-  if (error === undefined || error.keyword === 'oneOf') return 'the type is unknown, or a field that it requires is missing';
+type TaggedUnion = readonly { readonly properties: { readonly type: { readonly enum: readonly unknown[] } } }[];
+
+/** In a tagged union, only the errors of the alternative that `type` selects are relevant. */
+function describeMismatch(schema: JsonSchema, input: unknown, errors: readonly ErrorObject[]): string {
+  const types = (schema['oneOf'] as TaggedUnion | undefined)?.map(({ properties }) => properties.type.enum[0]);
+  if (types === undefined || typeof input !== 'object' || input === null) return describe(errors[0]);
+  const index = 'type' in input ? types.indexOf(input.type) : -1;
+  if (index < 0) return `type must be one of ${types.join(', ')}`;
+  return describe(errors.find(({ schemaPath }) => schemaPath.startsWith(`#/oneOf/${index}/`)));
+}
+
+function describe(error: ErrorObject | undefined): string {
+  if (error === undefined) return 'it does not match the schema';
+  if (error.keyword === 'required') return `missing field "${`${error.instancePath}/${String(error.params['missingProperty'])}`.slice(1)}"`;
   if (error.keyword === 'additionalProperties') return `unknown field "${String(error.params['additionalProperty']).slice(0, 100)}"`;
   return `${error.instancePath.slice(1, 100) || 'it'} ${error.message}`;
 }

@@ -43,6 +43,8 @@ export interface ClusterStatus {
   readonly isOnlyEtcdFull?: boolean;
   /** Absent in earlier releases. */
   readonly backup?: BackupStatus;
+  /** Present while the daemon cannot listen on `api-listen`. */
+  readonly apiListenError?: string;
   /** Containers whose etcd waits for a CPU for long, one sentence each; empty where there is none. */
   readonly starved: readonly string[];
   /** The inspector's address without its token; `null` while it is not served. */

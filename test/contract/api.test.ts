@@ -19,7 +19,7 @@ import { readLog } from '../../src/api/routes/diagnostics.ts';
 import { tryCommand } from '../../src/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { checkedRequest, descriptionText } from '../api/conformance.ts';
-import { assertRefused, freeAddress, main, regent, start, type Background } from '../api/processes.ts';
+import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../api/processes.ts';
 import { until } from '../patience.ts';
 
 const name = `api${process.pid.toString(36)}`;
@@ -112,7 +112,11 @@ test('bad requests get a JSON error that names the problem', async () => {
     ['GET /v1/ssh/tunnel?container=a', undefined, 400, /Upgrade: tcp/],
     ['POST /v1/orders', '{"type":', 400, /not JSON/],
     ['POST /v1/credentials', 'null', 400, /must be object/],
-    ['POST /v1/orders', { type: 'cluster.tearDown' }, 400, /type is unknown/],
+    ['POST /v1/orders', { type: 'cluster.tearDown' }, 400, /type must be one of cluster.pause, .*etcd.recover/],
+    ['POST /v1/orders', {}, 400, /type must be one of/],
+    ['POST /v1/orders', 'null', 400, /must be object/],
+    ['POST /v1/orders', { type: 'cluster.scale' }, 400, /missing field "size"/],
+    ['POST /v1/orders', { type: 'agent.drain', agent: 'a' }, 400, /missing field "hostname"/],
     ['POST /v1/orders', { type: 'cluster.scale', size: 99 }, 400, /size must be <= 9/],
     ['POST /v1/orders', ' '.repeat(3 * maxBodyBytes), 413, /exceeds/],
     ['POST /v1/credentials', { user: 'a', days: 1, role: 'viewer' }, 400, /unknown field "role"/],
@@ -205,6 +209,33 @@ test('a second daemon takes over the socket and the TLS port only when it become
   daemon = second;
   assert.notEqual((await waiting).pid, pid, 'a waiting command survives the takeover');
   assert.equal((await api.status()).pid, (await client.status()).pid);
+});
+
+test('an endpoint without TLS is named as such', async () => {
+  const client = new ApiClient({ endpoints: [`https://${unavailableAt}`], credentials: await issue() });
+  await assert.rejects(client.status(), { code: 'REGENT_NO_DAEMON', message: /does not serve TLS$/, next: /api-listen/ });
+});
+
+test('the status reports a TLS port that is taken, until it is free', async (t) => {
+  await daemon.stop();
+  const occupant = createServer().listen(Number(new URL(endpoint).port), '127.0.0.1');
+  t.after(() => occupant.close());
+  await once(occupant, 'listening');
+  daemon = await startDaemon('api.listen_failed');
+  const { apiListenError } = await until('the socket is served', () => api.status().catch(() => null));
+  assert.match(apiListenError ?? '', /EADDRINUSE/);
+  occupant.close();
+  await until('the error is cleared', async () => (await api.status()).apiListenError === undefined, 30_000, 100);
+});
+
+test('a readiness check without a cluster or daemon reports that it is not ready', async () => {
+  for (const [option, value, reason] of [
+    ['--name', `${name}x`, 'cluster_stopped'],
+    ['--socket', join(folder, 'absent.sock'), 'daemon_unreachable'],
+  ] as const) {
+    const { exitCode, stdout } = await tryRegent('status', '--check', '--json', option, value);
+    assert.partialDeepStrictEqual({ exitCode, ...JSON.parse(stdout) }, { exitCode: 1, ready: false, reason });
+  }
 });
 
 test('a teardown is answered before the daemon exits', async () => {

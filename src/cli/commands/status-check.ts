@@ -1,5 +1,6 @@
 /** `status --check`: exits with 1 if users cannot work. */
 import { probeGateway } from '../../adapters/readiness.ts';
+import { encodeError } from '../../api/errors.ts';
 import { getReadiness } from '../../api/routes/monitoring.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readinessTimeoutMs, type Readiness } from '../../domain/readiness.ts';
@@ -10,19 +11,33 @@ import { findCluster } from '../find-cluster.ts';
 import type { Output } from '../output.ts';
 import { sourcesOf } from '../settings-sources.ts';
 
+const reasonsByCode: Readonly<Record<string, string>> = { REGENT_NOT_UP: 'cluster_stopped', REGENT_NO_DAEMON: 'daemon_unreachable' };
+
 export async function statusCheck(options: Options, output: Output): Promise<number> {
   if (options['watch'] === true) throw new UsageError('--check cannot be combined with --watch');
-  const readiness = await askDaemon(options).catch((error: unknown) => {
+  let readiness: Readiness;
+  try {
+    readiness = await findReadiness(options);
+  } catch (error) {
+    if (!output.json || !(error instanceof RegentError) || !(error.code in reasonsByCode)) throw error;
+    const result = { ready: false, reason: reasonsByCode[error.code], message: error.message };
+    output.out(`${JSON.stringify({ ...result, ...encodeError(error) })}\n`);
+    return 1;
+  }
+  if (output.json) output.out(`${JSON.stringify(readiness)}\n`);
+  else if (!readiness.ready) output.out(`not ready: ${readiness.message}. Run \`./regent status\` for details.\n`);
+  else if (!output.quiet) output.out('ready\n');
+  return readiness.ready ? 0 : 1;
+}
+
+function findReadiness(options: Options): Promise<Readiness> {
+  return askDaemon(options).catch((error: unknown) => {
     // Users can work without a daemon, and with one of an earlier release.
     const lacksDaemon = error instanceof RegentError && ['REGENT_NO_DAEMON', 'REGENT_OLDER_CONTAINERS'].includes(error.code);
     const gateway = lacksDaemon ? configuredGateway(options) : null;
     if (gateway === null) throw error;
     return probeGateway(gateway);
   });
-  if (output.json) output.out(`${JSON.stringify(readiness)}\n`);
-  else if (!readiness.ready) output.out(`not ready: ${readiness.message}. Run \`./regent status\` for details.\n`);
-  else if (!output.quiet) output.out('ready\n');
-  return readiness.ready ? 0 : 1;
 }
 
 async function askDaemon(options: Options): Promise<Readiness> {

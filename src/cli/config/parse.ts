@@ -15,6 +15,7 @@ export interface ConfigEntry {
 }
 
 const next = 'Write one setting per line, such as `nodes: 3`. Indent with spaces, and quote a value that contains * or ": ".';
+const maxReportedKeys = 5;
 const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
 
 /**
@@ -26,14 +27,14 @@ export function parseConfig(file: string, text: string): ReadonlyMap<string, Con
   const document = parseYaml(file, text);
   if (document === undefined) return entries;
   if (!isMap(document.contents)) throw new UsageError(`${file}: not a mapping of settings`, { next });
-  for (const { key, value } of document.contents.items) {
-    const line = lineAt(text, key.range[0]);
+  const items = document.contents.items.map(({ key, value }) => {
     const flag = isScalar(key) ? String(key.source) : text.slice(key.range[0], key.range[1]);
-    const spec = settingSpecs.find((each) => each.flag === flag);
-    if (spec === undefined) {
-      const flags = settingSpecs.map((each) => each.flag);
-      throw new UsageError(`${file}, line ${line}: unknown key "${excerpt(flag)}"`, { next: suggestSetting(flag, flags) });
-    }
+    return { flag, value, offset: key.range[0], spec: settingSpecs.find((each) => each.flag === flag) };
+  });
+  const unknown = items.filter(({ spec }) => spec === undefined);
+  for (const { flag, value, offset, spec } of items) {
+    if (spec === undefined) throw unknownKeys(file, text, unknown);
+    const line = lineAt(text, offset);
     const first = entries.get(flag);
     if (first !== undefined)
       throw new UsageError(`${file}, line ${line}: duplicate key "${flag}", first set on line ${first.line}`, {
@@ -49,6 +50,19 @@ export function parseConfig(file: string, text: string): ReadonlyMap<string, Con
     });
   }
   return entries;
+}
+
+function unknownKeys(file: string, text: string, keys: readonly { readonly flag: string; readonly offset: number }[]): UsageError {
+  const flags = settingSpecs.map(({ flag }) => flag);
+  const shown = keys
+    .slice(0, maxReportedKeys)
+    .map(({ flag, offset }) => ({ key: excerpt(flag), line: lineAt(text, offset), advice: suggestSetting(flag, flags) }));
+  const [first] = shown;
+  if (first !== undefined && keys.length === 1)
+    return new UsageError(`${file}, line ${first.line}: unknown key "${first.key}"`, { next: first.advice });
+  const lines = shown.map(({ key, line, advice }) => `line ${line}: "${key}". ${advice}`);
+  if (keys.length > shown.length) lines.push(`and ${keys.length - shown.length} more`);
+  return new UsageError(`${file}: ${keys.length} unknown keys`, { next: lines.join('\n  ') });
 }
 
 /** `undefined` if there are only comments. */

@@ -1,5 +1,5 @@
 /** Upgrades a deployment with `run`. The operator manages its processes, so Regent can replace only the containers. */
-import { RegentError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { version } from '../../installation.ts';
 import type { Options } from '../cluster-selection.ts';
@@ -13,7 +13,9 @@ const imageStep = "make this version's node image available on every agent, and 
 
 export async function planDeployment(options: Options, output: Output): Promise<UpgradePlan> {
   const { name, api } = await findCluster(options);
-  const from = (await api.status()).version ?? null;
+  const { version: from = null, isLocal } = await api.status();
+  if (isLocal === true)
+    throw new UsageError('the services and images of a local cluster are on its host', { next: 'Run upgrade there, with --name.' });
   const versions = { name, from, to: version };
   if (from !== null && from.localeCompare(version, 'en', { numeric: true }) > 0)
     throw new RegentError('REGENT_DOWNGRADE', `the cluster ${name} runs Regent ${from}, which is newer than this command (${version})`, {

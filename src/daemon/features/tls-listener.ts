@@ -28,20 +28,24 @@ export const tlsListener: Feature = (daemon) => {
     JSON.parse(await store.secret(secretName, createAuthority)) as KeyedCertificate;
   const listen = parseListen(settings.apiListen ?? '');
   let listening: AbortController | undefined;
+  let apiListenError: string | undefined;
+  daemon.extendStatus(() => (apiListenError === undefined ? {} : { apiListenError }));
 
   /** A new server also has new session ticket keys, so a revoked client cannot resume a session. */
-  const restart = async (previousReason?: string): Promise<void> => {
+  const restart = async (): Promise<void> => {
     if (listen === null) return;
     listening?.abort();
     const { signal } = (listening = new AbortController());
     try {
       await serve(daemon, listen, await readAuthority(), signal);
+      apiListenError = undefined;
     } catch (error) {
       if (signal.aborted) return;
       // On a shared host, the previous daemon may still hold the port.
       const reason = wordsOf(error);
-      if (reason !== previousReason) emit(createEvent('api.listen_failed', { reason }));
-      const timer = setTimeout(() => void restart(reason), retryMs);
+      if (reason !== apiListenError) emit(createEvent('api.listen_failed', { reason }));
+      apiListenError = reason;
+      const timer = setTimeout(() => void restart(), retryMs);
       signal.addEventListener('abort', () => clearTimeout(timer));
     }
   };

@@ -8,16 +8,20 @@ import { anyCase, listOf, lowerCase, wholeNumber } from './values.ts';
 const loopback = (text: string): string => text.replace(/^localhost(?=:|$)/i, '127.0.0.1');
 const lowerCaseScheme = (text: string): string => text.replace(/^[a-z]+:\/\//i, lowerCase);
 
+const addressLike = (port: number): string => `an IPv4 address or localhost, and a port, such as 127.0.0.1:${port}`;
+
 /** A bare port listens on loopback. `:PORT` is refused, because it means every interface to some programs and loopback to others. */
 export const listenAddress: ValueKind<string> = {
   placeholder: 'ADDRESS:PORT',
-  allowed: 'an IPv4 address or localhost, and a port, such as 127.0.0.1:8888',
+  allowed: addressLike(8888),
   read: (text) => (parseListen(text) === null ? null : text),
   normalize: (text) => (/^\d+$/.test(text) ? `127.0.0.1:${text}` : loopback(text)),
   schema: {
     anyOf: [{ type: 'string', pattern: `^((\\d{1,3}(\\.\\d{1,3}){3}|${anyCase('localhost')}):)?\\d{1,5}$` }, wholeNumber(1, 65_535).schema],
   },
 };
+
+export const listenAddressLike = (examplePort: number): ValueKind<string> => ({ ...listenAddress, allowed: addressLike(examplePort) });
 
 export const listenAddressOrFreePort: ValueKind<string> = {
   ...listenAddress,

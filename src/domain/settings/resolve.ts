@@ -1,8 +1,8 @@
 /** Combines sources into validated settings. */
 import { UsageError } from '../errors.ts';
-import { requireMetricsPorts } from '../metrics-ports.ts';
 import { whyNotPlain } from './addresses.ts';
 import { excerpt } from './messages.ts';
+import { requireDistinctPorts } from './port-conflicts.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
 
 /** One place that settings come from; later ones override earlier ones. */
@@ -58,7 +58,7 @@ export function readSettings(sources: readonly SettingSource[]): Settings {
  */
 export function requireSafeAddresses(settings: Settings): void {
   const { listen, inspect, tls, tlsCert, tlsKey, insecure } = settings;
-  requireMetricsPorts(settings);
+  requireDistinctPorts(settings);
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new UsageError('tls-cert and tls-key belong together, and one of them is missing', { next: 'Give both, or --tls alone.' });
   if (tls || tlsCert !== undefined || insecure) return;

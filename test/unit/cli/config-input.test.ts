@@ -213,6 +213,8 @@ describe('a file', () => {
     ['10,000 keys', Array.from({ length: 10_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit/],
     ['100,000 keys', Array.from({ length: 100_000 }, (_, k) => `k${k}: 1\n`).join(''), /limit of 256 KiB/],
     ['a value of 5 MB', `name: ${'x'.repeat(5e6)}`, /limit of 256 KiB/],
+    ['two unknown keys', 'memory: 1\nnodes: 3\nzebra: 1', /2 unknown keys\n.*line 1: "memory".*"mem"\?\n.*line 3: "zebra"/],
+    ['50 unknown keys', Array.from({ length: 50 }, (_, k) => `k${k}: 1\n`).join(''), /"k4".*\n {2}and 45 more/],
     ['a long key', `? ${'x'.repeat(100_000)}\n: 1`, /unknown key "x+…"/],
     ['binary data', Buffer.from([0x7f, 0x45, 0, 0, 1]), /not a text file/],
   ];

@@ -58,7 +58,7 @@ test('a failed backup is a problem until a later one succeeds', () => {
   const backup = { repository: '/backups', intervalMs: null, nextAtMs: null, isRunning: false, lastSuccess: null, lastFailure };
   assert.match(text({ backup }), /with problems[^]*the last backup failed: disk full[^]*Backup +none yet/);
   const lastSuccess = { id: 'abcdef0123', atMs: 9_000, bytes: 1, cluster: 'ops', clusterId: 'id' };
-  assert.match(text({ backup: { ...backup, lastSuccess } }), /ops: healthy[^]*Backup +abcdef01, taken at 1970-01-01T00:00:09/);
+  assert.match(text({ backup: { ...backup, lastSuccess } }), /ops: healthy[^]*Backup +abcdef0123, taken at 1970-01-01T00:00:09/);
   assert.doesNotMatch(text({}), /Backup/);
 });
 
@@ -99,4 +99,8 @@ test('the active daemon is shown if there are several', () => {
   ];
   assert.match(text({}, { processes }), /^ {2}daemon standby, daemon-2 active, daemon-3 stopped$/m);
   assert.doesNotMatch(text({}, { processes: processes.slice(2) }), /daemon/);
+});
+
+test('a TLS listener that cannot bind is a problem', () => {
+  assert.match(text({ apiListenError: 'address in use' }), /with problems[^]*address in use.*api-listen/);
 });

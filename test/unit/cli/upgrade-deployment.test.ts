@@ -11,14 +11,14 @@ import { createOutput } from '../../../src/cli/output.ts';
 import { planDeployment } from '../../../src/cli/upgrade/deployment.ts';
 import { version } from '../../../src/installation.ts';
 
-async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string) {
+async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string, isLocal = false) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-upgrade-'));
   const [socket, config] = [join(folder, 'daemon.sock'), join(folder, 'regent.yaml')];
   writeFileSync(config, JSON.stringify({ socket, image }));
   const changes: unknown[] = [];
   const server = createServer((request, response) => {
     const reply = (body: object): void => void response.end(JSON.stringify(body));
-    if (request.method === 'GET') return reply({ name: 'site', version: daemonVersion, decisions: [], electionTimes: {} });
+    if (request.method === 'GET') return reply({ name: 'site', isLocal, version: daemonVersion, decisions: [], electionTimes: {} });
     void json(request).then((change) => {
       changes.push(change);
       reply({ rolloutId: null, from: { image: 'node:old' }, to: change, replace: [], warnings: [] });
@@ -50,4 +50,8 @@ test("with a current daemon, the file's image is rolled out if it differs", asyn
 
 test('a newer daemon is not downgraded', async (context) => {
   await assert.rejects(planAgainst(context, '100.0.0', 'node:new'), { code: 'REGENT_DOWNGRADE' });
+});
+
+test('a local cluster is upgraded only on its host', async (context) => {
+  await assert.rejects(planAgainst(context, version, 'node:new', true), { code: 'REGENT_USAGE', next: /--name/ });
 });

@@ -16,3 +16,17 @@ test('metrics ports that do not exist or belong to another listener are refused'
   assert.throws(check({ metrics: '127.0.0.1:7000', standbys: '1', inspect: '127.0.0.1:7002' }), /--inspect uses 7002/);
   assert.doesNotThrow(check({ metrics: '127.0.0.2:8888' }));
 });
+
+test('api-listen cannot share a port with another listener', () => {
+  const others = { metrics: '127.0.0.1:7000', standbys: '1', inspect: '127.0.0.1:7100' };
+  for (const address of ['127.0.0.1', '0.0.0.0'])
+    for (const port of [7000, 7001, 7002, 7100, 8888])
+      assert.throws(check({ ...others, 'api-listen': `${address}:${port}` }), new RegExp(`--api-listen.* ${port}`));
+  assert.throws(check({ 'api-listen': '127.0.0.1:8888' }), /--listen uses 8888/);
+  for (const free of ['127.0.0.1:7003', '127.0.0.2:8888']) assert.doesNotThrow(check({ ...others, 'api-listen': free }));
+});
+
+test("the examples for metrics and api-listen do not suggest Jupyter's port", () => {
+  assert.throws(check({ metrics: 'true' }), { next: /:9750/ });
+  assert.throws(check({ 'api-listen': 'true' }), { next: /:7443/ });
+});

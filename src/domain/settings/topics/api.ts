@@ -1,4 +1,4 @@
-import { listenAddress } from '../network-values.ts';
+import { listenAddressLike } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
 import { listOf, path } from '../values.ts';
 
@@ -8,15 +8,18 @@ const endpoints = listOf(
 );
 
 export const apiSettings = topic('Operator API:', [
-  setting('apiListen', listenAddress, { help: 'also serve the API on TLS, to clients with a certificate', commands: ['up', 'run'] }),
+  setting('apiListen', listenAddressLike(7443), {
+    help: 'also serve the API on TLS, to clients with a certificate',
+    commands: ['up', 'run'],
+  }),
   setting('endpoint', endpoints, {
     placeholder: 'URL[,URL]',
-    help: "for operator commands: the daemons' api-listen addresses",
+    help: "the daemons' api-listen addresses",
     allowed: 'https://HOST:PORT, or several separated by commas',
     commands: [],
   }),
   setting('credentials', path('FILE'), {
-    help: 'for operator commands: the client certificate file that the endpoint requires (mode 0600)',
+    help: 'the client certificate file that the endpoint requires (mode 0600)',
     commands: [],
   }),
 ]);

@@ -1,4 +1,4 @@
-import { listenAddress, listenAddressOrFreePort } from '../network-values.ts';
+import { listenAddressLike, listenAddressOrFreePort } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
 import { listOf, onOff, oneOf, orWord, path, withAliases } from '../values.ts';
 
@@ -10,7 +10,7 @@ export const monitoringSettings = topic('Monitoring:', [
     fallback: 'info',
     commands: ['up', 'run', 'gateway', 'apply'],
   }),
-  setting('metrics', orWord('off', listenAddress), {
+  setting('metrics', orWord('off', listenAddressLike(9750)), {
     help: "address of the daemon's Prometheus metrics; the gateway uses the next port, and standby daemons those after it",
     commands: ['up', 'run', 'gateway'],
   }),
