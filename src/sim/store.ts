@@ -137,7 +137,7 @@ export class SimStore {
     const write = (act: () => void): Promise<void> =>
       call(() => {
         if (lease === null || this.#lease !== lease || lease.untilMs <= this.#clock.now())
-          throw new RegentError('REGENT_DEPOSED', 'another daemon is in charge, so nothing was written');
+          throw new RegentError('REGENT_DEPOSED', 'another daemon is active, so nothing was written');
         if (this.refusesWrites) throw new RegentError('REGENT_STORE_UNREACHABLE', 'the infra etcd refused: permission denied');
         act();
         this.#revision += 1;

@@ -54,11 +54,11 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
       if (stored.frameworkId === null && stored.intents.length > 0)
         throw new RegentError(
           'REGENT_STORE_CORRUPT',
-          `the key ${key.frameworkId} is missing in the infra etcd, though ${stored.intents.length} containers are written down there`,
+          `the key ${key.frameworkId} is missing in the infra etcd, though ${stored.intents.length} containers are recorded there`,
           {
             next:
-              `Write it again with \`etcdctl put ${key.frameworkId} '"ID"'\`; the id is in the Mesos master's list of frameworks. ` +
-              `Where none of the containers lives, delete ${key.intents} instead.`,
+              `Restore it with \`etcdctl put ${key.frameworkId} '"ID"'\`; the id is in the Mesos master's list of frameworks. ` +
+              `If none of the containers is running, delete ${key.intents} instead.`,
           },
         );
       const trusted = [frameworkId, names, orders, rollout, known === null ? null : exposure].filter((found) => found !== null);

@@ -101,7 +101,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
     const armLapse = (): void => {
       clearTimeout(lapse);
       lapse = setTimeout(
-        () => lose('for longer than the lease lasts the infra etcd did not answer, or this process stood still'),
+        () => lose('the lease was not renewed in time: the infra etcd did not respond, or this process stalled'),
         Math.max(0, aliveUntilMs - performance.now()),
       );
     };
@@ -113,7 +113,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
       const { ttlSeconds: ttl, revision } = await heart.keepAlive(lease).catch(() => ({ ttlSeconds: null, revision: undefined }));
       if (lock.charge?.lease !== lease) return;
       if (ttl === 0) {
-        lose('the lease ran out');
+        lose('the lease expired');
         return;
       }
       if (ttl !== null) {
@@ -137,7 +137,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
     onRestored: () => undefined,
 
     require() {
-      if (lock.charge === null) throw new RegentError('REGENT_DEPOSED', 'this daemon is not in charge');
+      if (lock.charge === null) throw new RegentError('REGENT_DEPOSED', 'this daemon is not active');
       return lock.charge;
     },
 

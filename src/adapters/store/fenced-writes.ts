@@ -25,7 +25,7 @@ export function createFencedWrites(
         .then((revision) => revision !== null, unreachable);
     // The key may have been deleted by other hands: then it is this daemon's again, and the write is tried once more.
     if (!(await isWritten()) && ((await standingInCharge()) === null || !(await isWritten())))
-      throw new RegentError('REGENT_DEPOSED', 'another daemon is in charge, so nothing was written');
+      throw new RegentError('REGENT_DEPOSED', 'another daemon is active, so nothing was written');
     mirror.noteWritten(operations);
   }
 

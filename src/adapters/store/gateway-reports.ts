@@ -16,7 +16,7 @@ export function awaitGateways({ etcd, key }: StoreConnection, epoch: number, sig
       finish();
     };
     const fail = (why: string): void =>
-      settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', `the gateways' reports cannot be followed: ${why}`)));
+      settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', `cannot watch the gateways' reports: ${why}`)));
     const abort = (): void => settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', 'the wait for the gateways was cancelled')));
     signal.addEventListener('abort', abort);
     const reports = new Map<string, GatewayReport>();

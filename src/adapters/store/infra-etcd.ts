@@ -18,12 +18,12 @@ export function infraEtcdFrom(
   }: Pick<Settings, 'infraEtcdCa' | 'infraEtcdCert' | 'infraEtcdKey' | 'infraEtcdLogin'>,
 ): EtcdServers {
   if ((cert === undefined) !== (key === undefined))
-    throw new UsageError('infra-etcd-cert, infra-etcd-key: one without the other', { next: 'Give both, or neither.' });
+    throw new UsageError('infra-etcd-cert and infra-etcd-key must be set together', { next: 'Give both, or neither.' });
   if (ca !== undefined) readSettingFile(ca, 'infra-etcd-ca');
   if (cert !== undefined) readSettingFile(cert, 'infra-etcd-cert');
   if (key !== undefined) readSecretFile(key, 'infra-etcd-key');
   if (login !== undefined && !/^[^:\s]+:./.test(readSecretFile(login, 'infra-etcd-login')))
-    throw new UsageError(`infra-etcd-login: ${login} does not hold USER:PASSWORD`, {
+    throw new UsageError(`infra-etcd-login: ${login} does not contain USER:PASSWORD`, {
       next: 'Write the name and the password of an etcd user into it, with a colon between them.',
     });
   return { endpoints, ca, cert, key, login };

@@ -32,12 +32,12 @@ export function ensureKeyFile(file: string): SealingKey {
 export function readKeyFile(file: string): SealingKey {
   if (!existsSync(file)) throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is missing`, { next: 'Restore it from a backup.' });
   if ((statSync(file).mode & 0o077) !== 0) {
-    throw new RegentError('REGENT_KEY_FILE', `others may read the key file ${file}`, { next: `Run: chmod 600 ${file}` });
+    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} is accessible to other users`, { next: `Run: chmod 600 ${file}` });
   }
   const content = readFileSync(file);
   const mark = content.toString('latin1', keyBytes);
   if (content.length < keyBytes || !/^[b-z]?$/.test(mark))
-    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} does not hold ${keyBytes} bytes`);
+    throw new RegentError('REGENT_KEY_FILE', `the key file ${file} does not contain ${keyBytes} bytes`);
   const format = mark === '' ? 1 : mark.charCodeAt(0) - 'a'.charCodeAt(0) + 1;
   requireKnownFormat('keyFile', format, `the key file ${file}`);
   return { bytes: content.subarray(0, keyBytes), isBound: format > 1 };

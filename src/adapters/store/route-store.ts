@@ -83,7 +83,7 @@ export function createRouteStore(
       latest = null;
       // What is gone by other hands is put back for the next try.
       await standingInCharge();
-      throw new RegentError('REGENT_EXPOSURE_CHANGED', `the exposure or the charge changed while it was ${meanwhile}`);
+      throw new RegentError('REGENT_EXPOSURE_CHANGED', `the route or the active daemon changed while the route was ${meanwhile}`);
     }
     mirror.noteWritten([written]);
     latest = { exposure: next, asItStands: { key: key.exposure, modRevision: revision } };
@@ -106,7 +106,7 @@ export function createRouteStore(
       const known = latest !== null && isSameExposure(latest.exposure, expected) ? latest : await lookAtExposure();
       if (isSameExposure(known.exposure, next) && !('absent' in known.asItStands)) return;
       if (!isSameExposure(known.exposure, expected) || !mayReplace(known.exposure, next))
-        throw new RegentError('REGENT_EXPOSURE_CHANGED', `epoch ${known.exposure.epoch} stands where epoch ${expected.epoch} was expected`);
+        throw new RegentError('REGENT_EXPOSURE_CHANGED', `expected route epoch ${expected.epoch}, found ${known.exposure.epoch}`);
       try {
         await writeExposure(known.asItStands, next, 'written');
       } catch (error) {

@@ -22,7 +22,7 @@ export async function down(options: Readonly<Record<string, unknown>>, output: O
     output.out(`${JSON.stringify({ name, removed, kept, snapshot })}\n`);
     return 0;
   }
-  output.out(removed ? `The cluster ${name} is down.\n` : `No cluster called ${name} was up.\n`);
+  output.out(removed ? `The cluster ${name} is down.\n` : `The cluster ${name} was not running.\n`);
   if (purge && removed) output.out('Its files, etcd keys and settings are deleted.\n');
   if (snapshot !== null) output.out(`Its etcd keys are saved in the snapshot ${snapshot.file}.\n`);
   if (isBootServiceInstalled(name)) output.out(`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.\n`);

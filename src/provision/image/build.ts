@@ -71,7 +71,7 @@ async function fetchWheels(cache: string, locks: readonly string[]): Promise<str
   // Kept over interruptions: pip takes what is already there and right.
   const partial = `${target}.partial`;
   const platforms = ['manylinux_2_28_x86_64', 'manylinux_2_17_x86_64', 'manylinux2014_x86_64'];
-  await fromSource('PyPI (JupyterLab and what it needs)', pythonOf(cache), [
+  await fromSource('PyPI (JupyterLab and its dependencies)', pythonOf(cache), [
     // Isolated: nothing is imported from where this was started.
     '-I',
     '-m',

@@ -66,35 +66,35 @@ const nameOf = (requirement: string): string => /^[\w.-]+/.exec(requirement)?.[0
  */
 export function whyNot(said: string, isThere: boolean, kind: NotebookPackages['kind']): RegentError {
   if (/after connection broken by|Temporary failure in name resolution|connection error/i.test(said))
-    return new MachineError('no index of Python packages is reached, so yours cannot be had', {
-      next: 'Look at the network of this machine and at the configuration of pip, then run the same command again.',
+    return new MachineError('cannot reach a Python package index to download the requirements', {
+      next: 'Check the network and the pip configuration, then repeat the command.',
     });
   const missing = missingIn(said);
   const versions = /\(from versions: (.+)\)/.exec(said)?.[1] ?? 'none';
   if (missing !== null && versions !== 'none')
-    return new UsageError(`--requirements: ${missing}: there is no such version for Python 3.13 on x86-64; there are ${versions}`, {
-      next: 'Ask for one of those.',
+    return new UsageError(`--requirements: ${missing}: there is no such version for Python 3.13 on x86-64; available: ${versions}`, {
+      next: 'Choose one of those.',
     });
   if (missing !== null && isThere)
     return new UsageError(
-      `--requirements: ${missing}: it is published without a wheel for Python 3.13 on x86-64, and nothing is compiled`,
+      `--requirements: ${missing}: it is published without a wheel for Python 3.13 on x86-64, and source builds are not supported`,
       {
-        next: 'Ask for another version or another package, or install it by hand in a terminal of Jupyter.',
+        next: 'Choose another version or another package, or install it manually in a Jupyter terminal.',
       },
     );
   if (missing !== null)
-    return new UsageError(`--requirements: ${missing}: the index has no package of that name`, { next: 'Look at how it is spelled.' });
+    return new UsageError(`--requirements: ${missing}: package not found in the index`, { next: 'Check the spelling.' });
   const conflict = /Cannot install (.+?) because these package versions have conflicting dependencies/.exec(said)?.[1];
   if (conflict !== undefined)
-    return new UsageError(`--requirements: ${conflict}: these exclude each other, or the versions that the image has`, {
+    return new UsageError(`--requirements: ${conflict}: these conflict with each other or with the versions in the image`, {
       next:
         kind === 'full'
-          ? 'Ask for other versions; with --notebook minimal the image has no numpy, pandas and matplotlib of its own.'
-          : 'Ask for other versions.',
+          ? 'Choose other versions; with --notebook minimal the image has no numpy, pandas and matplotlib of its own.'
+          : 'Choose other versions.',
     });
   const last = said.trim().split('\n').at(-1) ?? '';
-  return new UsageError(`--requirements: pip does not take it: ${last.replace(/^ERROR: /, '')}`, {
-    next: 'Write one package a line, as `pip install -r` takes it.',
+  return new UsageError(`--requirements: pip rejected the file: ${last.replace(/^ERROR: /, '')}`, {
+    next: 'Write one package per line, as for `pip install -r`.',
   });
 }
 

@@ -14,33 +14,33 @@ const notFound = (requirement: string, versions: string): string =>
 
 /** As pip 23.2 and later write it. */
 const said = {
-  'an unknown name': [notFound('nmupy', 'none'), false, UsageError, /nmupy: the index has no package of that name/],
+  'an unknown name': [notFound('nmupy', 'none'), false, UsageError, /nmupy: package not found in the index/],
   'no wheel': [notFound('pycrypto', 'none'), true, UsageError, /pycrypto: it is published without a wheel for Python 3\.13 on x86-64/],
   'an unknown version': [
     notFound('tabulate==99.9', '0.9.0, 0.10.0'),
     true,
     UsageError,
-    /tabulate==99\.9: there is no such version.*; there are 0\.9\.0, 0\.10\.0/,
+    /tabulate==99\.9: there is no such version.*; available: 0\.9\.0, 0\.10\.0/,
   ],
   'a conflict': [
     'ERROR: Cannot install tornado<5 because these package versions have conflicting dependencies.\nERROR: ResolutionImpossible: ' +
       'for help visit …\n',
     false,
     UsageError,
-    /tornado<5: these exclude each other, or the versions that the image has/,
+    /tornado<5: these conflict with each other or with the versions in the image/,
   ],
   'a line that is no requirement': [
     "ERROR: Invalid requirement: 'numpy pandas': Expected end or semicolon (from line 1 of r.txt)\n",
     false,
     UsageError,
-    /pip does not take it: Invalid requirement: 'numpy pandas'/,
+    /pip rejected the file: Invalid requirement: 'numpy pandas'/,
   ],
   'no index': [
     `WARNING: Retrying (Retry(total=0, connect=None)) after connection broken by 'NewConnectionError(…)': ` +
       `/simple/tabulate/\n${notFound('tabulate', 'none')}`,
     false,
     MachineError,
-    /no index of Python packages is reached/,
+    /cannot reach a Python package index/,
   ],
 } as const;
 
@@ -96,7 +96,7 @@ describe('packages out of a folder', { skip: !hasPip && 'there is no pip' }, () 
       writeFileSync(target, 'kept');
       await assert.rejects(
         resolvePackages(folder, { kind: 'minimal', requirements: 'tornado==99.0' }, target),
-        /exclude each other|no such version/,
+        /conflict with each other|no such version/,
       );
       assert.equal(readFileSync(target, 'utf8'), 'kept');
     } finally {

@@ -84,7 +84,7 @@ export class Removals {
       writeFileSync(`${file}.new`, JSON.stringify(removal));
       renameSync(`${file}.new`, file);
     } catch (error) {
-      log('what is to be removed cannot be written down', { taskId: removal.taskId, error: String(error) });
+      log('cannot checkpoint the pending removal', { taskId: removal.taskId, error: String(error) });
     }
   }
 
