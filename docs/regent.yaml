@@ -134,7 +134,7 @@ masters: 1
 log-level: info
 
 # address of the daemon's Prometheus metrics; the gateway uses the next port, and standby daemons those after it
-# (off, or an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
+# (off, or an IPv4 address or localhost, and a port, such as 127.0.0.1:9750)
 #metrics: ADDRESS:PORT
 
 # address of the inspector
@@ -166,5 +166,5 @@ backup-interval: 1d
 backup-keep: 14
 
 # also serve the API on TLS, to clients with a certificate
-# (an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
+# (an IPv4 address or localhost, and a port, such as 127.0.0.1:7443)
 #api-listen: ADDRESS:PORT

@@ -5,6 +5,8 @@ import { pathOf, visibleCommands } from './command-tree.ts';
 
 /** An option that this many commands define identically is described once. */
 const sharedFrom = 4;
+/** A command with more settings links to their reference instead. */
+const maxListedSettings = 8;
 
 const code = (text: string): string => `\`${text}\``;
 const row = (...cells: readonly string[]): string =>
@@ -14,20 +16,27 @@ const isSetting = (option: Option): boolean =>
     ({ flag, help }) =>
       option.long === `--no-${flag}` || (option.name() === flag && option.description.startsWith(help) && option.envVar === undefined),
   );
-const ownOptions = (command: Command): readonly Option[] => command.options.filter((option) => !option.hidden && !isSetting(option));
+const linksToSettings = (command: Command): boolean => command.options.filter(isSetting).length > maxListedSettings;
+const ownOptions = (command: Command): readonly Option[] =>
+  command.options.filter((option) => !option.hidden && !(isSetting(option) && linksToSettings(command)));
 
 export function renderCommands(program: Command): string {
   const help = program.createHelp();
   const commands = visibleCommands(program).slice(1);
   const optionRow = (option: Option): string => row(code(option.flags), help.optionDescription(option));
   const uses = Map.groupBy(commands.flatMap(ownOptions), optionRow);
-  const shared = [...uses].filter(([, options]) => options.length >= sharedFrom).map(([line]) => line);
+  const frequent = [...uses.values()]
+    .filter(({ length }) => length >= sharedFrom)
+    .sort((a, b) => b.length - a.length)
+    .flat();
+  // If a flag has several meanings, only the most frequent one is shared.
+  const shared = frequent.filter((option) => frequent.find(({ long }) => long === option.long) === option).map(optionRow);
 
   const sections = commands.map((command) => {
     const { own = [], common = [] } = Object.groupBy(ownOptions(command), (option) =>
       shared.includes(optionRow(option)) ? 'common' : 'own',
     );
-    const others = [...common.map(({ long = '' }) => code(long)), ...(command.options.some(isSetting) ? ['[settings](settings.md)'] : [])];
+    const others = [...common.map(({ long = '' }) => code(long)), ...(linksToSettings(command) ? ['[settings](settings.md)'] : [])];
     const rows = [
       ...command.registeredArguments.map((argument) => row(code(argument.name()), help.argumentDescription(argument))),
       ...own.map(optionRow),

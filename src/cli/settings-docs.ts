@@ -21,7 +21,7 @@ function page(): string {
     const option = `\`--${flag}${placeholder === '' ? '' : ` ${placeholder}`}\``;
     return [
       `\`${flag}\``,
-      `${option} of ${commands.map((command) => `\`${command === 'rig' ? 'rig up' : command}\``).join(', ')}`,
+      `${option} of ${commands.map((command) => `\`${command === 'rig' ? 'rig up' : command}\``).join(', ') || '[operator commands](operations.md)'}`,
       `\`${environmentName(flag)}\``,
       help,
       allowed,
