@@ -19,9 +19,10 @@ export function renderSettings(): ReadonlyMap<string, string> {
 function page(): string {
   const rows = settingSpecs.map(({ flag, placeholder, help, allowed, fallback, commands }) => {
     const option = `\`--${flag}${placeholder === '' ? '' : ` ${placeholder}`}\``;
+    const names = commands.map((command) => `\`${command === 'rig' ? 'rig up' : command}\``).join(', ');
     return [
       `\`${flag}\``,
-      `${option} of ${commands.map((command) => `\`${command === 'rig' ? 'rig up' : command}\``).join(', ') || '[operator commands](operations.md)'}`,
+      `${option} of ${names || '[operator commands](operations.md)'}`,
       `\`${environmentName(flag)}\``,
       help,
       allowed,

@@ -1,6 +1,4 @@
-/** Backups in a repository: which one to restore, which ones expire, and when the next one is due. */
-import { formatSize, formatTime } from './backup-format.ts';
-import { RegentError, UsageError } from './errors.ts';
+/** Backups in a repository: which ones expire, and when the next one is due. */
 import { durationMs } from './settings/units.ts';
 
 /** A complete backup. Times are milliseconds since the epoch. */
@@ -58,38 +56,4 @@ export function expiredBackups<T extends Backup>(earlier: readonly T[], latest: 
   const referenceMs = Math.min(own[0]?.atMs ?? Infinity, latest.atMs);
   if (keepMs !== null) return own.slice(keptAtAnyAge - 1).filter(({ atMs }) => atMs < referenceMs - keepMs);
   return /^[1-9]\d*$/.test(keep) ? own.slice(Number(keep) - 1) : [];
-}
-
-/**
- * @param wanted the start of an id, or `latest`; default: the latest backup, provided that only one cluster matches
- * @throws {RegentError} `REGENT_NO_BACKUP`, or a usage error if the choice is ambiguous
- */
-export function chooseBackup<T extends Backup>(backups: readonly T[], cluster: string | undefined, wanted: string | undefined): T {
-  const isById = wanted !== undefined && wanted !== 'latest';
-  const matching = newestFirst(backups).filter(
-    (backup) => (cluster === undefined || backup.cluster === cluster) && (!isById || (wanted !== '' && backup.id.startsWith(wanted))),
-  );
-  const [chosen] = matching;
-  if (chosen === undefined) {
-    const subject = `${isById ? ` "${wanted}"` : ''}${cluster === undefined ? '' : ` of the cluster "${cluster}"`}`;
-    throw new RegentError('REGENT_NO_BACKUP', `the repository has no complete backup${subject}`, {
-      next: backups.length === 0 ? 'Check the location of the repository.' : `Its latest backups are:${describeLatest(backups)}`,
-    });
-  }
-  if (isById && matching.length > 1) throw new UsageError(`several backup ids start with "${wanted}"`, { next: 'Pass a longer id.' });
-  if (!matching.every((backup) => (wanted === 'latest' ? backup.cluster === chosen.cluster : isSameCluster(backup, chosen))))
-    throw new UsageError('the repository has backups of several clusters', {
-      next: `Pass the id of a backup; the newest may be of a new, empty cluster. The latest of each cluster:${describeLatest(matching)}`,
-    });
-  return chosen;
-}
-
-export const describeBackup = ({ id, cluster, atMs, bytes }: Backup): string =>
-  `backup ${id} of ${cluster} (${formatTime(atMs)}, ${formatSize(bytes)})`;
-
-function describeLatest(backups: readonly Backup[]): string {
-  return newestFirst(backups)
-    .filter((backup, _, all) => all.find((other) => isSameCluster(backup, other)) === backup)
-    .map((backup) => `\n    ${describeBackup(backup)}`)
-    .join('');
 }

@@ -5,11 +5,11 @@ import { stringify } from 'yaml';
 import { finishShareRestore, requireEmptyShare } from '../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import { describeBackup } from '../../domain/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
 import type { Output } from '../output.ts';
 import { sourcesOf } from '../settings-sources.ts';
+import { describeBackup } from './format.ts';
 import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
 
 type Options = Readonly<Record<string, unknown>>;

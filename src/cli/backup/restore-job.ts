@@ -6,9 +6,9 @@ import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
 import type { Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
-import { formatSize } from '../../domain/backup-format.ts';
-import { describeBackup, type Backup } from '../../domain/backups.ts';
+import type { Backup } from '../../domain/backups.ts';
 import { Progress, type Output } from '../output.ts';
+import { describeBackup, formatSize } from './format.ts';
 
 export interface RestoreJob {
   /** Of the restored cluster. */

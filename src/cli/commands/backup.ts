@@ -1,9 +1,9 @@
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
 import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { createBackup, listBackups } from '../../api/routes/backups.ts';
-import { formatSize, formatTime } from '../../domain/backup-format.ts';
-import { describeBackup, type Backup } from '../../domain/backups.ts';
+import type { Backup } from '../../domain/backups.ts';
 import { RegentError } from '../../domain/errors.ts';
+import { describeBackup, formatSize, formatTime } from '../backup/format.ts';
 import { configuredRepository, givenRepository } from '../backup/repository-options.ts';
 import { findCluster } from '../find-cluster.ts';
 import { Progress, table, type Output } from '../output.ts';
@@ -44,7 +44,7 @@ async function listConfigured(options: Options): Promise<readonly Backup[]> {
     const { api } = await findCluster(options);
     return (await api.call(listBackups, undefined, { timeoutMs: listTimeoutMs })).backups;
   } catch (error) {
-    if (!(error instanceof RegentError && ['REGENT_NOT_UP', 'REGENT_NO_DAEMON'].includes(error.code))) throw error;
+    if (!(error instanceof RegentError && (error.code === 'REGENT_NOT_UP' || error.code === 'REGENT_NO_DAEMON'))) throw error;
     const repository = configuredRepository(options, process.env);
     if (repository !== undefined) return new BackupRepository(repository).list();
     throw new RegentError(error.code, error.message, {

@@ -1,8 +1,8 @@
 import { configuredAccess } from '../../adapters/backup/access.ts';
 import { BackupRepository } from '../../adapters/backup/repository.ts';
-import { chooseBackup } from '../../domain/backups.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
+import { chooseBackup } from '../backup/choose-backup.ts';
 import { absolutePath, givenRepository } from '../backup/repository-options.ts';
 import { restoreForRun } from '../backup/restore-for-run.ts';
 import { restoreLocally } from '../backup/restore-locally.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseBackup, expiredBackups, type Backup } from '../../../src/domain/backups.ts';
+import { chooseBackup } from '../../../src/cli/backup/choose-backup.ts';
+import { expiredBackups, type Backup } from '../../../src/domain/backups.ts';
 
 const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Backup => ({
   id,
