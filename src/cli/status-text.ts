@@ -54,7 +54,9 @@ export function statusText(report: StatusReport, verbose: boolean): string {
     [
       ...(status.applied === undefined ? [] : [`Size      ${status.size} containers, each with ${resourcesOf(status.applied)}`]),
       ...rolloutLine(status),
-      `Snapshot  ${snapshot === undefined ? 'none on the share yet (taken every 10 minutes)' : `revision ${snapshot.revision}, taken at ${snapshot.takenAt}`}`,
+      snapshot === undefined
+        ? 'Snapshot  none on the share yet (taken every 10 minutes)'
+        : `Snapshot  revision ${snapshot.revision}, taken at ${snapshot.takenAt}`,
       ...backupLine(status),
       ...(report.versions === undefined ? [] : [`Version   ${report.versions.text}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),

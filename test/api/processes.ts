@@ -32,7 +32,7 @@ export function start(program: string, ...args: readonly string[]): Background {
 
 export const startRegent = (...args: readonly string[]): Background => start(process.execPath, main, ...args);
 
-const tryRegent = (...args: readonly string[]): Promise<CommandResult> =>
+export const tryRegent = (...args: readonly string[]): Promise<CommandResult> =>
   tryCommand(process.execPath, [main, ...args], { timeoutMs: 240_000 });
 
 /** Runs a command that must succeed, and returns its output. */
