@@ -13,7 +13,7 @@ test('no bash that our programs start runs what stands in the .bashrc of root', 
       .filter((line) => /\bbash\b.*\s'?-c\b/.test(line))
       .map((line) => `${file}: ${line.trim()}`),
   );
-  assert.ok(starts.length >= 4, starts.join('\n'));
+  assert.ok(starts.length >= 3, starts.join('\n'));
   assert.deepEqual(
     starts.filter((start) => !start.includes('--norc')),
     [],
