@@ -61,8 +61,9 @@ def main() -> None:
     checked_version, check_at, accounts_at, last_error = 0, 0.0, 0.0, ""
     changes = FolderWatch(DATABASE.parent, REQUEST.parent)
     while True:
-        time.sleep(TICK_S)
         changes.wait(check_at - time.monotonic())
+        # Clearing the alarm is a change too. The daemon's write of the serving lease must fit in before the alarm is raised again.
+        time.sleep(TICK_S)
         if os.path.lexists(REQUEST):
             used.set()
         try:
