@@ -1,7 +1,7 @@
 /**
  * A thousand actors and a thousand events a second for a minute, in real Chromium: how soon the page answers, how much memory
  * it takes. The figures are printed; what is asserted leaves room for a machine that does other things meanwhile.
- * `REGENT_SPEED_SECONDS=20 ./regent test browser` takes less time.
+ * `REGENT_SPEED_SECONDS=20 ./regent test soak` takes less time.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -13,8 +13,8 @@ import { createFeed } from '#inspector/feed.ts';
 import { createRedactor } from '#inspector/plain.ts';
 import { startInspector } from '#inspector/server.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
-import { pageFolder } from './sim-inspector.ts';
-import { openBrowser, Visitor } from './visitor.ts';
+import { pageFolder } from '../browser/sim-inspector.ts';
+import { openBrowser, Visitor } from '../browser/visitor.ts';
 
 const actors = 1_000;
 const eventsPerSecond = 1_000;
