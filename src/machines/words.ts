@@ -29,7 +29,11 @@ export const clusterWords = {
   takingCharge: say('acquiring the lease', "the previous daemon's lease to expire", seeInfraEtcd),
   loading: say('loading', 'the infra etcd to return the cluster state', seeInfraEtcd),
   pausing: say('pausing', 'the infra etcd to store the pause', seeInfraEtcd),
-  paused: say('paused', '`./regent resume`, because changes and repairs are paused', 'Run `./regent resume` when your work is done.'),
+  paused: say(
+    'paused',
+    'an operator to run `./regent resume`, because changes and repairs are paused',
+    'Run `./regent resume` when your work is done.',
+  ),
   resuming: say('resuming', 'the infra etcd to clear the pause', seeInfraEtcd),
   recordingOrders: say('storing a command', 'the infra etcd to store the command', seeInfraEtcd),
   handingOver: say('transferring leadership', 'the leadership to move off a container that is being removed', seeEtcd),
