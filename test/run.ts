@@ -49,7 +49,7 @@ const suites = new Map<string, Suite>([
   ['package', { ...patient, folders: ['package'] }],
   ['rig', { ...onTheMachine, folders: ['rig'] }],
   ['attacks', { ...onTheMachine, folders: ['attacks'], setup: 'attacks/rig.ts' }],
-  ['hosts', { ...onTheMachine, folders: ['hosts'], concurrency: 2, after: prepareHosts.name }],
+  ['hosts', { ...onTheMachine, folders: ['hosts'], after: prepareHosts.name }],
   ['browser', { ...onTheMachine, folders: ['browser'], mode: 'alone' }],
   ['soak', { ...onTheMachine, folders: ['soak'], mode: 'alone' }],
 ]);

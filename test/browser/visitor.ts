@@ -71,7 +71,7 @@ export class Visitor implements AsyncDisposable {
   /** Everything is there: the first frame, and what happened before the page was opened. */
   async ready(): Promise<void> {
     await this.page.locator('.view > *').first().waitFor();
-    await this.page.locator('.time-now', { hasNotText: 'reading' }).waitFor();
+    await this.page.locator('.time-now', { hasNotText: 'loading' }).waitFor();
   }
 
   async show(view: 'Cluster' | 'Statechart' | 'Sequence' | 'Event log' | 'Incidents'): Promise<void> {
