@@ -3,6 +3,7 @@
  * which starts a killed container of the same image with the same JupyterLab again. In turn, in one engine, on one machine.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { takeEqualWeight } from './equal-weight.ts';
 import { regent, spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 import { docker, startSwarm } from './swarm.ts';
@@ -18,12 +19,14 @@ const cases = [
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async (cluster) => {
-    const swarm = await startSwarm();
+    using weight = takeEqualWeight();
+    const swarm = await startSwarm(weight.cgroupParent);
     const ours = cases.map((): number[] => []);
     const theirs: number[] = [];
     try {
       for (let round = 0; round < rounds; round += 1) {
-        theirs.push(await untilCellRuns(swarm.url, swarm.token, () => swarm.kill()));
+        const container = swarm.container();
+        theirs.push(await untilCellRuns(swarm.url, swarm.token, () => swarm.kill(container)));
         for (const [k, { kernels, time }] of cases.entries()) {
           regent('apply', '--name', cluster.name, '--kernels', kernels, '--json', '--quiet');
           const { containers } = JSON.parse(regent('status', '--name', cluster.name, '--json')) as {

@@ -19,16 +19,21 @@ export const docker = (host: string, ...args: readonly string[]): string =>
 interface Swarm {
   readonly url: string;
   readonly token: string;
-  kill(): void;
+  /** The id of the service's present container. */
+  container(): string;
+  kill(container: string): void;
   end(): Promise<void>;
 }
 
 /** Starts an engine of its own: Swarm is incompatible with the --live-restore of Regent's engine. */
-export async function startSwarm(): Promise<Swarm> {
+export async function startSwarm(cgroupParent: string): Promise<Swarm> {
   const folder = mkdtempSync(join(tmpdir(), 'regent-swarm-'));
   const host = `unix://${folder}/docker.sock`;
   const link = `swarm${process.pid}`;
-  const engine = spawn(join(import.meta.dirname, 'isolated-dockerd.sh'), [folder], { stdio: 'ignore' });
+  const engine = spawn(join(import.meta.dirname, 'isolated-dockerd.sh'), [folder], {
+    stdio: 'ignore',
+    env: { ...process.env, CGROUP_PARENT: cgroupParent },
+  });
   const exited = once(engine, 'exit');
   const running = endsHere(() => engine.kill('SIGTERM'));
   const end = async (): Promise<void> => {
@@ -49,7 +54,7 @@ export async function startSwarm(): Promise<Swarm> {
     const lab = ['lab', '--no-browser', `--ip=${address}`, '--port=8888', `--IdentityProvider.token=${token}`, '--notebook-dir=/tmp'];
     docker(host, 'service', 'create', ...service, '--no-resolve-image', '--entrypoint=/opt/jupyter/bin/jupyter', tag, ...lab);
     await untilCellRuns(url, token, () => undefined);
-    return { url, token, kill: () => void docker(host, 'kill', docker(host, 'ps', '--quiet')), end };
+    return { url, token, container: () => docker(host, 'ps', '--quiet'), kill: (id) => void docker(host, 'kill', id), end };
   } catch (error) {
     await end();
     throw error;
