@@ -59,8 +59,14 @@ async function leakedIn(world: ObservedWorld, seen: readonly (string | null)[]):
   let addresses = seen;
   for (let looks = 1; ; looks += 1) {
     const [endpoints, allocations] = await Promise.all([world.endpoints(), world.allocations?.() ?? []]);
+    // If a write times out but commits, Calico allocates again under the same handle. CNI DEL releases both addresses.
+    const alive = new Set(
+      endpoints.filter((each) => each.addresses.some((one) => addresses.includes(one))).map((each) => each.containerId),
+    );
     const kept = [
-      ...allocations.map(({ address, containerId }) => ({ address, what: `${address} of ${short(containerId)}` })),
+      ...allocations
+        .filter(({ containerId }) => !alive.has(containerId))
+        .map(({ address, containerId }) => ({ address, what: `${address} of ${short(containerId)}` })),
       ...endpoints.flatMap((endpoint) =>
         endpoint.addresses.map((address) => ({ address, what: `the endpoint ${short(endpoint.containerId)} with ${address}` })),
       ),

@@ -42,6 +42,13 @@ describe('C2', () => {
     assert.deepEqual(await leakSentences(new FakeCluster()), []);
   });
 
+  test('accepts a second allocation of a running container, which Calico releases together with the first', async () => {
+    const cluster = new FakeCluster();
+    const { allocations, endpoints } = cluster;
+    cluster.allocations = () => [...allocations(), { ...left, containerId: endpoints()[0].containerId }];
+    assert.deepEqual(await leakSentences(cluster), []);
+  });
+
   test('waits for what a container left that ended just now', async () => {
     const cluster = new FakeCluster();
     const { allocations } = cluster;
