@@ -1,5 +1,6 @@
 /** What kernels and terminals survive, and when they start again elsewhere. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -185,6 +186,35 @@ except OSError as error:
     await fleet.api('POST', `kernels/${client.id}/restart`);
     assert.equal(await client.run('print("answer" in globals())'), 'False');
     await client.shutDown();
+  });
+
+  test('while the share stalls at a takeover, a lost kernel is not reported as missing, and a surviving one responds', async () => {
+    const fleet = current();
+    const survivor = await KernelClient.start(fleet);
+    const [session, kernel] = ['33333333-3333-4333-8333-333333333333', '44444444-4444-4444-8444-444444444444'];
+    const list = join(fleet.share, '.jupyter/open.json');
+    await until('the share lists the kernel', () => readFileSync(list, 'utf8').includes(survivor.id));
+    rmSync(list);
+    execFileSync('mkfifo', ['--mode=666', list]);
+    await fleet.move(fleet.follower);
+
+    const answers = Promise.all([
+      fleet.api<{ id: string }>('GET', `kernels/${kernel}`),
+      fleet.api<{ id: string }[]>('GET', 'sessions'),
+      fleet.api<{ name: string }>('GET', 'terminals/8'),
+    ]);
+    answers.catch(() => undefined);
+    try {
+      await survivor.connect();
+      assert.equal(await survivor.run('print(6 * 7)'), '42');
+    } finally {
+      writeFileSync(list, JSON.stringify({ sessions: [[session, 'b.ipynb', 'b.ipynb', 'notebook', kernel, 'python3']], terminals: ['8'] }));
+    }
+    const [lost, sessions, terminal] = await answers;
+    assert.deepEqual([lost.id, sessions.some(({ id }) => id === session), terminal.name], [kernel, true, '8']);
+    await fleet.api('DELETE', `sessions/${session}`);
+    await fleet.api('DELETE', 'terminals/8');
+    await survivor.shutDown();
   });
 
   test('the sessions and terminals that an earlier release listed are opened again', async () => {

@@ -35,6 +35,7 @@ class Registry:
         self._spreads = False
         self._starting: set[str] = set()
         self._opening: asyncio.Task[None] | None = None
+        self._reading: asyncio.Task[None] | None = None
         self._is_open = False
         self._list: open_list.OpenList | None = None
 
@@ -129,6 +130,12 @@ class Registry:
         self.changes.notify()
         return self._update_list()
 
+    async def until_listed(self, timeout_s: float) -> bool:
+        """Whether the records of earlier servers have been adopted, or this Jupyter does not serve."""
+        if self._reading and not self._reading.done():
+            await asyncio.wait([self._reading], timeout=timeout_s)
+        return self._reading is None or self._reading.done()
+
     async def until_reachable(self, hosted_id: str) -> Host:
         def is_reachable() -> bool:
             host = self._host_of(hosted_id)
@@ -143,7 +150,7 @@ class Registry:
         return await (await self.until_reachable(hosted_id)).open("attach", {"id": hosted_id, **request})
 
     async def _open(self, root: str) -> None:
-        reading = spawn(self._read_list(root))
+        self._reading = reading = spawn(self._read_list(root))
         self._list = open_list.OpenList(lambda: list(self.records.values()), reading)
         answers = spawn(self._until(lambda: all(host.was_tried for host in self._hosts.values())))
         await asyncio.gather(asyncio.wait([reading], timeout=READ_TIMEOUT_S), asyncio.wait([answers], timeout=HOSTS_TIMEOUT_S))
