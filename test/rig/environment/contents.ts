@@ -17,14 +17,18 @@ print(json.dumps(asyncio.run(AsyncFileContentsManager(root_dir="/mnt/regent/shar
 export function contentsTests(world: GetWorld): void {
   const inNotebooks = (script: string): Promise<string> => login(world(), 1, `set -e; cd /shared/notebooks; ${script}`);
 
-  test("a folder's listing equals that of Jupyter's own manager, also after a change in another container", async () => {
+  test("a folder's listing and each entry's model equal those of Jupyter's own manager, also after a change in another container", async () => {
     const sorted = ({ content }: Listing): unknown => content.toSorted((a, b) => a.name.localeCompare(b.name));
     await inNotebooks(`mkdir -p listed/{sub,closed,__pycache__}; cd listed; chmod 0 closed; mkfifo pipe
       touch a.ipynb .hidden x.pyc 'sp ace#é.csv' data.tar.gz fixed; chmod 444 fixed
       ln -s sub to-folder; ln -s fixed to-file; ln -s nowhere broken; ln -s loop loop`);
     assert.equal((await api<Listing>(world(), 'GET', 'contents/listed')).content.length, 8);
     const stock = await inNotebooks(`cd listed; echo more >> data.tar.gz; python -c ${shellQuote(stockListing)}`);
-    assert.deepEqual(sorted(await api<Listing>(world(), 'GET', 'contents/listed')), sorted(JSON.parse(stock) as Listing));
+    const expected = JSON.parse(stock) as Listing;
+    assert.deepEqual(sorted(await api<Listing>(world(), 'GET', 'contents/listed')), sorted(expected));
+    for (const entry of expected.content)
+      assert.deepEqual(await api(world(), 'GET', `contents/listed/${encodeURIComponent(entry.name)}?content=0`), entry);
+    await assert.rejects(api(world(), 'GET', 'contents/listed/.hidden?content=0'), /404/);
   });
 
   test('deleting a file, a full folder or a link leaves no copy on the share', async () => {

@@ -30,9 +30,13 @@ def staging_folder(target: str) -> str:
     parent = os.path.dirname(target)
     device = os.stat(parent).st_dev
     with suppress(OSError):
-        if not os.access(STAGING, os.W_OK):
+        try:
+            staging = os.stat(STAGING)
+        except FileNotFoundError:
             os.makedirs(STAGING, mode=0o700)
-        if os.stat(STAGING).st_dev == device:
+            staging = os.stat(STAGING)
+        is_writable = (staging.st_uid == os.geteuid() and staging.st_mode & stat.S_IWUSR) or os.access(STAGING, os.W_OK)
+        if is_writable and staging.st_dev == device:
             return STAGING
     return parent
 

@@ -20,7 +20,7 @@ from tornado.web import HTTPError
 from traitlets import default
 
 from regent_atomic import replacing, staged_path
-from regent_listing import list_folder
+from regent_listing import describe_file, list_folder
 from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
 
 Model = dict[str, Any]
@@ -53,6 +53,18 @@ class AtomicContentsManager(AsyncFileContentsManager):
             open(staged, "x" if text else "xb", encoding=encoding if text else None) as file,
         ):
             yield file
+
+    async def get(  # pyright: ignore[reportIncompatibleMethodOverride]
+        self, path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
+    ) -> Model:
+        """Every save ends with the plainest form of this call."""
+        path = path.strip("/")
+        is_plain = not (content or type or require_hash or "/." in f"/{path}" or "\0" in path)
+        with suppress(OSError):
+            if is_plain and (model := describe_file(self._get_os_path(path), path)):
+                self.emit(data={"action": "get", "path": path})
+                return model
+        return await super().get(path, content, type, format, require_hash)
 
     async def _dir_model(self, path: str, content: bool = True) -> Model:
         model = await super()._dir_model(path, content=False)

@@ -1,5 +1,5 @@
 """
-Folder listings for Jupyter's contents API, with one lookup per entry. Jupyter's own listing resolves each entry's full path about ten
+Listings and file models for Jupyter's contents API, with one lookup per entry. Jupyter itself resolves each entry's full path about ten
 times, and on the share every component of a path is a round trip to the bricks.
 """
 
@@ -25,6 +25,7 @@ _BATCH = 64
 
 # The lookup has just fetched the attributes, so statx(2) need not fetch them again.
 _AT_SYMLINK_NOFOLLOW, _AT_STATX_DONT_SYNC, _STATX_BASIC_STATS = 0x100, 0x4000, 0x7FF
+_AT_FDCWD = -100
 # From struct statx: uid, gid, mode, size, ctime, mtime.
 _STATX = struct.Struct("=20xIIH10xQ48xqI4xqI4x128x")
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -66,6 +67,13 @@ def list_folder(os_path: str, path: str, allow_hidden: bool, hide_globs: Sequenc
         elif stat.S_ISREG(found.mode) or (stat.S_ISDIR(found.mode) and (allow_hidden or access & os.R_OK and access & os.X_OK)):
             models.append(_model(name, entry_path, found, bool(access & os.W_OK)))
     return models, links
+
+
+def describe_file(os_path: str, path: str) -> Model | None:
+    """The model without content of a regular file, or None for anything else."""
+    if (found := _look_up(_AT_FDCWD, os_path)) is None or not stat.S_ISREG(found.mode):
+        return None
+    return _model(path.rpartition("/")[2], path, found, os.access(os_path, os.W_OK))
 
 
 def _look_up(folder: int, name: str) -> _Attributes | None:
