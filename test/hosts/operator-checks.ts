@@ -1,7 +1,7 @@
 /** Operator commands against a deployed cluster, from the workstation and on the hosts. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { globSync, rmSync, statSync } from 'node:fs';
+import { globSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DeploymentStatus } from '../../src/domain/host-health.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
@@ -84,6 +84,13 @@ export async function checkOperatorCommands(cluster: DeployedCluster): Promise<v
   assert.equal(await cluster.run('status', '--check'), 'ready\n');
   const address = await onWorkstation(cluster, launcher, 'ssh', '--name', name, `${name}-1`, 'hostname', '-I');
   assert.equal(address, containers.find((container) => container.name === `${name}-1`)?.address);
+
+  await onWorkstation(cluster, 'sh', '-c', 'echo copied >in.txt');
+  await cluster.run('cp', 'in.txt', ':copied.txt');
+  await cluster.run('cp', ':copied.txt', 'out.txt');
+  writeFileSync(join(site.workstation.home, 'cluster.ssh'), await cluster.run('ssh-config'));
+  const read = `cat out.txt; ssh -F cluster.ssh ${name}-1 cat /shared/notebooks/copied.txt`;
+  assert.equal(await onWorkstation(cluster, 'sh', '-c', read), 'copied\ncopied');
 
   const logs = await cluster.run('logs', 'daemon');
   for (const server of site.servers) assert.match(logs, new RegExp(`Z ${server.name} daemon: .*daemon started`));

@@ -1,5 +1,6 @@
 import { describeExperience } from '../../hosts/site/user.ts';
 import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceHost, upgrade } from './changes.ts';
+import { egress } from './environment.ts';
 import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrites } from './infrastructure.ts';
 import { mixedFaults } from './mixed-faults.ts';
 import { allHosts, delayed, eachHost, partition } from './outages.ts';
@@ -21,6 +22,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['certificates', certificateRenewal],
   ['gateway', gatewayFaults],
   ['load-balancer', loadBalancer],
+  ['egress', egress],
   ['mixed', mixedFaults],
 ]);
 
