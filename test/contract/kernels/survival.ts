@@ -212,9 +212,12 @@ except OSError as error:
     }
     const [lost, sessions, terminal] = await answers;
     assert.deepEqual([lost.id, sessions.some(({ id }) => id === session), terminal.name], [kernel, true, '8']);
+    // The lost kernel is still restarting.
     await fleet.api('DELETE', `sessions/${session}`);
+    await Promise.all([1, 2].map(() => fleet.api('POST', `kernels/${survivor.id}/restart`)));
     await fleet.api('DELETE', 'terminals/8');
     await survivor.shutDown();
+    for (const member of fleet.members) assert.deepEqual(kernelsOf(member), { kernels: [] });
   });
 
   test('the sessions and terminals that an earlier release listed are opened again', async () => {

@@ -1,5 +1,6 @@
 """Jupyter's kernel managers, without ZeroMQ sockets of their own."""
 
+import asyncio
 import os
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -37,33 +38,36 @@ class Channel:
 
 
 class Restarter(AsyncIOLoopKernelRestarter):
-    """A lost kernel is also polled outside the schedule, so polls could overlap."""
-
-    _is_polling = False
+    """A lost kernel is also polled outside the schedule."""
 
     async def poll(self) -> None:
         manager: Any = self.kernel_manager
-        if self._is_polling or self._pcallback is None:
+        if manager.turn.locked():
             return
-        self._is_polling = True
-        try:
-            manager.provisioner.is_recovery = not await manager.is_alive()
-            await super().poll()
-        except Exception:
-            # The failed restart has stopped the schedule. Further attempts end with the state `dead`.
-            self._restarting = True
-            self.start()
-        finally:
-            self._is_polling = False
+        async with manager.turn:
+            if self._pcallback is None:
+                return
+            try:
+                manager.provisioner.is_recovery = not await manager.is_alive()
+                await super().poll()
+            except Exception:
+                # The failed restart has stopped the schedule. Further attempts end with the state `dead`.
+                self._restarting = True
+                self.start()
 
     def replace_lost_kernel(self) -> None:
         """Only a loss that follows a failed restart waits for the schedule."""
         manager: Any = self.kernel_manager
-        if not self._is_polling and manager.ready.done() and not manager.ready.exception():
+        if not manager.turn.locked() and manager.ready.done() and not manager.ready.exception():
             spawn(self.poll())
 
 
 class KernelManager(ServerKernelManager):
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        # Held for a recovery, a restart or a shutdown. Jupyter's manager fails if two of them overlap.
+        self.turn = asyncio.Lock()
+
     @default("restarter_class")
     def _default_restarter_class(self) -> type:
         return Restarter
@@ -133,7 +137,16 @@ class KernelsManager(AsyncMappingKernelManager):
 
     async def restart_kernel(self, kernel_id: str, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         manager: Any = self.get_kernel(kernel_id)
-        await manager.restart_kernel(now=now)
+        async with manager.turn:
+            # It may have been shut down meanwhile.
+            await self.get_kernel(kernel_id).restart_kernel(now=now)
+
+    async def shutdown_kernel(  # pyright: ignore[reportIncompatibleVariableOverride]
+        self, kernel_id: str, now: bool = False, restart: bool = False
+    ) -> None:
+        manager: Any = self.get_kernel(kernel_id)
+        async with manager.turn:
+            await super().shutdown_kernel(kernel_id, now, restart)
 
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         """Called when the server stops, which kernels outlive."""
