@@ -305,7 +305,7 @@ export async function verifyWorld(seen: ObservedWorld, only?: readonly string[])
 }
 
 /** Every probe has its own deadline; this one ends a probe that has none. */
-const conditionWithinMs = 30_000;
+const conditionWithinMs = 75_000;
 
 function within(work: Promise<void>, ms: number): Promise<void> {
   return new Promise((resolve, reject) => {

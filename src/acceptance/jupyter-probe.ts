@@ -19,7 +19,8 @@ export async function probeJupyter(
     outside.ask(path, {
       ...init,
       headers: { authorization: `token ${world.token}`, 'content-type': 'application/json' },
-      signal: AbortSignal.timeout(10_000),
+      // A save takes a few hundred round trips to the bricks.
+      signal: AbortSignal.timeout(init.method === 'PUT' ? 30_000 : 10_000),
     });
 
   const refused = await outside.ask('/api/kernels', { signal: AbortSignal.timeout(10_000) });
