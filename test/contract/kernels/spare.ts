@@ -1,7 +1,6 @@
 /** A kernel that was preloaded must not differ from one that was started for its notebook. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../patience.ts';
 import { KernelClient } from './client.ts';
 import type { Fleet } from './fleet.ts';
 
@@ -42,11 +41,10 @@ export function spareCases(current: () => Fleet): void {
       assert.match(printed, /^{/);
       return JSON.parse(printed) as Observation;
     };
-    const preloaded = (): Promise<Observation> =>
-      until('a preloaded kernel starts', () => look('python3').then((seen) => (seen.isSpare ? seen : null)), 60_000, 500);
-    const [cold, first, second] = [await look('cold'), await preloaded(), await preloaded()];
-    assert.equal(cold.isSpare, false);
-    assert.deepEqual(first.same, cold.same);
+    // The first finds an outdated spare, and the second one that has been waiting or is still loading.
+    const [first, second, cold] = [await look('python3'), await look('python3'), await look('cold')];
+    assert.deepEqual([first.isSpare, second.isSpare, cold.isSpare], [true, true, false]);
+    assert.deepEqual([first.same, second.same], [cold.same, cold.same]);
     assert.equal(first.same.environment['https_proxy'], 'http://127.0.0.1:3128');
     assert.equal(new Set([cold, first, second].flatMap(({ random }) => random)).size, 9);
   });

@@ -49,6 +49,8 @@ class _Folders(_local):
 
 
 _folders = _Folders()
+# A block of imports can share its open folders, like the imports within a package.
+shared_folders = _folders
 # Folder -> (modification time, name -> whether it is a folder)
 _listings: dict[str, tuple[int, dict[str, bool]]] = {}
 

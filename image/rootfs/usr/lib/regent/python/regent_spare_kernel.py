@@ -13,10 +13,13 @@ from typing import Any
 # As in ipykernel_launcher, nothing is imported from the working directory.
 del sys.path[0]
 
-from ipykernel.kernelapp import IPKernelApp  # noqa: E402
-from jupyter_client import localinterfaces  # noqa: E402
+from regent_imports import shared_folders  # noqa: E402
 
-import regent_ipython_paths  # noqa: E402
+with shared_folders:
+    from ipykernel.kernelapp import IPKernelApp
+    from jupyter_client import localinterfaces
+
+    import regent_ipython_paths
 
 # A kernel would import these while it starts its shell.
 PRELOADED = (
@@ -43,11 +46,12 @@ class SpareKernelApp(IPKernelApp):
 
     def init_connection_file(self) -> None:
         """The first step of `initialize` that depends on the notebook."""
-        for name in PRELOADED:
-            importlib.import_module(name)
-        localinterfaces.local_ips()
-        regent_ipython_paths.cache_lookups()
-        launcher = importlib.util.find_spec("ipykernel_launcher")
+        with shared_folders:
+            for name in PRELOADED:
+                importlib.import_module(name)
+            localinterfaces.local_ips()
+            regent_ipython_paths.cache_lookups()
+            launcher = importlib.util.find_spec("ipykernel_launcher")
         order = json.loads(sys.stdin.buffer.read() or sys.exit())
         with open(os.devnull) as nothing:
             os.dup2(nothing.fileno(), 0)

@@ -70,18 +70,26 @@ class Launcher:
         command, cwd, changed_at = await asyncio.to_thread(lambda: (user_command(command), existing_folder(cwd), _packages_changed_at()))
         env = _kernel_environment(additions)
         asyncio.get_running_loop().call_later(REPLACE_AFTER_S, self._check_now.set)
-        spare = self._spare
-        if spare and spare.child.process.stdin and command[:3] == IPYKERNEL and self._fits(spare, env, changed_at):
-            self._spare = None
-            with suppress(OSError), spare.child.process.stdin as orders:
-                orders.write(json.dumps({"arguments": command[3:], "env": env, "cwd": cwd}).encode())
-                return spare.child
+        if command[:3] == IPYKERNEL and additions.keys() <= LATE_VARIABLES:
+            # Even a spare that has only just started is faster, because it makes fewer lookups on the share.
+            spare = self._take_spare(changed_at) or await self._start_spare(changed_at)
+            if orders := spare.child.process.stdin:
+                with suppress(OSError), orders:
+                    orders.write(json.dumps({"arguments": command[3:], "env": env, "cwd": cwd}).encode())
+                    return spare.child
         return await self._children.start([EXPENDABLE, *map(os.path.expanduser, command)], env=env, cwd=cwd, stdin=subprocess.DEVNULL)
 
-    @staticmethod
-    def _fits(spare: Spare, env: dict[str, str], changed_at: int | None) -> bool:
-        early = {name: value for name, value in env.items() if name not in LATE_VARIABLES}
-        return not spare.child.exited.done() and (spare.environment, spare.packages_changed_at) == (early, changed_at)
+    def _take_spare(self, changed_at: int | None) -> Spare | None:
+        """One that is out of date is killed."""
+        spare, self._spare = self._spare, None
+        if spare and (spare.child.exited.done() or (spare.environment, spare.packages_changed_at) != (_kernel_environment({}), changed_at)):
+            spare.child.signal(signal.SIGKILL)
+            return None
+        return spare
+
+    async def _start_spare(self, changed_at: int | None) -> Spare:
+        env = _kernel_environment({})
+        return Spare(await self._children.start(SPARE, env=env, stdin=subprocess.PIPE, bufsize=0), env, changed_at)
 
     async def _keep_spare(self) -> None:
         while True:
@@ -95,14 +103,10 @@ class Launcher:
 
     async def _renew_spare(self) -> None:
         changed_at = await asyncio.to_thread(_packages_changed_at) if self._wishes else None
-        env = _kernel_environment({})
-        if (spare := self._spare) and not self._fits(spare, env, changed_at):
-            self._spare = None
-            spare.child.signal(signal.SIGKILL)
+        self._spare = self._take_spare(changed_at)
         if self._spare is None and changed_at is not None:
-            child = await self._children.start(SPARE, env=env, stdin=subprocess.PIPE, bufsize=0)
-            self._spare = Spare(child, env, changed_at)
-            child.exited.add_done_callback(lambda _: self._forget(child))
+            self._spare = spare = await self._start_spare(changed_at)
+            spare.child.exited.add_done_callback(lambda _: self._forget(spare.child))
 
     def _forget(self, child: Child) -> None:
         if self._spare and self._spare.child is child:
