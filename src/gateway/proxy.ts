@@ -7,6 +7,7 @@ import {
   createServer,
   request as httpRequest,
   ServerResponse,
+  STATUS_CODES,
   type ClientRequest,
   type IncomingMessage,
   type Server,
@@ -401,8 +402,8 @@ function refuse(incoming: IncomingMessage, outgoing: ServerResponse, status: num
     outgoing.destroy();
     return;
   }
-  // The rest of a refused request's body is not waited for.
-  outgoing.writeHead(status, {
+  // The reason is explicit, because an invalid one of Jupyter's may still be set. The rest of a refused request's body is not waited for.
+  outgoing.writeHead(status, STATUS_CODES[status], {
     'content-type': 'text/plain; charset=utf-8',
     'Retry-After': '1',
     ...(!incoming.complete && { connection: 'close' }),

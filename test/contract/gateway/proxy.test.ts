@@ -2,13 +2,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { connect, type Socket } from 'node:net';
+import { connect, Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import type { Exposure } from '../../../src/domain/exposure.ts';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
 import { until } from '../../patience.ts';
 import { freePort, listening } from '../own.ts';
+import { holdTimers } from '../virtual-timers.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
 const put = (length: number, body: string): string => `PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: ${length}\r\n\r\n${body}`;
@@ -59,6 +61,9 @@ async function proxied(t: TestContext, options: Partial<ProxyOptions> = {}) {
     ...options,
   });
   const port = await listening(proxy.server);
+  /** The gateway's side of each client's connection. */
+  const accepted: Socket[] = [];
+  proxy.server.on('connection', (socket: Socket) => accepted.push(socket));
   const move = (route: Exposure): void => ((state.route = route), proxy.moved());
   t.after(() => {
     for (const socket of sockets) socket.destroy();
@@ -66,15 +71,24 @@ async function proxied(t: TestContext, options: Partial<ProxyOptions> = {}) {
     // Releases waiting requests, whose timers would outlive the test.
     move({ ...open, epoch: 99 });
   });
-  function send(text: string): Peer {
-    const client = new Peer(connect(port, '127.0.0.1'));
+  function send(text: string, allowHalfOpen = false): Peer {
+    const client = new Peer(connect({ port, host: '127.0.0.1', allowHalfOpen }));
     sockets.push(client.socket);
     client.socket.write(text);
     return client;
   }
   const next = () => until('a request reaches Jupyter', () => requests.shift());
-  return { proxy, jupyter, open, state, requests, tunnels, move, send, next };
+  return { proxy, jupyter, open, state, requests, tunnels, accepted, move, send, next };
 }
+
+test('an error on the connection of a waiting handshake closes only that connection', async (t) => {
+  const { proxy, accepted, move, send } = await proxied(t);
+  move({ epoch: 2, container: null });
+  const client = send(handshake);
+  await until('it waits', () => proxy.waiting === 1);
+  accepted[0]?.emit('error', new Error('reset'));
+  await client.closes();
+});
 
 test('responses are counted by class, probes are answered by the gateway, and connections to Jupyter are reused', async (t) => {
   const { proxy, open, move, send, next } = await proxied(t);
@@ -243,8 +257,10 @@ test('a WebSocket passes early bytes in both directions, and either side closes 
 test('a refused handshake and an invalid response are answered, and the handshake ends its connection', async (t) => {
   const { jupyter, send, next } = await proxied(t);
   const client = send(get);
-  (await next()).request.socket.write('HTTP/1.1 099 Odd\r\nContent-Length: 9\r\n\r\n');
+  const { socket } = (await next()).request;
+  socket.write('HTTP/1.1 099 Odd\r\nContent-Length: 9\r\n\r\n');
   await client.receives(/ 502 [^]*invalid HTTP response/);
+  await until("Jupyter's connection is closed", () => socket.destroyed);
   jupyter.removeAllListeners('upgrade');
   const refused = send(handshake);
   (await next()).response.writeHead(403).end();
@@ -259,8 +275,10 @@ test('a login is redirected only if Jupyter accepts the token', async (t) => {
     [403, / 403 [^]*own page/],
   ] as const) {
     const client = send('GET /lab?token=t HTTP/1.1\r\nHost: x\r\nAccept: text/html\r\n\r\n');
-    (await next()).response.writeHead(status).end('own page');
+    const { request, response } = await next();
+    response.writeHead(status).write('own page');
     await client.receives(expected);
+    if (status === 302) await until('the unread page is dropped', () => request.socket.destroyed);
   }
 });
 
@@ -273,4 +291,127 @@ test('in failsafe mode, a new connection carries a request only after the routed
     response.end(JSON.stringify({ container, remainingMs: 1_000 }));
   }
   assert.equal((await next()).request.method, 'PUT');
+});
+
+test('a status line with a control character is answered with 502', async (t) => {
+  const { send, next } = await proxied(t);
+  const client = send(get);
+  (await next()).request.socket.write('HTTP/1.1 200 O\u0001K\r\nContent-Length: 0\r\n\r\n');
+  await client.receives(/^HTTP\/1.1 502 Bad Gateway[^]*invalid HTTP response/);
+});
+
+test('the idle timeout closes a connection that waits for its client, and starts again for one that waits for Jupyter', async (t) => {
+  const { accepted, send, next } = await proxied(t);
+  const client = send(get);
+  const { response } = await next();
+  const socket = accepted[0]?.setTimeout(1) ?? assert.fail();
+  await until('the timeout starts again', () => socket.timeout === 600_000);
+  response.end('done');
+  await client.receives(/done/);
+  socket.setTimeout(1);
+  await client.closes();
+});
+
+test('a WebSocket has no idle timeout, and is released when Jupyter closes it even if its client does not', async (t) => {
+  const { proxy, accepted, tunnels, move, send } = await proxied(t);
+  await send(handshake, true).receives(/greeting/);
+  const socket = accepted[0] ?? assert.fail();
+  assert.equal(socket.timeout, 0);
+  tunnels[0]?.socket.end();
+  await until('it is closed', () => proxy.connections === 0);
+  const destroy = t.mock.method(socket, 'destroy');
+  move({ epoch: 2, container: null });
+  assert.equal(destroy.mock.callCount(), 0);
+});
+
+test('garbage after a request gets a 400, unless the response is under way', async (t) => {
+  const { send, next } = await proxied(t);
+  for (const stage of ['not begun', 'begun', 'finished']) {
+    const client = send(get);
+    const { response } = await next();
+    if (stage !== 'not begun') {
+      response[stage === 'begun' ? 'write' : 'end']('body');
+      await client.receives(/body/);
+    }
+    client.socket.write('\0garbage');
+    await client.closes();
+    assert.equal(client.text.includes(' 400 '), stage !== 'begun', stage);
+  }
+});
+
+test('a refused client may go on sending for a while, and a broken connection gets no response', async (t) => {
+  const { proxy } = await proxied(t);
+  const fail = (socket: PassThrough, ...codes: readonly string[]): readonly boolean[] => {
+    for (const code of codes) proxy.server.emit('clientError', { code }, socket);
+    return [socket.readableLength > 0, socket.destroyed];
+  };
+  assert.deepEqual(fail(new PassThrough(), 'HPE_INVALID_METHOD', 'HPE_INVALID_METHOD'), [true, false]);
+  assert.deepEqual(fail(new PassThrough(), 'ECONNRESET'), [false, true]);
+  assert.deepEqual(fail(new PassThrough().end(), 'HPE_INVALID_METHOD'), [false, true]);
+});
+
+test('no deadline runs once a request has a route and a connection', async (t) => {
+  const deadlines = holdTimers(t, (delayMs) => delayMs >= 1_000);
+  for (const isFailsafe of [false, true]) {
+    const { proxy, open, move, send, next } = await proxied(t, { isFailsafe: () => isFailsafe });
+    move({ epoch: 2, container: null });
+    send(put(1, 'x'));
+    await until('it waits', () => proxy.waiting === 1);
+    move({ ...open, epoch: 3 });
+    await next();
+    assert.equal(deadlines.size, 0);
+    move({ epoch: 4, container: null });
+  }
+});
+
+test('a refused connection is retried after a pause under the same route, and at once under the next', async (t) => {
+  const timers = holdTimers(t, (delayMs) => delayMs === 25 || delayMs === 1_000);
+  const warnings = t.mock.method(process, 'emitWarning', () => undefined);
+  const { open, move, send, next } = await proxied(t);
+  move({ ...open, epoch: 2, port: await freePort() });
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  const client = send(get);
+  for (let attempt = 1; attempt <= 12; attempt += 1) {
+    await until('the attempt fails', () => connects.mock.calls[attempt]?.result?.closed);
+    assert.equal(timers.size, 1);
+    if (attempt === 12) move({ ...open, epoch: 3 });
+    [...timers][0]?.();
+  }
+  await next();
+  move({ ...open, epoch: 4 });
+  (await next()).response.end('done');
+  await client.receives(/done/);
+  assert.equal(warnings.mock.callCount(), 0, 'no listeners pile up');
+});
+
+test('a request is not sent if its route ends while the gateway connects', async (t) => {
+  let reads = 0;
+  const context = await proxied(t, { exposure: (): Exposure => ((reads += 1) === 1 ? context.open : { epoch: 2, container: null }) });
+  context.send(put(0, ''));
+  await until('it waits for the next route', () => context.proxy.waiting === 1);
+  assert.deepEqual(context.requests, []);
+});
+
+test('a WebSocket that Jupyter accepts after its route has ended is closed on both sides', async (t) => {
+  const { jupyter, state, tunnels, send } = await proxied(t);
+  jupyter.on('upgrade', () => (state.route = { epoch: 2, container: null }));
+  const client = send(handshake);
+  await client.closes();
+  await (tunnels[0] ?? assert.fail()).closes();
+  assert.equal(client.text, '');
+});
+
+test('a full gateway keeps an upload that has made progress, and evicts the client that has been idle longest', async (t) => {
+  const { proxy, send, next } = await proxied(t, { connections: { ofOneAddress: 2, inAll: 2 } });
+  const upload = send(put(400_000, largeBody));
+  const body = (await next()).request.setEncoding('utf8');
+  let received = '';
+  body.on('data', (text: string) => (received += text));
+  await until('the first part arrives', () => received === largeBody);
+  const idle = send('');
+  await until('it is admitted', () => proxy.connections === 2);
+  upload.socket.write('more');
+  await until('more arrives', () => received.endsWith('more'));
+  send('');
+  await idle.closes();
 });
