@@ -48,6 +48,9 @@ export class Connections {
     // Gone before it was looked at.
     if (address === undefined) return void socket.destroy();
     const key = keyOf(socket);
+    const former = this.#open.get(key);
+    // Its close may be reported after its address and port are in use again.
+    if (former !== undefined) this.#forget(key, former.socket);
     const connection = { socket, address, answer: null, isTunnel: false };
     this.#open.set(key, connection);
     this.#counts.set(address, this.#countOf(address) + 1);

@@ -82,3 +82,10 @@ test('a connection awaits its client only while neither the gateway nor Jupyter 
     assert.deepEqual([connections.awaitsClient(socket), connections.answerOf(socket)], [expected, response]);
   }
 });
+
+test('a connection that reuses the address and port of an unclosed one is counted once', async () => {
+  const { admit, evicted } = limited(1, 9);
+  for (const socket of [admit('a:1'), admit('a:1')]) socket.emit('close');
+  admit('a:2');
+  assert.deepEqual(await evicted(), []);
+});
