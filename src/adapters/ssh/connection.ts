@@ -1,6 +1,7 @@
 /** One SSH connection a container, kept open, its host key pinned; commands share it (ssh2). */
 import { createHash } from 'node:crypto';
 import { connect as connectSocket, type Socket } from 'node:net';
+import { StringDecoder } from 'node:string_decoder';
 import { Client, type ClientChannel } from 'ssh2';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { createLines } from '../lines.ts';
@@ -71,16 +72,12 @@ export function connect(options: SshOptions): Promise<SshConnection> {
     let seen = '';
     let isOpen = false;
     let why = 'the connection ended';
-    let settled = false;
     const fail = (error: RegentError): void => {
-      if (settled) return;
-      settled = true;
+      if (isOpen) return;
       client.destroy();
       reject(error);
     };
     client.on('ready', () => {
-      if (settled) return;
-      settled = true;
       isOpen = true;
       resolve(connection);
     });
@@ -155,8 +152,8 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
         unreachable(`its output exceeds ${longestAnswer / 1024} KiB`);
         return true;
       };
-      stream.on('data', (chunk: Buffer) => void (isTooMuch() || (stdout += chunk.toString('utf8'))));
-      stream.stderr.on('data', (chunk: Buffer) => void (isTooMuch() || (stderr += chunk.toString('utf8'))));
+      stream.setEncoding('utf8').on('data', (text: string) => void (isTooMuch() || (stdout += text)));
+      stream.stderr.setEncoding('utf8').on('data', (text: string) => void (isTooMuch() || (stderr += text)));
       stream.on('exit', (code: number | null) => (exitCode = code ?? 128));
       stream.on('close', () => {
         signal.removeEventListener('abort', abort);
@@ -197,8 +194,8 @@ function askOn(client: Client, host: string, socketPath: string, line: string, s
         if (error !== undefined) return settle(() => resolve(null));
         channel = stream;
         let said = '';
-        stream.on('data', (chunk: Buffer) => {
-          said += chunk.toString('utf8');
+        stream.setEncoding('utf8').on('data', (text: string) => {
+          said += text;
           if (said.length > longestLine) return void stream.destroy();
           const end = said.indexOf('\n');
           if (end < 0) return;
@@ -237,11 +234,12 @@ function followOn(client: Client, script: string, onLine: (line: string) => void
       const lines = createLines(longestLine, (line) => {
         if (!stopped) onLine(line);
       });
+      const decoder = new StringDecoder('utf8');
       let bytes = 0;
       stream.on('data', (chunk: Buffer) => {
         // What was on its way is let go, so that the channel ends.
         if (stopped) return;
-        lines.take(chunk.toString('utf8'));
+        lines.take(decoder.write(chunk));
         bytes += chunk.length;
         if (bytes < followedBytesPerSecond) return;
         stream.pause();

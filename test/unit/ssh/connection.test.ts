@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
+import { Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import ssh2, { type ClientCallback, type Client } from 'ssh2';
 import { connect } from '../../../src/adapters/ssh/connection.ts';
+import { holdTimers } from '../../contract/virtual-timers.ts';
 import { until, within } from '../../patience.ts';
 import { exit, isClosed, keyPair, ScriptedServer } from './scripted-server.ts';
 
@@ -16,6 +20,36 @@ async function connected(t: TestContext) {
   const { signal } = controller;
   return { server, controller, signal, connection: await open(server), listeners: () => getEventListeners(signal, 'abort').length };
 }
+
+test('an error of the SSH client fails the connection with its message', async (t) => {
+  const connects = t.mock.method(ssh2.Client.prototype, 'connect');
+  const opened = open(await ScriptedServer.start(t));
+  connects.mock.calls[0]?.result?.emit('error', new Error('bad packet'));
+  await fails(opened, /bad packet/);
+});
+
+test('a failed login rejects with its cause and leaves no socket open', async (t) => {
+  const server = await ScriptedServer.start(t);
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  server.endsLogins = true;
+  await fails(open(server), /the connection ended/);
+  await assert.rejects(open(server, 'SHA256:other'), { code: 'REGENT_HOST_KEY_CHANGED' });
+  assert.deepEqual(
+    connects.mock.calls.map(({ result }) => result?.destroyed),
+    [true, true],
+  );
+});
+
+test('the parts of a packet leave in one write', async (t) => {
+  const connects = t.mock.method(Socket.prototype, 'connect');
+  const { server, connection, signal } = await connected(t);
+  const socket = connects.mock.calls[0]?.result ?? assert.fail();
+  server.handle = null;
+  await setImmediate();
+  const answer = connection.ask('/socket', 'x', signal);
+  assert.ok(socket.writableLength > 0, 'nothing is sent before the end of the tick');
+  assert.equal(await within('the answer', answer), null);
+});
 
 test('only the pinned host key is accepted, and another failure is not blamed on it', async (t) => {
   const { server, connection } = await connected(t);
@@ -137,3 +171,62 @@ for (const isEarly of [true, false])
     await connection.ask('/socket', '', signal);
     assert.deepEqual(heard, isEarly ? [] : ['one']);
   });
+
+test('many requests leave no listeners on their connection', async (t) => {
+  const { server, connection, signal } = await connected(t);
+  const warnings = t.mock.method(process, 'emitWarning', () => undefined);
+  server.handle = null;
+  for (let request = 0; request < 12; request += 1) await connection.ask('/socket', 'x', signal);
+  assert.equal(warnings.mock.callCount(), 0);
+});
+
+test('a character that is split between two packets arrives intact', async (t) => {
+  const { server, connection, signal } = await connected(t);
+  const bytes = Buffer.from('笔记\n');
+  server.handle = (channel, request) => {
+    const isSocket = request === '/socket';
+    for (const stream of isSocket ? [channel] : [channel.stderr, channel]) stream.write(bytes.subarray(0, 4));
+    if (isSocket) channel.write(bytes.subarray(4));
+    else channel.stderr.write(bytes.subarray(4), () => channel.write(bytes.subarray(4), () => exit(channel, 0)));
+  };
+  const followed = new Promise<string>((resolve) => connection.follow('x', resolve, () => undefined));
+  const results = Promise.all([connection.run('x', { signal }), connection.ask('/socket', 'x', signal), followed]);
+  assert.deepEqual(await within('the output', results), [{ exitCode: 0, stdout: '笔记\n', stderr: '笔记\n' }, '笔记', '笔记']);
+});
+
+test('a followed command is paused for a second per 16 KiB, and its backlog is discarded when it is stopped', async (t) => {
+  const { server, connection, signal } = await connected(t);
+  const pauses = holdTimers(t, (delayMs) => delayMs === 1_000);
+  let isReleased = false;
+  const execs = t.mock.method(ssh2.Client.prototype, 'exec');
+  execs.mock.mockImplementationOnce(function (this: Client, command: string, opened: ClientCallback) {
+    return this.exec(command, (error, stream) =>
+      opened(
+        error,
+        stream.on('close', () => (isReleased = true)),
+      ),
+    );
+  } as Client['exec']);
+  let lines = 0;
+  const following = connection.follow('x', () => (lines += 1), assert.fail);
+  const channel = await until('the command starts', () => server.channels[0]);
+  server.handle = null;
+  /** Sends lines of 8 KiB, and waits for a round trip. */
+  async function send(count: number): Promise<readonly number[]> {
+    for (let line = 0; line < count; line += 1) await new Promise((resolve) => channel.write(`${'x'.repeat(8_191)}\n`, resolve));
+    await connection.ask('/socket', '', signal);
+    return [lines, pauses.size];
+  }
+  assert.deepEqual(
+    [await send(1), await send(9)],
+    [
+      [1, 0],
+      [2, 1],
+    ],
+  );
+  [...pauses][0]?.();
+  assert.deepEqual(await send(0), [4, 1]);
+  following.stop();
+  await until('the channel is released', () => isReleased);
+  assert.deepEqual([lines, pauses.size], [4, 1]);
+});

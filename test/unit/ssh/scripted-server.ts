@@ -13,13 +13,15 @@ export class ScriptedServer {
   readonly sockets: Socket[] = [];
   readonly channels: ServerChannel[] = [];
   refusesConnections = false;
+  /** Disconnects in an orderly way instead of accepting a login. */
+  endsLogins = false;
   /** Gets each command or socket path. `null` refuses the channel. */
   handle: ((channel: ServerChannel, request: string) => void) | null = () => undefined;
 
   static async start(t: TestContext): Promise<ScriptedServer> {
     const scripted = new ScriptedServer();
     const server = new ssh2.Server({ hostKeys: [keyPair.privateKey] }, (client) => {
-      client.on('authentication', (context) => context.accept()).on('error', () => undefined);
+      client.on('authentication', (context) => (scripted.endsLogins ? client.end() : context.accept())).on('error', () => undefined);
       client.on('session', (accept) => accept().on('exec', (open, refuse, { command }) => scripted.#open(open, refuse, command)));
       client.on('openssh.streamlocal', (open, refuse, { socketPath }) => scripted.#open(open, refuse, socketPath));
     });
