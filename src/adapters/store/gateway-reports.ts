@@ -18,6 +18,7 @@ export function awaitGateways({ etcd, key }: StoreConnection, epoch: number, sig
     const fail = (why: string): void =>
       settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', `cannot watch the gateways' reports: ${why}`)));
     const abort = (): void => settle(() => reject(new RegentError('REGENT_STORE_UNREACHABLE', 'the wait for the gateways was cancelled')));
+    if (signal.aborted) return abort();
     signal.addEventListener('abort', abort);
     const reports = new Map<string, GatewayReport>();
     const take = (path: string, value: string): void => {

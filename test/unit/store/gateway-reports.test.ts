@@ -9,8 +9,7 @@ import type { EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
 const report = (id: string, epoch: number) => ({ key: id, value: JSON.stringify({ id, epoch, state: 'closed' }) });
 
 /** Waits for epoch 2, with these keys in the store. */
-async function waiting(keys: readonly object[] | Error) {
-  const controller = new AbortController();
+async function waiting(keys: readonly object[] | Error, controller = new AbortController()) {
   const watches: Parameters<EtcdJsonClient['watch']>[] = [];
   const seen = { outcome: 'pending', stops: 0 };
   const etcd = {
@@ -52,4 +51,12 @@ test('a failed read, a broken watch and a cancellation each end the wait with th
   assert.match(broken.seen.outcome, /compacted/);
   assert.match(cancelled.seen.outcome, /cancelled/);
   assert.equal(cancelled.seen.stops, 1);
+});
+
+test('a wait that was cancelled before it began watches nothing', async () => {
+  const controller = new AbortController();
+  controller.abort();
+  const { seen, watches } = await waiting([report('a', 1)], controller);
+  assert.match(seen.outcome, /cancelled/);
+  assert.deepEqual(watches, []);
 });
