@@ -1,10 +1,9 @@
 /** The daemon's state in the infra etcd. Every write compares the daemon lock, so a deposed daemon changes nothing. */
-import type { Compare } from '../../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { closing, nothingExposed } from '../../domain/exposure.ts';
 import { noOrders } from '../../domain/orders.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/cluster-store.ts';
-import { connect, type ClusterStoreOptions } from './connection.ts';
+import { asItStands, connect, type ClusterStoreOptions } from './connection.ts';
 import { createDaemonLock } from './daemon-lock.ts';
 import { createFencedWrites } from './fenced-writes.ts';
 import { awaitGateways } from './gateway-reports.ts';
@@ -91,10 +90,9 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
       for (;;) {
         lock.require();
         const [{ keys }, standing] = await Promise.all([etcd.list(key.intents), etcd.get(key.exposure)]).catch(unreachable);
-        const exposure = standing === null || isCorrupt(standing) ? nothingExposed : currentExposure(standing);
+        const exposure = currentExposure(standing === null || isCorrupt(standing) ? null : standing);
         const close = exposure.container === null ? [] : [{ put: key.exposure, value: tamperCheck.signed(closing(exposure)) }];
-        const unchanged: Compare =
-          standing === null ? { key: key.exposure, absent: true } : { key: key.exposure, modRevision: standing.modRevision };
+        const unchanged = asItStands(key.exposure, standing);
         const operations = [
           ...close,
           ...keys.map(({ key: path }) => ({ delete: path })),

@@ -1,0 +1,168 @@
+/** Loading and erasing, in a real etcd. test/contract/ports/cluster-store.test.ts compares the store with the simulated one. */
+import assert from 'node:assert/strict';
+import { createServer, request } from 'node:http';
+import { describe, test, type TestContext } from 'node:test';
+import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
+import { closing, nothingExposed, opening, parseExposure } from '../../../src/domain/exposure.ts';
+import { noOrders } from '../../../src/domain/orders.ts';
+import { rolloutPhases } from '../../../src/domain/rollout.ts';
+import { until, within } from '../../patience.ts';
+import { lacksEtcd, listening } from '../own.ts';
+import { useStoreParts } from './parts.ts';
+
+const unset = { replaces: null, address: null, containerId: null, hostKeyFingerprint: null, initialCluster: null };
+const intent = { taskId: 't', slot: 0, incarnation: 1, agentId: 'a', hostname: 'h', etcdStarted: false, ...unset };
+const spec = { image: 'node:1', cpusMillis: 1, memMillis: 1 };
+const rollout = { id: 1, from: spec, to: spec, superseded: [], phase: rolloutPhases[0], reason: '' };
+const orders = { isPaused: true, drained: ['agent1'], size: 3 };
+const open = opening(nothingExposed, { container: 't', address: '10.0.0.1', port: 8888 });
+const empty = { frameworkId: null, names: [], orders: noOrders, intents: [], exposure: nothingExposed };
+const corrupt = { code: 'REGENT_STORE_CORRUPT' };
+const deposed = { code: 'REGENT_DEPOSED' };
+
+describe('the cluster store', { skip: lacksEtcd }, () => {
+  const parts = useStoreParts();
+
+  async function cluster(t: TestContext) {
+    const { endpoints, clusterName, keyFile, leaseTtlSeconds, other, key, signed, valueOf } = parts(t);
+    const [etcd = ''] = endpoints as readonly string[];
+    /** Each runs before one of the store's next transactions. */
+    const meanwhile: (() => Promise<unknown>)[] = [];
+    const link = createServer((incoming, outgoing) => {
+      const forward = (): unknown =>
+        incoming.pipe(request(etcd + incoming.url, { method: 'POST' }, (response) => response.pipe(outgoing)).on('error', () => undefined));
+      void Promise.resolve(incoming.url === '/v3/kv/txn' && meanwhile.shift()?.()).then(forward);
+    });
+    const store = createClusterStore({ endpoints: [`http://127.0.0.1:${await listening(link)}`], clusterName, keyFile, leaseTtlSeconds });
+    t.after(() => store.close().then(() => link.close()));
+    const restored: string[] = [];
+    const activate = (): Promise<void> =>
+      store.takeCharge({ signal: t.signal, onDeposed: () => undefined, onRestored: (keys) => void restored.push(...keys) });
+    return {
+      store,
+      other,
+      key,
+      signed,
+      meanwhile,
+      activate,
+      valueOf,
+      erase: () => within('the store is erased', store.erase()),
+      storedRoute: async () => parseExposure((await valueOf(key.exposure)) ?? ''),
+      /** Writes what an earlier daemon left. */
+      async fill(): Promise<void> {
+        const values = { [key.frameworkId]: 'id', [key.names]: ['t'], [key.orders]: orders, [key.rollout]: rollout };
+        for (const [path, value] of Object.entries({ ...values, [`${key.intents}t`]: intent }))
+          await other.put(path, JSON.stringify(value));
+        await other.put(key.exposure, signed(open));
+      },
+      /** Becomes active, runs `work`, and returns the keys that the audit after the first lease renewal restores. */
+      async restoredAfter(work: () => Promise<unknown>): Promise<readonly string[]> {
+        t.mock.timers.enable({ apis: ['setTimeout'] });
+        await activate();
+        await work();
+        t.mock.timers.tick((leaseTtlSeconds * 1_000) / 3);
+        t.mock.timers.reset();
+        await until('the audit restores keys', () => restored.length > 0);
+        return restored.toSorted();
+      },
+    };
+  }
+
+  test('a standby loads and peeks at what is stored, or at the defaults', async (t) => {
+    const { store, fill } = await cluster(t);
+    assert.deepEqual(await store.load(), { generation: '0', ...empty });
+    assert.deepEqual(await store.peek(), { exposure: nothingExposed, orders: noOrders, intents: [] });
+    await fill();
+    const peeked = { exposure: open, orders, intents: [intent] };
+    assert.deepEqual(await store.load(), { generation: '0', frameworkId: 'id', names: ['t'], rollout, ...peeked });
+    assert.deepEqual(await store.peek(), peeked);
+  });
+
+  test("an intent under another task's key, intents without a framework id, and a newer format are refused", async (t) => {
+    const { store, other, key, fill } = await cluster(t);
+    await fill();
+    await other.put(`${key.intents}other`, JSON.stringify(intent));
+    await assert.rejects(store.load(), { ...corrupt, message: /intents\/other/ });
+    await assert.rejects(store.peek(), corrupt);
+    await Promise.all([other.delete(`${key.intents}other`), other.delete(key.frameworkId)]);
+    await assert.rejects(store.load(), { ...corrupt, message: /framework-id is missing/ });
+    await other.put(key.format, '99');
+    await assert.rejects(store.load(), { code: 'REGENT_UNKNOWN_FORMAT' });
+  });
+
+  test('a forged route is not loaded, and only the active daemon closes it', async (t) => {
+    const { store, other, key, activate } = await cluster(t);
+    await other.put(key.exposure, JSON.stringify(open));
+    await other.put(`${key.gateways}g`, JSON.stringify({ id: 'g', epoch: 4, state: 'open' }));
+    assert.deepEqual([(await store.load()).exposure, (await store.peek()).exposure], [nothingExposed, nothingExposed]);
+    await activate();
+    const { exposure, generation } = await store.load();
+    assert.deepEqual([exposure, BigInt(generation) > 0n], [{ epoch: 5, container: null }, true]);
+  });
+
+  test('what the active daemon has loaded is restored after another client deletes it', async (t) => {
+    const { store, other, key, fill, restoredAfter } = await cluster(t);
+    await fill();
+    await other.put(`${key.secrets}s`, 'sealed');
+    const keys = [key.exposure, key.frameworkId, `${key.intents}t`, key.names, key.orders, key.rollout, `${key.secrets}s`];
+    const restored = await restoredAfter(async () => {
+      await store.load();
+      for (const path of keys) await other.delete(path);
+    });
+    assert.deepEqual(restored, keys);
+  });
+
+  test('erasing closes an open route, and leaves a closed or absent one as it is', async (t) => {
+    const { store, fill, activate, erase, storedRoute } = await cluster(t);
+    await activate();
+    await erase();
+    assert.equal(await storedRoute(), null);
+    await fill();
+    await erase();
+    await erase();
+    assert.deepEqual({ ...(await store.load()), generation: '' }, { ...empty, generation: '', exposure: closing(open) });
+  });
+
+  test('erasing is not hindered by a corrupt route, and closes one that is written meanwhile', async (t) => {
+    const { other, key, signed, meanwhile, activate, erase, storedRoute } = await cluster(t);
+    await activate();
+    await other.put(key.exposure, '{');
+    await erase();
+    meanwhile.push(() => other.put(key.exposure, signed(open)));
+    await erase();
+    assert.deepEqual(await storedRoute(), closing(open));
+  });
+
+  test('erasing closes the last route even if another client has deleted or corrupted it', async (t) => {
+    for (const isDeleted of [true, false]) {
+      const { store, other, key, activate, erase, storedRoute } = await cluster(t);
+      await activate();
+      await store.replaceExposure(nothingExposed, open);
+      await (isDeleted ? other.delete(key.exposure) : other.put(key.exposure, '{'));
+      await erase();
+      assert.deepEqual(await storedRoute(), closing(open));
+    }
+  });
+
+  test('a standby or a deposed daemon erases nothing', async (t) => {
+    const { other, key, fill, activate, erase, valueOf } = await cluster(t);
+    await assert.rejects(createClusterStore({ ...parts(t), endpoints: [] }).erase(), deposed);
+    await fill();
+    await activate();
+    await other.delete(key.daemon);
+    await other.put(key.daemon, 'other');
+    await assert.rejects(erase(), deposed);
+    assert.equal(await valueOf(key.frameworkId), '"id"');
+  });
+
+  test('what was erased is not restored', async (t) => {
+    const { store, other, key, fill, restoredAfter, storedRoute } = await cluster(t);
+    await fill();
+    const restored = await restoredAfter(async () => {
+      await store.load();
+      await store.erase();
+      await other.delete(key.exposure);
+    });
+    assert.deepEqual([restored, await storedRoute()], [[key.exposure], closing(open)]);
+  });
+});
