@@ -1,7 +1,7 @@
 /** Writes that succeed only while this daemon holds the lock, and the repair of keys that another client changed. */
 import type { KeyValue, Operation } from '../../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
-import type { StoreConnection } from './connection.ts';
+import { asItStands, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';
 import type { TamperCheck } from './tamper-check.ts';
 
@@ -52,10 +52,7 @@ export function createFencedWrites(
       return null;
     }
     const isBack = await etcd
-      .transaction(
-        [standing === undefined ? { key: key.daemon, absent: true } : { key: key.daemon, modRevision: standing.modRevision }],
-        [{ put: key.daemon, value: held.holder, lease: held.lease }],
-      )
+      .transaction([asItStands(key.daemon, standing ?? null)], [{ put: key.daemon, value: held.holder, lease: held.lease }])
       .catch(unreachable);
     // Another write of this daemon may have been quicker: what counts is whose key stands now.
     const now = await etcd.get(key.daemon).catch(unreachable);
@@ -88,10 +85,7 @@ export function createFencedWrites(
       if (lock.charge === null) return;
       const standing = corrupt.find((candidate) => candidate.key === path);
       const isBack = await etcd.transaction(
-        [
-          { key: key.daemon, createRevision: lock.charge.createRevision },
-          standing === undefined ? { key: path, absent: true } : { key: path, modRevision: standing.modRevision },
-        ],
+        [{ key: key.daemon, createRevision: lock.charge.createRevision }, asItStands(path, standing ?? null)],
         [{ put: path, value }],
       );
       // Deleted by this daemon meanwhile.

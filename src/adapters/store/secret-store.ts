@@ -1,7 +1,7 @@
 /** The cluster's encrypted secrets in the infra etcd. */
 import { RegentError } from '../../domain/errors.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
-import type { StoreConnection } from './connection.ts';
+import { asItStands, type StoreConnection } from './connection.ts';
 import type { FencedWrites } from './fenced-writes.ts';
 import { markBound, type SealingKey } from './key-file.ts';
 import { isBoundSecret, openSecret, sealSecret } from './secrets.ts';
@@ -45,7 +45,7 @@ export function createSecretStore(connection: StoreConnection, { write }: Fenced
         if (known !== null) return openSecret(sealing, known, place);
         const made = await create();
         if (readOnly) throw new RegentError('REGENT_NOT_UP', `${clusterName} has no secret ${name}`);
-        await etcd.transaction([{ key: path, absent: true }], [{ put: path, value: sealSecret(sealing, made, place) }]).catch(unreachable);
+        await etcd.transaction([asItStands(path, standing)], [{ put: path, value: sealSecret(sealing, made, place) }]).catch(unreachable);
       }
     },
 
