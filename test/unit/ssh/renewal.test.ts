@@ -1,13 +1,64 @@
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { describe, test, type TestContext } from 'node:test';
 import ssh2 from 'ssh2';
 import { makeKeyPair, type RenewalStep } from '../../../src/adapters/ssh/key-ring.ts';
-import { renewKeys } from '../../../src/adapters/ssh/renewal.ts';
+import { renewKeys, type RenewalOptions } from '../../../src/adapters/ssh/renewal.ts';
+import type { RegentError } from '../../../src/domain/errors.ts';
 import type { Node } from '../../../src/ports/node-shell.ts';
+import { useVirtualTimers } from '../../contract/virtual-timers.ts';
 
 const node = (taskId: string): Node => ({ taskId, address: '10.0.0.1' });
 
+/** Starts a renewal of one container in virtual time. `log` has the steps, the attempts, the events and the outcome. */
+function renewing(t: TestContext, attempt: (cancel: () => void) => void, isCancelled = false) {
+  const pass = useVirtualTimers(t);
+  const controller = new AbortController();
+  if (isCancelled) controller.abort();
+  const log: string[] = [];
+  const options: RenewalOptions = {
+    authority: { renew: async (step) => void log.push(step) },
+    shell: {
+      tend: async (_, { mayServe }) => {
+        log.push(mayServe ? 'install' : 'install and stop Jupyter');
+        attempt(() => controller.abort());
+        return { cpuWaitMsPerS: null };
+      },
+    },
+    nodes: () => (log.length > 20 ? assert.fail('endless') : [node('a')]),
+    report: ({ code }) => void log.push(code),
+    signal: controller.signal,
+    withinMs: 700,
+  };
+  renewKeys(options).then(
+    () => log.push('done'),
+    (error: RegentError) => log.push(error.name === 'AbortError' ? 'cancelled' : error.code),
+  );
+  return async (ms: number): Promise<string> => (await pass(ms), log.splice(0).join(', '));
+}
+
 describe('the renewal of all keys', () => {
+  test('reports each step without a pause, and leaves Jupyter running', async (t) => {
+    const logAfter = renewing(t, () => undefined);
+    assert.equal(
+      await logAfter(0),
+      'prepare, install, rotation.prepared, change, install, rotation.switched, finish, install, rotation.finished, done',
+    );
+  });
+
+  test('tries a container twice a second until its time is over', async (t) => {
+    const logAfter = renewing(t, () => assert.fail('unreachable'));
+    assert.deepEqual(
+      [await logAfter(475), await logAfter(500), await logAfter(25)],
+      ['prepare, install', 'install', 'install, REGENT_RENEWAL_STOPPED'],
+    );
+  });
+
+  for (const isEarly of [true, false])
+    test(`takes and reports no step after a cancellation ${isEarly ? 'before' : 'during'} the first`, async (t) => {
+      const logAfter = renewing(t, (cancel) => cancel(), isEarly);
+      assert.equal(await logAfter(0), isEarly ? 'cancelled' : 'prepare, install, cancelled');
+    });
+
   /** Steps taken and containers told, in order. */
   async function renewed(
     tend: (taskId: string) => void,

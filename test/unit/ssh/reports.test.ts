@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { watchReports } from '../../../src/adapters/ssh/reports.ts';
+import { until } from '../../patience.ts';
 import { node, scriptedPool } from './scripted-pool.ts';
 
 test("the supervisor's lines become events, and malformed ones are dropped", async () => {
@@ -32,4 +34,37 @@ test('a watch that is stopped before it connects follows nothing', async () => {
   watchReports(pool, node, () => assert.fail()).stop();
   await setImmediate();
   assert.deepEqual(follows, []);
+});
+
+test('a list of kernels becomes an event, and any other line is dropped', async () => {
+  const { pool, follows } = scriptedPool();
+  const events: unknown[] = [];
+  watchReports(pool, node, (event) => events.push(event));
+  await setImmediate();
+  const { onLine } = follows.find(({ name }) => name === 'kernels follow') ?? assert.fail();
+  for (const line of ['{', '{"kernels":[]}']) onLine(line);
+  assert.deepEqual(events, [{ kind: 'kernels', kernels: [] }]);
+});
+
+test("a broken connection is reported, after etcd's death if its port is refused, unless the watch was stopped", async (t) => {
+  const disconnected = { kind: 'disconnected', why: 'broken' };
+  t.mock.method(performance, 'now', () => 0);
+  for (const [code, isStopped, expected] of [
+    ['ECONNREFUSED', false, [{ kind: 'died', service: 'etcd', wanted: false }, disconnected]],
+    ['EHOSTUNREACH', false, [disconnected]],
+    ['ECONNREFUSED', true, []],
+  ] as const) {
+    let isProbed = false;
+    t.mock.method(Socket.prototype, 'connect', function (this: Socket) {
+      return this.destroy(Object.assign(new Error(code), { code })).on('close', () => (isProbed = true));
+    });
+    const { pool, follows } = scriptedPool();
+    const events: unknown[] = [];
+    const watch = watchReports(pool, node, (event) => events.push(event));
+    await setImmediate();
+    for (const { onEnd } of follows) onEnd('broken');
+    if (isStopped) watch.stop();
+    await until("etcd's port is probed", () => isProbed);
+    assert.deepEqual(events, expected);
+  }
 });

@@ -14,7 +14,7 @@ type Answer = string | null | Partial<SshResult> | ((signal: AbortSignal) => Pro
 const scripts = readdirSync(join(import.meta.dirname, '../../../image/commands')).map((file) => basename(file, '.sh'));
 
 /** A script's name and first argument, or the text of another command. */
-function nameOf(command: string): string {
+export function nameOf(command: string): string {
   const name = scripts.find((candidate) => command.includes(script(candidate).replace(/.*/, '')));
   return name === undefined ? command : `${name} ${/^set -- '([^']*)'/.exec(command)?.[1] ?? ''}`.trim();
 }
