@@ -80,7 +80,6 @@ export class ExposureFollower {
 
   async stop(): Promise<void> {
     this.#take({ type: 'stop' });
-    clearTimeout(this.#timer);
     this.#watch?.stop();
     await this.#revoked;
   }

@@ -41,6 +41,10 @@ export class FakeEtcd {
     return this.#revision;
   }
 
+  get watches(): number {
+    return this.#watches.size;
+  }
+
   put(key: string, value: string, lease?: string): void {
     this.values.set(key, { value, lease, revision: ++this.#revision });
     if (this.isMute) return;

@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { startRelay } from '../../../src/gateway/relay.ts';
 import { takePath } from '#inspector/take-path.ts';
 import { freePort } from '../../../src/local/preconditions.ts';
+import { until, within } from '../../patience.ts';
+import { listening } from '../own.ts';
 
 /** Answers each connection with a name and what it is told; one that hangs answers nothing. */
 async function daemon(t: TestContext, path: string, name: string, hangs = false): Promise<Server> {
@@ -26,28 +30,85 @@ async function daemon(t: TestContext, path: string, name: string, hangs = false)
   return server;
 }
 
-test('the address leads to whichever daemon took the path last, also while the one before is frozen', async (t) => {
+function relayed(t: TestContext, port: number) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-relay-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'inspector.sock');
-  const port = await freePort('127.0.0.1');
-  const relay = startRelay({ address: '127.0.0.1', port, path, log: () => undefined });
+  const logged: string[] = [];
+  const relay = startRelay({ address: '127.0.0.1', port, path, log: (event) => void logged.push(event) });
   t.after(() => relay.close());
+  return { relay, path, logged };
+}
+
+const accepted = async (server: Server): Promise<Socket> => ((await within('a connection', once(server, 'connection'))) as [Socket])[0];
+const isListening = (port: number): Promise<boolean> => {
+  const socket = connect(port, '127.0.0.1');
+  return once(socket, 'connect').then(
+    () => (socket.destroy(), true),
+    () => false,
+  );
+};
+
+test('the address leads to whichever daemon took the path last, also while the one before is frozen', async (t) => {
+  const port = await freePort('127.0.0.1');
+  const { path } = relayed(t, port);
   const ask = async (words: string): Promise<string> => {
     const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
     socket.end(words);
-    return text(socket);
+    return within('the answer', text(socket));
   };
   assert.equal(await ask('too early'), '');
 
   const first = await daemon(t, path, 'first', true);
   const waiting = connect({ port, host: '127.0.0.1' }).on('error', () => undefined);
-  await new Promise((resolve) => first.once('connection', resolve));
+  await accepted(first);
   const dropped = new Promise((resolve) => waiting.once('close', resolve));
   await daemon(t, path, 'second');
-  await dropped;
+  await within('the connection is dropped', dropped);
   assert.equal(await ask('hello'), 'second: hello');
 
   first.close();
   assert.equal(await ask('still'), 'second: still', 'who ends later takes nothing away');
+});
+
+test('a client can still send after the daemon has finished, and a change of mode does not disconnect it', async (t) => {
+  const port = await freePort('127.0.0.1');
+  const { path } = relayed(t, port);
+  const server = await daemon(t, path, 'daemon', true);
+  const client = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).resume();
+  const inner = await accepted(server);
+  chmodSync(path, 0o600);
+  inner.end();
+  await within('the end arrives', once(client, 'end'));
+  client.end('late');
+  assert.equal(await within('the rest arrives', text(inner)), 'late');
+});
+
+test('closing the relay frees its port, its connections and its watch', async (t) => {
+  const watches = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'FSEventWrap').length;
+  const port = await freePort('127.0.0.1');
+  const { relay, path } = relayed(t, port);
+  const server = await daemon(t, path, 'daemon', true);
+  const client = connect(port, '127.0.0.1').resume();
+  await accepted(server);
+  assert.ok(watches() > 0);
+  relay.close();
+  assert.equal(await isListening(port), false);
+  await until('the connection and the watch are closed', () => client.destroyed && watches() === 0);
+});
+
+test('a relay whose port is in use tries again after two seconds, unless it was closed', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  for (const isClosed of [false, true]) {
+    const occupant = createServer();
+    const port = await listening(occupant);
+    const { relay, logged } = relayed(t, port);
+    await setImmediate();
+    occupant.close();
+    assert.deepEqual(logged, ['the relay cannot listen; retrying']);
+    if (isClosed) relay.close();
+    t.mock.timers.tick(2_000);
+    await setImmediate();
+    assert.equal(await isListening(port), !isClosed);
+  }
 });
