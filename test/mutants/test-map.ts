@@ -5,7 +5,7 @@ import { join } from 'node:path';
 const root = join(import.meta.dirname, '../..');
 
 const gateway = (...names: readonly string[]): readonly string[] => names.map((name) => `contract/gateway/${name}`);
-const store = ['unit/adapters/slow-store', 'unit/etcd/refusal', 'contract/ports/cluster-store'];
+const store = ['contract/store/cluster-store', 'unit/adapters/slow-store', 'unit/etcd/refusal', 'contract/ports/cluster-store'];
 const shell = ['contract/ports/node-shell'];
 
 /** By path under src/, without extension. The longest matching prefix applies. */
@@ -19,18 +19,18 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'adapters/ssh/egress-files': ['contract/egress'],
   'adapters/mesos': ['contract/mesos-client'],
 
-  gateway: gateway('unseen-end', 'headers', 'floods', 'drain', 'gateway', 'browsers', 'monitoring'),
+  gateway: gateway('main', 'unseen-end', 'headers', 'floods', 'drain', 'gateway', 'browsers', 'monitoring'),
   'gateway/browsers': gateway('browsers', 'headers'),
-  'gateway/connections': gateway('floods', 'unseen-end'),
+  'gateway/connections': gateway('proxy', 'floods', 'unseen-end'),
   'gateway/exchanges': gateway('drain', 'unseen-end', 'gateway'),
-  'gateway/exposure-follower': gateway('follower', 'drain', 'failsafe', 'gateway'),
+  'gateway/exposure-follower': gateway('main', 'follower', 'drain', 'failsafe', 'gateway'),
   'gateway/handover': gateway('handover'),
-  'gateway/headers': gateway('headers', 'browsers'),
+  'gateway/headers': gateway('proxy', 'headers', 'browsers'),
   'gateway/lease-proof': gateway('failsafe'),
   'gateway/main': gateway('gateway', 'browsers', 'monitoring', 'headers', 'drain', 'failsafe'),
   'gateway/metrics': gateway('monitoring'),
   'gateway/readiness': gateway('monitoring'),
-  'gateway/relay': gateway('relay'),
+  'gateway/relay': gateway('relay', 'main'),
 
   'adapters/store': store,
   'adapters/store/connection': ['unit/adapters/errors', 'contract/etcd-endpoints', ...store],
@@ -39,11 +39,13 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'adapters/store/failure': ['unit/adapters/errors', ...store],
   'adapters/store/forget-containers': ['contract/forget'],
   'adapters/store/infra-etcd': [],
+  'adapters/store/store-format': ['contract/store/forget-containers', ...store],
 
   'adapters/ssh': shell,
   'adapters/ssh/authority': ['unit/ssh/certificates', ...shell],
-  'adapters/ssh/connection': ['unit/adapters/ssh-flood', 'unit/ssh/pool', ...shell],
+  'adapters/ssh/connection': ['unit/ssh/pool', 'unit/adapters/ssh-flood', ...shell],
   'adapters/ssh/credentials': [...shell, 'contract/logins'],
+  'adapters/ssh/jupyter': ['unit/ssh/kernels', ...shell],
   'adapters/ssh/jupyter-token': ['contract/jupyter-token'],
   'adapters/ssh/key-ring': ['unit/ssh/certificates', 'unit/ssh/renewal'],
   'adapters/ssh/output': ['unit/ssh/pool'],
