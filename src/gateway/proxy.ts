@@ -225,7 +225,6 @@ export class Proxy {
       let isConnected = false;
       let settled = false;
       const settle = (outcome: 'done' | 'unsent' | 'unanswered'): void => {
-        if (settled) return;
         settled = true;
         resolve(outcome);
       };
@@ -237,7 +236,6 @@ export class Proxy {
         path: incoming.url,
         headers: sentHeaders(incoming, asked),
         agent: this.#agent,
-        setHost: false,
       });
       // An answer may be complete before the request's body is: what still runs belongs to this epoch until it is closed.
       const exchange: Exchange = {
@@ -274,13 +272,13 @@ export class Proxy {
         else connected();
       });
       upstream.on('response', (answer) => {
+        settle('done');
         const { statusCode = 502, statusMessage } = answer;
         const headers = headersToBrowser(answer, asked);
         try {
           if (isLogin(incoming) && statusCode < 400) {
             outgoing.writeHead(200, loginHeaders(headers)).end(withoutToken(incoming.url ?? '/'));
             answer.destroy();
-            settle('done');
             return;
           }
           outgoing.writeHead(statusCode, statusMessage, headers);
@@ -288,16 +286,13 @@ export class Proxy {
           // A status or header that HTTP does not know.
           answer.destroy();
           refuse(incoming, outgoing, 502, 'Jupyter sent an invalid HTTP response.\n');
-          settle('done');
           return;
         }
         answer.pipe(outgoing);
         outgoing.on('drain', () => this.#connections.heard(incoming.socket));
-        answer.on('end', () => settle('done'));
         answer.on('close', () => {
           // An answer that broke off must look broken, not complete.
           if (!answer.complete) outgoing.destroy();
-          settle('done');
         });
       });
       upstream.on('upgrade', (answer, socket, head) => {
@@ -307,7 +302,7 @@ export class Proxy {
       const failed = (): void => {
         clearTimeout(connectDeadline);
         if (hasBody) incoming.unpipe();
-        settle(outgoing.headersSent ? 'done' : isConnected ? 'unanswered' : 'unsent');
+        settle(isConnected ? 'unanswered' : 'unsent');
       };
       upstream.on('error', failed);
       upstream.on('close', () => {
@@ -398,10 +393,6 @@ function sentHeaders(incoming: IncomingMessage, asked: Asked): string[] {
 }
 
 function refuse(incoming: IncomingMessage, outgoing: ServerResponse, status: number, sentence: string): void {
-  if (outgoing.headersSent) {
-    outgoing.destroy();
-    return;
-  }
   // The reason is explicit, because an invalid one of Jupyter's may still be set. The rest of a refused request's body is not waited for.
   outgoing.writeHead(status, STATUS_CODES[status], {
     'content-type': 'text/plain; charset=utf-8',

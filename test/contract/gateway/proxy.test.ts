@@ -105,7 +105,7 @@ test('responses are counted by class, probes are answered by the gateway, and co
     move({ ...open, epoch: epoch + 1 });
     await until('the idle connection is closed', () => [...sockets].every(({ destroyed }) => destroyed));
   }
-  await send(get.replace('/', '/.regent/health')).receives(/"epoch":3,"container":"a","state":"open","waiting":0/);
+  await send(get.replace('/', '/.regent/health')).receives(/application\/json[^]*"epoch":3,"container":"a","state":"open","waiting":0/);
   move({ epoch: 4, container: null });
   await send(get.replace('/', '/.regent/ready?x')).receives(/ 503 [^]*no_route/);
   assert.deepEqual(proxy.responses, { '2xx': 2, '3xx': 0, '4xx': 2, '5xx': 0 });
