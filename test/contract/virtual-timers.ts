@@ -8,8 +8,8 @@ import { setImmediate } from 'node:timers/promises';
  *
  * @returns a function that advances the time in steps of 25 ms
  */
-export function useVirtualTimers(t: TestContext): (ms: number) => Promise<void> {
-  t.mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 1_000_000 });
+export function useVirtualTimers(t: TestContext, ...more: readonly 'setInterval'[]): (ms: number) => Promise<void> {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date', ...more], now: 1_000_000 });
   t.mock.method(performance, 'now', () => Date.now());
   syncBuiltinESMExports();
   t.after(() => {

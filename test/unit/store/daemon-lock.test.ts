@@ -7,11 +7,14 @@ import type { StoreConnection } from '../../../src/adapters/store/connection.ts'
 import { createDaemonLock } from '../../../src/adapters/store/daemon-lock.ts';
 import { Mirror } from '../../../src/adapters/store/mirror.ts';
 import type { EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { useVirtualTimers } from '../../contract/virtual-timers.ts';
+
+/** The fake etcd answers at once, so what does not settle within this turn of the event loop never will. */
+const atOnce = (promise: Promise<void>): Promise<void> => Promise.race([promise, setImmediate().then(() => assert.fail('still pending'))]);
 
 /** A daemon with a lease of 6 s. It has no endpoints, so its short extra renewals fail without a request. */
 function daemon(t: TestContext, holder: string | null = null) {
-  t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'], now: 1_000_000 });
-  t.mock.method(performance, 'now', () => Date.now());
+  const pass = useVirtualTimers(t, 'setInterval');
   const seen = { renewals: [] as number[], revoked: [] as string[], deposed: [] as string[], audits: 0, watches: 0, formatChecks: 0 };
   const store = {
     holder,
@@ -41,7 +44,7 @@ function daemon(t: TestContext, holder: string | null = null) {
     endpoints: [],
     key: { daemon: 'daemon', format: 'format' },
     leaseTtlSeconds: 6,
-    checkFormat: () => Promise.resolve(void (seen.formatChecks += 1)),
+    checkFormat: () => Promise.resolve(assert.ok((seen.formatChecks += 1) < 10, 'endless attempts')),
     unreachable: (error: Error) => assert.fail(error),
   } as unknown as StoreConnection);
   const controller = new AbortController();
@@ -49,13 +52,6 @@ function daemon(t: TestContext, holder: string | null = null) {
     lock.acquire({ signal: controller.signal, onDeposed: (why) => void seen.deposed.push(why) }, () =>
       Promise.resolve(void (seen.audits += 1)),
     );
-  async function pass(ms: number): Promise<void> {
-    await setImmediate();
-    for (let passed = 0; passed < ms; passed += 50) {
-      t.mock.timers.tick(50);
-      await setImmediate();
-    }
-  }
   return { lock, seen, store, etcd, mirror, controller, acquire, pass };
 }
 
@@ -63,7 +59,7 @@ test('the lease is renewed at each third of its time, and the store is audited o
   const { lock, seen, store, mirror, acquire, pass } = daemon(t);
   mirror.noteRead([{ key: 'stale', value: '' }]);
   assert.throws(() => lock.require(), { code: 'REGENT_DEPOSED' });
-  await acquire();
+  await atOnce(acquire());
   assert.deepEqual([mirror.get('stale'), seen.formatChecks], [null, 1]);
   await pass(8_000);
   assert.deepEqual([seen.renewals, seen.audits, seen.deposed, lock.isHeld()], [[2_000, 4_000, 6_000, 8_000], 1, [], true]);
@@ -78,7 +74,7 @@ test('the lease is renewed at each third of its time, and the store is audited o
 for (const renewedMs of [0, 2_000])
   test(`after its last renewal at ${renewedMs} ms, a daemon stops acting at nine tenths of the lease and is deposed at its end`, async (t) => {
     const { lock, seen, store, acquire, pass } = daemon(t);
-    await acquire();
+    await atOnce(acquire());
     await pass(renewedMs);
     store.renewal = () => new Promise(() => undefined);
     await pass(5_350);
@@ -93,7 +89,7 @@ for (const renewedMs of [0, 2_000])
 
 test('an expired lease deposes the daemon at once', async (t) => {
   const { lock, seen, store, acquire, pass } = daemon(t);
-  await acquire();
+  await atOnce(acquire());
   store.renewal = () => Promise.resolve({ ttlSeconds: 0, revision: '1' });
   await pass(2_000);
   assert.deepEqual([lock.isHeld(), seen.deposed], [false, ['the lease expired']]);
@@ -101,7 +97,7 @@ test('an expired lease deposes the daemon at once', async (t) => {
 
 test('a released lock is revoked once, and a late renewal does not revive it', async (t) => {
   const { lock, seen, store, acquire, pass } = daemon(t);
-  await acquire();
+  await atOnce(acquire());
   const late = Promise.withResolvers<object>();
   store.renewal = () => late.promise;
   await pass(2_000);
@@ -114,7 +110,7 @@ test('a released lock is revoked once, and a late renewal does not revive it', a
 
 test('a standby revokes the lease only of a holder that died on this machine', async (t) => {
   const first = daemon(t);
-  await first.acquire();
+  await atOnce(first.acquire());
   const alive = { ...(JSON.parse(first.store.holder ?? '') as object), lease: '99' };
   await first.lock.release();
   for (const [holder, isRevoked] of [
@@ -128,40 +124,64 @@ test('a standby revokes the lease only of a holder that died on this machine', a
     await pass(100);
     assert.deepEqual([seen.revoked.splice(0), seen.watches, lock.isHeld()], [isRevoked ? ['7', '99'] : ['7'], 1, false]);
     controller.abort();
-    await assert.rejects(acquired, { name: 'AbortError' });
+    await assert.rejects(atOnce(acquired), { name: 'AbortError' });
     await pass(500);
     assert.deepEqual([seen.revoked, seen.watches, getEventListeners(controller.signal, 'abort')], [[], 0, []]);
   }
 });
 
 test('a daemon does not act on a lock that another one took while it was stalled', async (t) => {
-  const { lock, store, etcd, controller, acquire, pass } = daemon(t);
+  const { lock, store, etcd, controller, acquire } = daemon(t);
   const { get } = etcd;
   etcd.get = () => ((store.holder = JSON.stringify({ daemonId: 'd', pid: 1, bootId: 'b', startTicks: '1', lease: '8' })), get());
   controller.abort();
-  const refused = assert.rejects(acquire(), { name: 'AbortError' });
-  await pass(0);
-  await refused;
+  await assert.rejects(atOnce(acquire()), { name: 'AbortError' });
   assert.equal(lock.charge, null);
 });
 
 test('a standby takes the lock of a holder that left just after its attempt', async (t) => {
-  const { lock, seen, store, etcd, acquire } = daemon(t, 'leaving');
-  // The pause between two attempts runs in real time.
-  t.mock.reset();
-  t.after(() => lock.release());
+  const { lock, seen, store, etcd, acquire, pass } = daemon(t, 'leaving');
   const { list } = etcd;
   etcd.list = () => ((store.holder = null), list());
-  await acquire();
+  const acquired = acquire().catch(() => undefined);
+  await pass(25);
+  assert.equal(lock.isHeld(), false, 'it pauses between two attempts');
+  await pass(25);
+  await atOnce(acquired);
   assert.deepEqual([lock.charge?.holder, seen.watches], [store.holder, 0]);
 });
 
 test('a failed renewal is repeated after an eighth of the usual interval', async (t) => {
   const { store, acquire, pass } = daemon(t);
-  await acquire();
+  await atOnce(acquire());
   store.renewal = () => Promise.reject(new Error('unavailable'));
   const timers = t.mock.method(globalThis, 'setTimeout');
   await pass(2_500);
   assert.equal(timers.mock.calls.filter(({ arguments: [, delayMs] }) => delayMs === 250).length, 3);
   timers.mock.restore();
 });
+
+test('extra renewals begin only when one has been unanswered for a fifth of the lease', async (t) => {
+  const { store, acquire, pass } = daemon(t);
+  await atOnce(acquire());
+  const timers = t.mock.method(globalThis, 'setTimeout');
+  const failedExtras = (): number => timers.mock.calls.filter(({ arguments: [, delayMs] }) => delayMs === 250).length;
+  await pass(2_000);
+  store.renewal = () => new Promise(() => undefined);
+  await pass(3_175);
+  const early = failedExtras();
+  await pass(25);
+  timers.mock.restore();
+  assert.deepEqual([early, failedExtras()], [0, 1]);
+});
+
+for (const end of ['released', 'lost'])
+  test(`a lock that is ${end} leaves no timer that would keep the process alive`, async (t) => {
+    const { lock, acquire } = daemon(t);
+    await atOnce(acquire());
+    if (end === 'released') await lock.release();
+    else lock.lose('taken');
+    const endedMs = Date.now();
+    t.mock.timers.runAll();
+    assert.equal(Date.now(), endedMs);
+  });

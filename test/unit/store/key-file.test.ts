@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { chmodSync, mkdtempDisposableSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import fs, { chmodSync, mkdtempDisposableSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -44,4 +44,14 @@ test('migration marks the file, and changes neither its key nor the key of snaps
   assert.deepEqual(readKeyFile(file), { bytes: Buffer.from(key), isBound: true });
   assert.equal(snapshotKey(file), snapshots);
   assert.throws(() => markBound(join(folder.path, 'missing')), { code: 'ENOENT' });
+});
+
+test('a new key is synced to the disk, and a migration leaves no file open', (t) => {
+  const syncs = t.mock.method(fs, 'fsyncSync');
+  const file = join(folder.path, 'synced');
+  ensureKeyFile(file);
+  assert.equal(syncs.mock.callCount(), 1);
+  const open = readdirSync('/proc/self/fd');
+  markBound(file);
+  assert.deepEqual(readdirSync('/proc/self/fd'), open);
 });

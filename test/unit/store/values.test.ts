@@ -23,8 +23,15 @@ const isBad = (name: string, value: unknown): boolean => isCorrupt({ key: `/rege
 /** A valid record of each key, and invalid values for its fields. */
 const records: Readonly<Record<string, readonly [valid: object, invalid: Readonly<Record<string, readonly unknown[]>>]>> = {
   orders: [
-    { isPaused: true, drained: ['agent1'], size: 3 },
-    { isPaused: ['yes', undefined], drained: ['agent1', [''], [1]], size: [0, '3'] },
+    { isPaused: true, drained: ['agent1'], size: 3, kernels: 'spread', kernelWaitsMs: { k: 60_000 }, egress: 'none' },
+    {
+      isPaused: ['yes', undefined],
+      drained: ['agent1', [''], [1]],
+      size: [0, '3'],
+      kernels: ['nowhere'],
+      kernelWaitsMs: [[], 1, { k: -1 }],
+      egress: [1],
+    },
   ],
   'intents/t': [
     { ...bareIntent, replaces: 's', address: '10.0.0.1', containerId: 'c', hostKeyFingerprint: 'f', spec, initialCluster: 't=x' },
