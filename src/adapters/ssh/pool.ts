@@ -27,7 +27,7 @@ export class ConnectionPool {
     return new Promise((resolve, reject) => {
       const abort = (): void => reject(new RegentError('REGENT_NODE_UNREACHABLE', `the request to ${node.address} was cancelled`));
       if (signal.aborted) return abort();
-      signal.addEventListener('abort', abort, { once: true });
+      signal.addEventListener('abort', abort);
       void shared.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
     });
   }

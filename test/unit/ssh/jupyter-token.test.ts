@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { MockAgent, setGlobalDispatcher } from 'undici';
+import { Agent, Client, MockAgent, setGlobalDispatcher } from 'undici';
 import { tokenCommands } from '../../../src/adapters/ssh/jupyter-token.ts';
+import { listening } from '../../contract/own.ts';
 import { node, scriptedPool, signal } from './scripted-pool.ts';
 
 /** @param statuses of successive requests with the token; then none is answered */
@@ -45,4 +47,14 @@ test('the Jupyter of an earlier release hangs up on a reload', async () => {
     const shell = tokens(reply, []);
     assert.deepEqual([await shell.canReloadToken(node, 'key', signal), shell.calls[0]], [reply !== '', 'pin key']);
   }
+});
+
+test('login checks share one connection, even if the response is large', async (t) => {
+  let connections = 0;
+  const jupyter = createServer((_, response) => response.end('x'.repeat(120_000))).on('connection', () => (connections += 1));
+  const port = await listening(jupyter);
+  t.after(() => jupyter.close().closeAllConnections());
+  const { checkLogin } = tokens(null, []);
+  setGlobalDispatcher(new Agent({ factory: () => new Client(`http://127.0.0.1:${port}`) }));
+  assert.deepEqual([await checkLogin(node, signal), await checkLogin(node, signal), connections], [200, 200, 1]);
 });

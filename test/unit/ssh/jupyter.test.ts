@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jupyterCommands, jupyterMode } from '../../../src/adapters/ssh/jupyter.ts';
+import { useVirtualTimers } from '../../contract/virtual-timers.ts';
 import { hangs, node, scriptedPool, signal } from './scripted-pool.ts';
 
 /** @param statuses of successive logins; then 200 */
@@ -76,4 +77,15 @@ test('a failed start is explained by the storage first, and otherwise by the log
     words: 'exited with status 3',
   });
   assert.deepEqual(await explain({ 'jupyter-log': [{ stdout: '\nbye' }] }), { isStorage: false, words: 'bye' });
+});
+
+test('a Jupyter that is loading is polled every 25 ms', async (t) => {
+  const pass = useVirtualTimers(t);
+  const shell = jupyter({ 'ask serve': [null, null, 'serving'] });
+  const started = shell.startJupyter(node, signal);
+  for (const polls of [1, 2, 3]) {
+    await pass(polls === 1 ? 0 : 25);
+    assert.equal(shell.calls.filter((call) => call === 'ask serve').length, polls);
+  }
+  await started;
 });

@@ -45,7 +45,8 @@ test('a Jupyter that hangs up is not taken for one of an older image', async () 
     jupyter({ [`ask roster ${json}`]: [reply], 'kernels supported': [supported] }).sendRoster(node, roster, signal);
   assert.deepEqual([await send('ok', 'yes'), await send('', '')], ['accepted', 'unsupported']);
   await assert.rejects(send('', 'yes'), { code: 'REGENT_NODE_FAILED' });
-  await assert.rejects(send(null, ''), { code: 'REGENT_NODE_FAILED' });
+  await assert.rejects(send(null, ''), { code: 'REGENT_NODE_FAILED', message: 'Jupyter is not running' });
+  await assert.rejects(send('stale roster', ''), { message: 'stale roster' });
 });
 
 test('an older image has no kernels to wait for, but an invalid response is a failure', async () => {
@@ -55,4 +56,9 @@ test('an older image has no kernels to wait for, but an invalid response is a fa
   await assert.rejects(commands('{}').saveKernels(node, 1_000, signal), { code: 'REGENT_NODE_FAILED' });
   const outcome = { saved: ['a'], failed: [{ id: 'b', reason: 'no space' }] };
   assert.deepEqual(await commands(JSON.stringify(outcome)).saveKernels(node, 1_000, signal), outcome);
+});
+
+test('stopping the kernels fails if their supervisor does', async () => {
+  const { pool } = scriptedPool({ 'kernels end': [() => Promise.reject(new Error('still running'))] });
+  await assert.rejects(kernelCommands(pool).endKernels(node, signal), /still running/);
 });

@@ -57,13 +57,13 @@ async function container(t: TestContext, mode = 'warm') {
 }
 
 test('provisioning installs the files, and stops a Jupyter unless it is a standby or is to be kept', async (t) => {
+  // The reply to `look` has no deadline here.
+  t.mock.method(AbortSignal, 'timeout', () => signal);
   for (const [mode, keepsJupyter, expected] of [
     ['serving', false, 'stop'],
     ['serving', true, 'keep'],
     ['warm', false, 'keep'],
   ] as const) {
-    // The reply to `look` has no deadline here.
-    t.mock.method(AbortSignal, 'timeout', () => signal);
     const { commands, provision, installed } = await container(t, mode);
     await provision(keepsJupyter);
     assert.match(commands.at(-1)?.command ?? '', new RegExp(`^set -- '${expected}'$`, 'm'));

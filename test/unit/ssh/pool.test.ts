@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
+import { Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
+import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
 import { ConnectionPool } from '../../../src/adapters/ssh/pool.ts';
+import { useVirtualTimers } from '../../contract/virtual-timers.ts';
 import { until, within } from '../../patience.ts';
 import { exit, keyPair, ScriptedServer } from './scripted-server.ts';
 
@@ -67,4 +70,27 @@ test('a command returns its output, or fails with its last error line made print
   assert.equal(await within('the output', pool.run(node, 'echoing', 'x', signal, 'input')), 'input');
   server.handle = (channel) => exit(channel, 2, 'output', `first\n${'x'.repeat(300)}\u001Blast\n`);
   await assert.rejects(pool.run(node, 'trying', 'x', signal), { message: `trying in task failed (2): …${'x'.repeat(194)}?last` });
+});
+
+test('the first host key is pinned, so a reconnection to another host is refused', async (t) => {
+  const { server, pool, signal } = await pooled(t);
+  await pool.pin(node, null, signal);
+  pool.close();
+  server.hostKey = makeKeyPair('other').privateKey;
+  await assert.rejects(pool.connection(node, signal), changed);
+});
+
+test('pinning pauses between two attempts', async (t) => {
+  const { server, pool, controller, signal } = await pooled(t);
+  server.refusesConnections = true;
+  const pass = useVirtualTimers(t);
+  const attempts = t.mock.method(Socket.prototype, 'connect');
+  const pinned = pool.pin(node, null, signal);
+  await assert.rejects(pool.connection(node, signal), /no SSH connection/);
+  await pass(25);
+  assert.equal(attempts.mock.callCount(), 1);
+  await pass(25);
+  assert.equal(attempts.mock.callCount(), 2);
+  controller.abort();
+  await assert.rejects(pinned, /cancelled/);
 });

@@ -49,13 +49,14 @@ test('a list of kernels becomes an event, and any other line is dropped', async 
 test("a broken connection is reported, after etcd's death if its port is refused, unless the watch was stopped", async (t) => {
   const disconnected = { kind: 'disconnected', why: 'broken' };
   t.mock.method(performance, 'now', () => 0);
+  const connects = t.mock.method(Socket.prototype, 'connect');
   for (const [code, isStopped, expected] of [
     ['ECONNREFUSED', false, [{ kind: 'died', service: 'etcd', wanted: false }, disconnected]],
     ['EHOSTUNREACH', false, [disconnected]],
     ['ECONNREFUSED', true, []],
   ] as const) {
     let isProbed = false;
-    t.mock.method(Socket.prototype, 'connect', function (this: Socket) {
+    connects.mock.mockImplementation(function (this: Socket) {
       return this.destroy(Object.assign(new Error(code), { code })).on('close', () => (isProbed = true));
     });
     const { pool, follows } = scriptedPool();

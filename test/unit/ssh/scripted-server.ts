@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import ssh2, { type ServerChannel } from 'ssh2';
+import ssh2, { type Connection, type ServerChannel } from 'ssh2';
 import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
 
 export const keyPair = makeKeyPair('test');
@@ -12,6 +12,7 @@ export class ScriptedServer {
   /** All connections so far. */
   readonly sockets: Socket[] = [];
   readonly channels: ServerChannel[] = [];
+  hostKey = keyPair.privateKey;
   refusesConnections = false;
   /** Disconnects in an orderly way instead of accepting a login. */
   endsLogins = false;
@@ -20,15 +21,15 @@ export class ScriptedServer {
 
   static async start(t: TestContext): Promise<ScriptedServer> {
     const scripted = new ScriptedServer();
-    const server = new ssh2.Server({ hostKeys: [keyPair.privateKey] }, (client) => {
+    const serve = (client: Connection): void => {
       client.on('authentication', (context) => (scripted.endsLogins ? client.end() : context.accept())).on('error', () => undefined);
       client.on('session', (accept) => accept().on('exec', (open, refuse, { command }) => scripted.#open(open, refuse, command)));
       client.on('openssh.streamlocal', (open, refuse, { socketPath }) => scripted.#open(open, refuse, socketPath));
-    });
+    };
     const listener = createServer({ noDelay: true }, (socket) => {
       scripted.sockets.push(socket);
       if (scripted.refusesConnections) socket.destroy();
-      else server.injectSocket(socket);
+      else new ssh2.Server({ hostKeys: [scripted.hostKey] }, serve).injectSocket(socket);
     }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
     scripted.port = (listener.address() as AddressInfo).port;
