@@ -89,3 +89,21 @@ test('a connection that reuses the address and port of an unclosed one is counte
   admit('a:2');
   assert.deepEqual(await evicted(), []);
 });
+
+test('a connection that has just been served is evicted after one that has been idle longer', async () => {
+  const { connections, admit, evicted } = limited(2, 9);
+  const [served] = [admit('a:1'), admit('a:2')];
+  connections.serves(served, answer({ writableFinished: true }));
+  admit('a:3');
+  assert.deepEqual(await evicted(), ['a:2']);
+});
+
+test('connections are scanned only beyond a limit, and once for a whole burst', async (t) => {
+  const { admit, evicted } = limited(1, 9);
+  const scans = t.mock.method(globalThis, 'setImmediate');
+  admit('a:1');
+  assert.equal(scans.mock.callCount(), 0);
+  for (const port of [2, 3, 4]) admit(`a:${port}`);
+  assert.equal(scans.mock.callCount(), 1);
+  assert.deepEqual(await evicted(), ['a:1', 'a:2', 'a:3']);
+});

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { answerBare, refusalOf, headersToJupyter } from '../../../src/gateway/headers.ts';
+import { holdTimers } from '../../contract/virtual-timers.ts';
 
 test("only a trusted proxy's claims about the client reach Jupyter", () => {
   const claims = ['X-Forwarded-Port', '1', 'Forwarded', 'for=a', 'X-Real-IP', 'a', 'X-Scheme', 'https'];
@@ -30,4 +31,13 @@ test('a request that cannot be parsed is refused by its cause, and its connectio
     t.mock.timers.tick(1_000);
     assert.equal(socket.destroyed, true);
   }
+});
+
+test('a refused client that hangs up leaves no timer behind', (t) => {
+  const timers = holdTimers(t, () => true);
+  const socket = new PassThrough();
+  answerBare(socket, 400, '');
+  assert.equal(timers.size, 1);
+  socket.emit('close');
+  assert.equal(timers.size, 0);
 });
