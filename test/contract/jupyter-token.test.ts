@@ -8,7 +8,7 @@ import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell, type NodeShellOptions } from '../../src/adapters/ssh/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { patiently, within } from '../patience.ts';
+import { patiently, until, within } from '../patience.ts';
 import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
 import { NodeRoot, type RealNode } from './ports/real-node.ts';
 
@@ -110,6 +110,20 @@ function cases(): void {
   test('Jupyter gives no proof of a serving lease that etcd has not confirmed', async () => {
     container.inside('test -S /run/regent/serving-lease');
     assert.equal((await get('/.regent/lease')).status, 503);
+  });
+
+  test('a request for the proof is answered while Jupyter waits for the share', async () => {
+    const folder = '/shared/.jupyter/user-settings/@jupyterlab/apputils-extension';
+    const file = `${folder}/themes.jupyterlab-settings`;
+    container.inside(`chpst -u regent sh -c 'mkdir -p ${folder} && mkfifo ${file}'`);
+    const settings = get(`/lab/api/settings/@jupyterlab/apputils-extension:themes?token=${token}`);
+    try {
+      await until('Jupyter waits', () => /wait_for_partner|fifo/.test(container.inside('cat /proc/$(pgrep -f "regent_standb[y]")/wchan')));
+      assert.equal((await within('the answer', get('/.regent/lease'))).status, 503);
+    } finally {
+      container.inside(`exec 3<>${file}; rm ${file}; echo '{}' >&3`);
+      await settings;
+    }
   });
 
   test('the readiness probe fails while notebooks cannot be saved, and leaves no file behind', async () => {

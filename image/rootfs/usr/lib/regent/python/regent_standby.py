@@ -77,6 +77,7 @@ def main():
     import regent_lease_proof
     import regent_login
     import regent_readiness
+    from regent_acceptor import Acceptor
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
 
@@ -139,13 +140,14 @@ def main():
         def _serve(self):
             if not self._is_serving:
                 try:
-                    self._http_server.add_sockets(bind_sockets(self.port, self.ip))
+                    listeners = bind_sockets(self.port, self.ip)
                 except OSError as error:
                     why = f"Jupyter cannot listen at {self.ip}:{self.port}: {error.strerror}"
                     self.log.error(why)
                     return why
                 self._is_serving = True
-                regent_lease_proof.install(self)
+                since = regent_lease_proof.now()
+                Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()
             return "serving"
 
