@@ -150,11 +150,11 @@ export class Proxy {
     return exposure.container === null ? null : exposure;
   }
 
-  /** The exposure to use: at once, or as soon as there is one of a later epoch than `after`; `null` when the time is over. */
-  async #await(endMs: number, after: number, isGone: () => boolean): Promise<Target | null> {
+  /** The exposure to use: at once, or as soon as there is one; `null` when the time is over. */
+  async #await(endMs: number, isGone: () => boolean): Promise<Target | null> {
     for (;;) {
       const target = this.#target();
-      if (target !== null && target.epoch > after && !this.#open.isDraining) return target;
+      if (target !== null && !this.#open.isDraining) return target;
       const leftMs = endMs - performance.now();
       if (leftMs <= 0 || isGone() || this.#waiting.size >= this.#options.maxWaiting) return null;
       await new Promise<void>((resolve) => {
@@ -197,9 +197,8 @@ export class Proxy {
         : incoming.headers['transfer-encoding'] !== undefined;
     if (hasBody) await bodyBegun(incoming);
     const endMs = performance.now() + this.#options.waitMs;
-    let after = -1;
     for (;;) {
-      const target = await this.#await(endMs, after, () => outgoing.destroyed);
+      const target = await this.#await(endMs, () => outgoing.destroyed);
       if (outgoing.destroyed) return;
       if (target === null) return refuse(incoming, outgoing, 503, notYet);
       const outcome = await this.#forward(incoming, outgoing, target, asked, hasBody);
@@ -209,7 +208,6 @@ export class Proxy {
         return refuse(incoming, outgoing, 502, 'Jupyter stopped before it answered this request.\n');
       // A connection that was refused may be a Jupyter that is about to be moved: the same epoch is asked again after a moment.
       if (this.#target()?.epoch === target.epoch && !this.#open.isDraining) await new Promise((resolve) => setTimeout(resolve, 25));
-      else after = target.epoch;
     }
   }
 

@@ -16,7 +16,12 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
   /** A gateway whose lease has expired, and a WebSocket from before the outage. */
   async function cutOff(t: TestContext) {
     const proof = { container: 'a', remainingMs: 3_000 };
+    let hasStalled = false;
     const jupyter = await Upstream.start('a', (incoming, outgoing) => {
+      if (incoming.url === '/slow' && !hasStalled) {
+        [proof.container, hasStalled] = ['none', true];
+        return;
+      }
       incoming.resume().on('end', () => outgoing.end(incoming.url === leaseProofPath ? JSON.stringify(proof) : 'served'));
     });
     const link = await Door.to(Number(new URL(etcd.url).port));
@@ -55,6 +60,14 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
     assert.ok((await ask(gateway.port, '/secret')).status >= 502);
     assert.doesNotMatch(jupyter.door.inward, /secret/);
     await until('the WebSocket closes', () => socket.readyState === WebSocket.CLOSED);
+  });
+
+  test('repeats a read that an expired proof interrupted, as soon as the proofs resume', async (t) => {
+    const { proof, gateway, socket } = await cutOff(t);
+    const answer = ask(gateway.port, '/slow');
+    await until('the route closes', () => socket.readyState === WebSocket.CLOSED);
+    proof.container = 'a';
+    assert.equal((await answer).body, 'served');
   });
 
   test('follows a closure that it missed, although the proofs continue', async (t) => {
