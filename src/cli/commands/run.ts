@@ -24,6 +24,7 @@ export async function run(options: Options): Promise<number> {
     egress(async (each) => (await import('../run-features/closed-networks.ts')).closedNetworks(each, isDeployed)),
     ...(isLocal ? [savedSize] : await upkeepFeatures()),
   ];
+  if (isDeployed) await (await import('../run-features/await-infra-etcd.ts')).awaitInfraEtcd(settings.infraEtcd);
   // The restarted process could not read a pipe again.
   if (typeof options['config'] !== 'string' || !isPipe(options['config'])) restartIfCompiled();
   // Connections to removed containers may linger, and would keep the process alive.
