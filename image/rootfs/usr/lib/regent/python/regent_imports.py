@@ -23,6 +23,8 @@ class _Folders(_local):
     def __init__(self) -> None:
         self._depth = 0
         self._descriptors: dict[str, int] = {}
+        # Folders whose listing has been checked since they were opened.
+        self.checked: set[str] = set()
 
     def __enter__(self) -> None:
         self._depth += 1
@@ -33,6 +35,7 @@ class _Folders(_local):
             self.close()
 
     def close(self) -> None:
+        self.checked.clear()
         while self._descriptors:
             os.close(self._descriptors.popitem()[1])
 
@@ -55,8 +58,12 @@ shared_folders = _folders
 _listings: dict[str, tuple[int, dict[str, bool]]] = {}
 
 
-def _list(path: str) -> dict[str, bool]:
+def _list(path: str, stem: str) -> dict[str, bool]:
+    """Within one import, a listing is checked again only if it lacks `stem`, which a module may just have created."""
+    if path in _folders.checked and (known := _listings.get(path)) and (stem in known[1] or f"{stem}.py" in known[1]):
+        return known[1]
     folder = _folders.open(path)
+    _folders.checked.add(path)
     modified = os.fstat(folder).st_mtime_ns
     if path not in _listings or _listings[path][0] != modified:
         readable = os.open(".", os.O_RDONLY, dir_fd=folder)
@@ -120,9 +127,9 @@ class _Finder(machinery.FileFinder):
         name = fullname.rpartition(".")[2]
         try:
             with _folders:
-                names, package = _list(self.path), f"{self.path}/{name}"
+                names, package = _list(self.path, name), f"{self.path}/{name}"
                 is_folder = names.get(name, False)
-                if is_folder and (spec := _find_in(package, _list(package), "__init__", fullname)):
+                if is_folder and (spec := _find_in(package, _list(package, "__init__"), "__init__", fullname)):
                     return spec
                 if (spec := _find_in(self.path, names, name, fullname)) or not is_folder:
                     return spec
