@@ -36,7 +36,7 @@ function inTurns(name: string, commands: readonly [string, string]): readonly [R
 async function importRows(name: string): Promise<readonly Row[]> {
   const wheels = await fetchWheels(cacheDirectory(), baseLocks('full'));
   regent('cp', '--name', name, '--quiet', ...globSync(join(wheels, 'pandas-*.whl')), ':/tmp');
-  const install = 'python -m pip install --quiet --no-index --no-deps --ignore-installed /tmp/pandas-*.whl';
+  const install = 'python -m pip install --quiet --no-compile --no-index --no-deps --ignore-installed /tmp/pandas-*.whl';
   // Both environments are layered over the image's, which provides numpy.
   inLeader(
     name,
@@ -47,6 +47,9 @@ async function importRows(name: string): Promise<readonly Row[]> {
   const timed = (prefix: string): string =>
     `cd /; ${prefix}/bin/python -c 'import time; t = time.perf_counter(); import pandas
 assert pandas.__file__.startswith("${prefix}"); print((time.perf_counter() - t) * 1000)'`;
+  // This compiles the modules that are used. Compiling all of them on the share would take minutes.
+  for (const prefix of ['/tmp/local', '/shared/home/python']) inLeader(name, timed(prefix));
+  inLeader(name, 'rm -r /home/regent/.cache/regent-bytecode');
   const first = spread([Number(inLeader(name, timed('/shared/home/python')))]);
   const [local, shared] = inTurns(name, [timed('/tmp/local'), timed('/shared/home/python')]);
   return [
@@ -77,8 +80,8 @@ async function listingRows(name: string): Promise<readonly Row[]> {
 
   const program = `cd /; python -c ${shellQuote(readFileSync(join(import.meta.dirname, 'list_folder.py'), 'utf8'))}`;
   const [released, current] = inTurns(name, [
-    `${program} stock /mnt/regent/share/released/notebooks ${files}`,
-    `${program} regent /mnt/regent/share/notebooks ${files}`,
+    `${program} stock /mnt/regent/share/released ${files}`,
+    `${program} regent /mnt/regent/share ${files}`,
   ]);
   return [
     { what: `list ${files} files as ebfde5d did`, measured: released.text },

@@ -1,7 +1,8 @@
-"""list_folder.py stock|regent ROOT COUNT: prints the milliseconds that this contents manager takes to list the files in ROOT/many."""
+"""list_folder.py stock|regent MOUNT COUNT: prints the milliseconds that this contents manager takes to list MOUNT/notebooks/many."""
 
 import asyncio
 import json
+import os
 import sys
 import time
 
@@ -10,7 +11,9 @@ from jupyter_server.services.contents.largefilemanager import AsyncLargeFileMana
 
 from regent_contents import AtomicContentsManager
 
-manager = {"stock": AsyncLargeFileManager, "regent": AtomicContentsManager}[sys.argv[1]](root_dir=sys.argv[2])
+# The second mount is below the first, whose lookups must not count.
+root = f"/proc/self/fd/{os.open(sys.argv[2], os.O_PATH)}/notebooks"
+manager = {"stock": AsyncLargeFileManager, "regent": AtomicContentsManager}[sys.argv[1]](root_dir=root)
 start = time.perf_counter()
 model = asyncio.run(manager.get("many"))
 json.dumps(model, default=json_default)
