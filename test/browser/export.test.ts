@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
+import { slowTest } from '../extent.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { handleOf, openBrowser, Visitor } from './visitor.ts';
 
@@ -94,7 +95,7 @@ test('the whole ring, exported and opened again: the same story, and every momen
   }
 });
 
-test('one moment, exported and opened again', async () => {
+slowTest('one moment, exported and opened again', async () => {
   await using inspector = await SimInspector.open({ seed: 32 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { slowTest } from '../extent.ts';
 import { Deadline, until } from '../patience.ts';
 import { canRun, sh } from '../rig/felix/agents.ts';
 import { Comparison, tampered, type Facts, type Verdict } from './calico/comparison.ts';
@@ -170,7 +171,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
     assert.deepEqual(replay.links(1), ['lo', 'eth0']);
   });
 
-  test(
+  slowTest(
     'ADD broken off at each of its requests fails as CNI does, DEL cleans up after it, and ADD again succeeds',
     { skip: isEmbedded ? false : 'the real one asks other questions' },
     async () => {
@@ -230,7 +231,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
     },
   );
 
-  test('ADD is quick', async () => {
+  slowTest('ADD is quick', async () => {
     const tookMs: number[] = [];
     const beginsMs: number[] = [];
     for (let round = 0; round < 10; round += 1) {

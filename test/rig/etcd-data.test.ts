@@ -7,6 +7,7 @@ import { readStatusOf } from '../../src/cli/until-status.ts';
 import { isOperational, type ContainerStatus } from '../../src/domain/status.ts';
 import { tryCommand } from '../../src/local/command.ts';
 import { readRig } from '../../src/local/description.ts';
+import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { losePower } from './losses.ts';
 
@@ -135,7 +136,7 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     assert.equal(await asUser('etcdctl del mine'), '1');
   });
 
-  test('chaos kill-majority confirms the recovery itself, and the keys stay', async () => {
+  slowTest('chaos kill-majority confirms the recovery itself, and the keys stay', async () => {
     assert.equal(JSON.parse(await regent('chaos', 'kill-majority', '--json')).ok, true);
     assert.equal(await read('after'), 'x');
   });
@@ -173,7 +174,7 @@ describe('the keys in etcd', { concurrency: 1 }, () => {
     assert.ok((await put('after', 'x')) > revision);
   });
 
-  test(`${rewrites} rewrites of a 20 kB key leave etcd below a quarter of the memory limit`, async (t) => {
+  slowTest(`${rewrites} rewrites of a 20 kB key leave etcd below a quarter of the memory limit`, async (t) => {
     const containers = await healthy();
     await writeDirectly(containers[0], rewrites, (k) => ['rewritten', `${k} `.padEnd(20_000, 'x')]);
     assert.ok(Number.parseInt(await read('rewritten')) > rewrites - 100);

@@ -17,6 +17,7 @@ import { putBack } from '../../src/local/keep-made.ts';
 import { isMountPoint } from '../../src/local/mounts.ts';
 import { makeNetwork } from '../../src/local/network.ts';
 import { linkName } from '../../src/local/settings.ts';
+import { isFullRun } from '../extent.ts';
 import { Deadline, until } from '../patience.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
 
@@ -233,7 +234,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       () => isMountPoint(agents[0]?.storageDir ?? ''),
     ],
   ];
-  for (const [what, take, isBack] of takenAway)
+  for (const [what, take, isBack] of isFullRun ? takenAway : takenAway.slice(0, 3))
     test(`${what}, which another program took away, is put back within seconds, and it is told once`, async () => {
       await until('all stands', () => isBack(), 15_000);
       const before = told.length;

@@ -144,7 +144,7 @@ test('settings, size, URLs, tokens and logs survive down and up', async () => {
   assert.ok((await regent('logs', 'daemon')).startsWith(log));
 });
 
-test('they survive a power loss, and options override them', async () => {
+slowTest('they survive a power loss, and options override them', async () => {
   const log = await regent('logs', 'daemon');
   await losePower(name);
   await startMachineAnew(name);
