@@ -19,7 +19,7 @@ type Mode = 'plain' | 'checkpoints';
 const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
 const allowedOverhead = 0.025;
 const program = shellQuote(readFileSync(join(import.meta.dirname, 'pandas_notebook.py'), 'utf8'));
-const python = 'chpst -u regent:regent env HOME=/shared/home /opt/jupyter/bin/python';
+const python = 'env HOME=/shared/home /opt/jupyter/bin/python';
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
