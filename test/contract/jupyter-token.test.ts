@@ -1,6 +1,7 @@
 /** Token rotation and the readiness probe, against the real Jupyter of the node image. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { get as httpGet } from 'node:http';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { runCell } from '../../src/acceptance/jupyter-probe.ts';
@@ -48,6 +49,9 @@ function cases(): void {
 
   const get = (path: string, cookie = ''): Promise<Response> =>
     fetch(`http://${host}${path}`, { headers: { cookie, connection: 'close' } });
+  /** On a connection of its own, as the gateway asks. */
+  const proofStatus = async (): Promise<number> =>
+    (await once(httpGet(`http://${host}/.regent/lease`, { agent: false }), 'response'))[0].resume().statusCode;
   const create = async (path: string) =>
     (await (await fetch(`http://${host}${path}?token=${token}`, { method: 'POST' })).json()) as { id: string; name: string };
 
@@ -109,7 +113,7 @@ function cases(): void {
 
   test('Jupyter gives no proof of a serving lease that etcd has not confirmed', async () => {
     container.inside('test -S /run/regent/serving-lease');
-    assert.equal((await get('/.regent/lease')).status, 503);
+    assert.equal(await proofStatus(), 503);
   });
 
   test('a request for the proof is answered while Jupyter waits for the share', async () => {
@@ -119,7 +123,7 @@ function cases(): void {
     const settings = get(`/lab/api/settings/@jupyterlab/apputils-extension:themes?token=${token}`);
     try {
       await until('Jupyter waits', () => /wait_for_partner|fifo/.test(container.inside('cat /proc/$(pgrep -f "regent_standb[y]")/wchan')));
-      assert.equal((await within('the answer', get('/.regent/lease'))).status, 503);
+      assert.equal(await within('the answer', proofStatus()), 503);
     } finally {
       container.inside(`exec 3<>${file}; rm ${file}; echo '{}' >&3`);
       await settings;

@@ -14,7 +14,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
   after(() => etcd.stop());
 
   /** A gateway whose lease has expired, and a WebSocket from before the outage. */
-  async function cutOff(t: TestContext) {
+  async function cutOff(t: TestContext, waitMs?: number) {
     const proof = { container: 'a', remainingMs: 3_000 };
     let hasStalled = false;
     const jupyter = await Upstream.start('a', (incoming, outgoing) => {
@@ -29,6 +29,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
     const metricsPort = await freePort();
     const gateway = await Gateway.start(etcd, {
       etcdUrl: `http://127.0.0.1:${link.port}`,
+      waitMs,
       args: ['--metrics-listen', `127.0.0.1:${metricsPort}`],
     });
     t.after(() => gateway.stop());
@@ -63,7 +64,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
   });
 
   test('repeats a read that an expired proof interrupted, as soon as the proofs resume', async (t) => {
-    const { proof, gateway, socket } = await cutOff(t);
+    const { proof, gateway, socket } = await cutOff(t, 30_000);
     const answer = ask(gateway.port, '/slow');
     await until('the route closes', () => socket.readyState === WebSocket.CLOSED);
     proof.container = 'a';
