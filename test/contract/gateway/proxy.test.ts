@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import type { Exposure } from '../../../src/domain/exposure.ts';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
-import { until } from '../../patience.ts';
+import { until, within } from '../../patience.ts';
 import { freePort, listening } from '../own.ts';
 import { holdTimers } from '../virtual-timers.ts';
 
@@ -18,6 +18,8 @@ const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\n';
 const handshake = `GET / HTTP/1.1\r\nHost: x\r\n${upgrade}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`;
 /** More than the gateway buffers before it contacts Jupyter. */
 const largeBody = 'x'.repeat(200_000);
+const bodyOf = async ({ request }: { readonly request: IncomingMessage }): Promise<string> =>
+  (await within('the body arrives', request.toArray())).join('');
 
 class Peer {
   readonly socket: Socket;
@@ -142,7 +144,7 @@ test('a body reaches Jupyter whole, with or without a length, and a small one on
     await overtaking.receives(/first/);
     assert.deepEqual(requests, []);
     client.socket.write(rest);
-    assert.equal((await (await next()).request.toArray()).join(''), 'abcd');
+    assert.equal(await bodyOf(await next()), 'abcd');
   }
 });
 
@@ -170,7 +172,7 @@ test('a save that could not be sent goes to the next Jupyter, or fails when its 
   let asked = 0;
   const patient = await proxied(t, { exposure: (): Exposure => ((asked += 1) < 4 ? refusing : { ...patient.open, epoch: 3 }) });
   patient.send(put(1, 'x'));
-  assert.equal((await (await patient.next()).request.toArray()).join(''), 'x');
+  assert.equal(await bodyOf(await patient.next()), 'x');
 });
 
 test('a drain waits for a save and a begun download, holds other requests, and keeps WebSockets', async (t) => {
@@ -414,4 +416,14 @@ test('a full gateway keeps an upload that has made progress, and evicts the clie
   await until('more arrives', () => received.endsWith('more'));
   send('');
   await idle.closes();
+});
+
+test('an unanswered upload gets a 502 when its route ends', async (t) => {
+  const { move, send, next } = await proxied(t);
+  const client = send(put(400_000, largeBody));
+  let received = 0;
+  (await next()).request.on('data', (chunk: Buffer) => (received += chunk.length));
+  await until('the first part arrives', () => received === largeBody.length);
+  move({ epoch: 2, container: null });
+  await client.receives(/ 502 /);
 });

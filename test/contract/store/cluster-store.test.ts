@@ -49,14 +49,14 @@ describe('the cluster store', { skip: lacksEtcd }, () => {
       erase: () => within('the store is erased', store.erase()),
       storedRoute: async () => parseExposure((await valueOf(key.exposure)) ?? ''),
       /** Writes what an earlier daemon left. */
-      async fill(): Promise<void> {
+      fill: async (): Promise<void> => {
         const values = { [key.frameworkId]: 'id', [key.names]: ['t'], [key.orders]: orders, [key.rollout]: rollout };
         for (const [path, value] of Object.entries({ ...values, [`${key.intents}t`]: intent }))
           await other.put(path, JSON.stringify(value));
         await other.put(key.exposure, signed(open));
       },
       /** Becomes active, runs `work`, and returns the keys that the audit after the first lease renewal restores. */
-      async restoredAfter(work: () => Promise<unknown>): Promise<readonly string[]> {
+      restoredAfter: async (work: () => Promise<unknown>): Promise<readonly string[]> => {
         t.mock.timers.enable({ apis: ['setTimeout'] });
         await activate();
         await work();

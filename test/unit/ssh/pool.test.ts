@@ -44,6 +44,9 @@ test('a cancellation rejects its caller only', async (t) => {
   controller.abort();
   await assert.rejects(cancelled, /cancelled/);
   assert.equal((await other).isOpen, true);
+  // Endless attempts would starve the deadline, so a second one never ends.
+  const attempts = t.mock.method(pool, 'connection');
+  attempts.mock.mockImplementationOnce(() => new Promise(() => undefined), 1);
   await assert.rejects(within('the failure', pool.pin(node, null, signal)), /cancelled/);
 });
 
@@ -51,7 +54,7 @@ test('pinning waits for sshd, and another host key is refused until the containe
   const { server, pool, signal } = await pooled(t);
   server.refusesConnections = true;
   const pinned = pool.pin(node, null, signal);
-  await until('a second attempt', () => server.sockets.length > 1);
+  await Promise.race([pinned, until('a second attempt', () => server.sockets.length > 1)]);
   server.refusesConnections = false;
   const fingerprint = await within('the fingerprint', pinned);
   assert.equal(await pool.pin(node, fingerprint, signal), fingerprint);
