@@ -15,7 +15,7 @@ import {
   type AnyActorRef,
   type AnyStateMachine,
 } from 'xstate';
-import { checkModel, describeStructure, Run, type Counterexample, type ModelOptions, type ModelReport } from '#model-tests';
+import { checkModel, describeStructure, Run, shortestPath, type Counterexample, type ModelOptions, type ModelReport } from '#model-tests';
 import { builtIn, model } from './model-tests-outcomes.ts';
 
 const kid = fromCallback(() => assert.fail('an actor of the program was run'));
@@ -75,6 +75,7 @@ describe('the whole context counts', () => {
     const value: Ring = { n };
     return Object.assign(value, { self: value });
   };
+  const fragile = (n: number): { n: number } => Object.defineProperty({ n }, 'name', { get: () => assert.fail('not loaded') });
   const key = Symbol('n');
   const alike = [null, undefined, Number.NaN, Number.POSITIVE_INFINITY, 0, -0];
 
@@ -123,6 +124,13 @@ describe('the whole context counts', () => {
     (list) => list.length,
     (list, n) => list.splice(0, 9, ...range(n)),
   );
+  stored(
+    'a property of an array',
+    (n): number[] & { n?: number } => (n === 0 ? [7] : Object.assign([7], { n })),
+    (list) => list.n ?? 0,
+    (list, n) => (n === 0 ? delete list.n : (list.n = n)),
+  );
+  stored('a field beside a getter that throws', fragile, field, setField);
   stored(
     'a Date',
     (n) => new Date(n),
@@ -238,6 +246,31 @@ describe('what is skipped is reported', () => {
     assert.match(short.skipped.join(), /may matter to "short".*up to 5 moves/);
   });
 
+  test('every global source of time or chance, which is restored afterwards', () => {
+    const globals = (): unknown[] => [Date, Date.prototype.constructor, Reflect.ownKeys(performance), Reflect.ownKeys(crypto)];
+    const before = globals();
+    const skippedBy = (read: () => unknown): string =>
+      checkModel(createMachine({ on: { GO: { guard: () => read() !== null } } }), { walks: { count: 0, length: 0 } }).skipped.join();
+    for (const [name, read] of Object.entries({
+      'Date.now()': () => Date.now(),
+      'new Date()': () => new Date(),
+      'performance.now()': () => performance.now(),
+      'crypto.randomUUID()': () => crypto.randomUUID(),
+      'crypto.getRandomValues()': () => crypto.getRandomValues(new Uint8Array(1)),
+    }))
+      assert.equal(skippedBy(read), `${name} was called, and only one result was tried`);
+    assert.equal(
+      skippedBy(() => assert.ok(new Date(0) instanceof Date && new Date(0).constructor === Date)),
+      '',
+    );
+    assert.deepEqual(globals(), before);
+  });
+
+  test('the snapshots that an actor would emit', () => {
+    const machine = setup({ actors: { kid } }).createMachine({ invoke: { id: 'feed', src: 'kid', onSnapshot: { actions: assign({}) } } });
+    assert.match(checkModel(machine).notes.join(), /only the initial snapshot.*: feed/);
+  });
+
   test('a transition that needs a payload which the model lacks is not called never taken', (t) => {
     t.mock.method(console, 'warn', () => undefined);
     const form = createMachine({
@@ -306,6 +339,26 @@ describe('the result of an invariant', () => {
     assertPasses(counter, { invariants: { a: () => true, b: () => () => {}, c: (_step) => undefined } });
     assert.match(checkModel(counter, { laws: { chained: () => () => ({}) } }).notes.join(), /counted as true: chained/);
   });
+});
+
+test('an actor fails with null or undefined if `failures` says so', () => {
+  const machine = setup({ actors: { kid } }).createMachine({
+    invoke: { src: 'kid', onError: { actions: assign(({ event }) => ({ message: (event.error as Error).message })) } },
+    on: { PING: { actions: assign({}) } },
+  });
+  assertPasses(machine);
+  for (const error of [null, undefined])
+    assert.match(
+      Object.values(model(machine, { failures: { kid: [error] } })).join(),
+      new RegExp(`properties of ${error}[^]*kid fails with ${error}`),
+    );
+});
+
+test('invariants, answers or a goal that would have no effect are refused', () => {
+  for (const option of ['invariants', 'laws', 'answers', 'failures'])
+    for (const value of [new Map([['never', () => false]]), Promise.resolve({}), true])
+      assert.throws(() => checkModel(counter, { [option]: value }), /must be an object/, option);
+  assert.throws(() => shortestPath(counter, (async () => false) as never), /must be synchronous/);
 });
 
 describe('timers', () => {

@@ -124,10 +124,14 @@ function notesOf(
   const isHandled = (type: string): boolean =>
     handled.some((one) => one === type || (one.endsWith('*') && type.startsWith(one.slice(0, -1))));
   const given = new Set(typeof events === 'function' ? [] : events.map(({ type }): string => type));
+  const observed = handled.flatMap((type) => /^xstate\.snapshot\.(.+)/.exec(type)?.[1] ?? []);
   const lists: Readonly<Record<string, readonly string[]>> = {
     'the machine reads payloads that were not sent (`events`)': payloads,
     'custom actions were recorded but not executed (`runActions`)': notRun,
     'actors without an id were assumed not to fail (`failures`)': [...coverage.reliable],
+    '`onSnapshot` received only the initial snapshot; send others as `xstate.snapshot.ID` (`events`)': observed.filter(
+      (id) => typeof events !== 'function' && !given.has(`xstate.snapshot.${id}`),
+    ),
     'the options name actors that never started': [...named].filter((name) => !coverage.actors.has(name)),
     '`events` has types that no state handles': [...given].filter((type) => !isHandled(type)),
     'invariants returned a number or an object, which counted as true': [...untyped],

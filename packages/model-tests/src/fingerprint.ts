@@ -1,5 +1,5 @@
 /** Turns a value into a string, such that values that a machine can tell apart get different strings. */
-import { bytesOf, fieldsOf, kindOf, prototypesOf, type Kind } from './values.ts';
+import { bytesOf, fieldsOf, kindOf, prototypesOf, readField, type Kind } from './values.ts';
 
 const labels = new WeakMap<object, number>();
 const symbols = new Map<symbol, number>();
@@ -59,7 +59,7 @@ export class Fingerprint {
     if (kind === 'array') text = this.#list(value as unknown[]);
     else {
       text = kind === 'plain' ? '{' : `${this.#inner(value, kind)}{`;
-      for (const key of fieldsOf(value, kind)) text += `${this.of(key)}:${this.of((value as Record<typeof key, unknown>)[key])},`;
+      for (const key of fieldsOf(value, kind)) text += `${this.of(key)}:${this.of(readField(value, key))},`;
       text += '}';
     }
     if (!this.#isExact) this.#seen.delete(value);

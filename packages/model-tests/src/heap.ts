@@ -2,7 +2,7 @@
  * Undoes in-place mutation. Branches of a search share objects, so one branch must not see what another did to them. Objects are
  * rewritten rather than cloned, because a machine may compare them by identity.
  */
-import { bytesOf, fieldsOf, isObject, kindOf, type Kind } from './values.ts';
+import { bytesOf, fieldsOf, isObject, kindOf, readField, type Kind } from './values.ts';
 
 /** The shallow content of one object. */
 interface Content {
@@ -38,7 +38,7 @@ export function capture(root: unknown): Image {
 function read(target: object, kind: Kind): Content {
   if (kind === 'array') return { target, kind, keys: [], values: [...(target as unknown[])] };
   const keys = fieldsOf(target, kind);
-  const values = keys.map((key) => (target as Record<typeof key, unknown>)[key]);
+  const values = keys.map((key) => readField(target, key));
   return { target, kind, keys, values: kind === 'plain' ? values : [...values, ...itemsOf(target, kind)] };
 }
 
@@ -52,7 +52,7 @@ function itemsOf(target: object, kind: Kind): Iterable<unknown> {
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean => a.length === b.length && a.every((x, k) => Object.is(x, b[k]));
 
 function hasChanged({ target, kind, keys, values }: Content): boolean {
-  if (kind === 'array') return !isSame(values, target as unknown[]);
+  if (kind === 'array') return (target as unknown[]).length !== values.length || !isSame(values, Object.values(target));
   const now = read(target, kind);
   return !isSame(keys, now.keys) || !isSame(values, now.values);
 }
@@ -60,6 +60,7 @@ function hasChanged({ target, kind, keys, values }: Content): boolean {
 function write({ target, kind, keys, values }: Content): void {
   const items = values.slice(keys.length);
   if (kind === 'array') {
+    for (const key of Object.keys(target)) if (!Object.hasOwn(items, key)) Reflect.deleteProperty(target, key);
     Object.assign(target, items, { length: items.length });
     return;
   }

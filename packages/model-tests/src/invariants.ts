@@ -45,7 +45,7 @@ function tryFactory(create: () => unknown): Judge | null {
   }
 }
 
-const isPromise = (value: unknown): value is PromiseLike<unknown> =>
+export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   isObject(value) && typeof (value as Partial<PromiseLike<unknown>>).then === 'function';
 
 /** Why a check's return value is a failure; `null` if it is none. Other truthy values pass, since assertion libraries return them. */

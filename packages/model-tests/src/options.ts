@@ -98,6 +98,9 @@ const optionNames: readonly (keyof ModelOptions)[] = [
   ...(['impossible', 'tells', 'silent', 'shape', 'alike', 'novelty', 'requireComplete', 'walks', 'page'] as const),
 ];
 
+/** A function, a Map or a promise has no properties to check. */
+const isTable = (value: unknown): boolean => /^\[object (?:Object|Module|Array)\]$/.test(Object.prototype.toString.call(value));
+
 /** Throws a `TypeError` for options with which a check would pass without checking anything. */
 export function subjectOf<M extends AnyStateMachine>(machine: M, given: ModelOptions<M>): Subject {
   const options = given as unknown as ModelOptions;
@@ -110,8 +113,9 @@ export function subjectOf<M extends AnyStateMachine>(machine: M, given: ModelOpt
     if (!optionNames.some((known) => known === name)) refuse(`unknown option "${name}"; use one of ${optionNames.toSorted().join(', ')}`);
   for (const name of limits) if (!((options[name] ?? 1) >= 1)) refuse(`\`${name}\` must be at least 1`);
   if (options.inputs !== undefined && !(options.inputs.length > 0)) refuse('`inputs` must be a list of at least one input');
+  for (const name of ['laws', 'invariants', 'answers', 'failures'] as const)
+    if (!isTable(options[name] ?? {})) refuse(`\`${name}\` must be an object with one property for each name`);
   for (const group of [options.laws, options.invariants]) {
-    if (typeof group === 'function') refuse('invariants need names: { "NAME": check }');
     for (const [name, invariant] of Object.entries(group ?? {}))
       if (typeof invariant !== 'function') refuse(`the invariant "${name}" is not a function`);
   }

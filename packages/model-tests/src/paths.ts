@@ -2,6 +2,7 @@
 import type { AnyStateMachine } from 'xstate';
 import { gapsOf } from './check.ts';
 import { Coverage } from './coverage.ts';
+import { isPromise } from './invariants.ts';
 import { subjectOf, type ModelOptions } from './options.ts';
 import { say, sayPath, sayTimedMove } from './say.ts';
 import { search } from './search.ts';
@@ -59,7 +60,11 @@ export function shortestPath<M extends AnyStateMachine>(
   const subject = subjectOf(machine, options);
   const stepper = new Stepper(subject, []);
   const goals: Position[] = [];
-  const onStep = (position: Position): boolean => isGoal(position.checkpoint.step as Step<M>) && goals.push(position) > 0;
+  const onStep = (position: Position): boolean => {
+    const isReached = isGoal(position.checkpoint.step as Step<M>);
+    if (isPromise(isReached)) throw new TypeError(`${machine.id}: the goal returned a promise, but must be synchronous`);
+    return isReached && goals.push(position) > 0;
+  };
   const strategy = { ...configured(subject), ...(from && { from }), onStep };
   const extent = search(stepper, strategy);
   if (goals[0] !== undefined) return pathTo(goals[0]);

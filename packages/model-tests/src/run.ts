@@ -12,6 +12,8 @@ import { nameTransitions } from './transitions.ts';
 
 /** The default error of an actor. */
 export const failure = new Error('simulated failure');
+/** An actor can also fail with `null` or `undefined`. */
+export const errorOf = (move: Move & { readonly kind: 'fail' }): unknown => ('error' in move ? move.error : failure);
 /** Counts reads of the past and of the clock. A check that reads them can tell two visits of one state apart. */
 export const history = { reads: 0 };
 
@@ -166,7 +168,7 @@ export class Run<M extends AnyStateMachine = AnyStateMachine> {
       const { actor, effect } = candidates[move.nth ?? 0] ?? assert.fail(`${move.id} is not running`);
       answered = effect;
       this.#settle(actor, move.kind === 'answer' ? 'done' : 'failed');
-      actor._send(move.kind === 'answer' ? { type: heldAnswer, output: move.output } : { type: heldFailure, error: move.error ?? failure });
+      actor._send(move.kind === 'answer' ? { type: heldAnswer, output: move.output } : { type: heldFailure, error: errorOf(move) });
     }
     this.#checkpoint = this.#finish(previous, move, previous.step.to as AnyMachineSnapshot, answered);
     return this.last;

@@ -30,7 +30,7 @@ export function sayMove(move: Move): string {
     case 'answer':
       return `${move.slot ?? move.id} answers${move.output === undefined ? '' : ` ${say(move.output)}`}`;
     case 'fail':
-      return `${move.slot ?? move.id} fails${move.error === undefined ? '' : ` with ${say(move.error)}`}`;
+      return `${move.slot ?? move.id} fails${'error' in move ? ` with ${say(move.error)}` : ''}`;
     case 'wait':
       return sayEvent(move.eventType);
   }

@@ -7,7 +7,7 @@ import { identify } from './fingerprint.ts';
 import { capture, Heap, type Image } from './heap.ts';
 import { judgeResult, type Monitor } from './invariants.ts';
 import type { Judge, Subject } from './options.ts';
-import { failure, history, Run, type Checkpoint } from './run.ts';
+import { errorOf, history, Run, type Checkpoint } from './run.ts';
 import { show } from './say.ts';
 import type { Move } from './step.ts';
 
@@ -90,7 +90,7 @@ export class Stepper {
     } catch (error) {
       this.hasErrors = true;
       for (const name of from.run.attempted) this.#coverage?.attempted.add(name);
-      const isUnhandled = move.kind === 'fail' && error === (move.error ?? failure);
+      const isUnhandled = move.kind === 'fail' && error === errorOf(move);
       const message = isUnhandled ? sayUnhandled(move, from.checkpoint.step.to as AnyMachineSnapshot) : messageOf(error);
       this.#fail(builtIn, message, isUnhandled ? undefined : error, from, [move], from.input);
       return null;

@@ -11,7 +11,8 @@ const kinds = new WeakMap<object, Kind>();
 
 export function kindOf(value: object): Kind {
   if (typeof value === 'function') return 'opaque';
-  if (Array.isArray(value)) return 'array';
+  // An array with holes or named properties is read key by key.
+  if (Array.isArray(value)) return Object.values(value).length === value.length ? 'array' : 'instance';
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === Object.prototype || prototype === null) return 'plain';
   const kind = kinds.get(prototype) ?? classify(value, prototype);
@@ -50,4 +51,15 @@ export function fieldsOf(value: object, kind: Kind): readonly (string | symbol)[
   if (typeof value === 'function') return Object.keys(value);
   if (kind === 'error') return Reflect.ownKeys(value).filter((key) => key !== 'stack');
   return kind === 'bytes' ? [] : Reflect.ownKeys(value);
+}
+
+const unreadable = Symbol('unreadable');
+
+/** A getter may throw in states in which the machine does not read it. */
+export function readField(value: object, key: string | symbol): unknown {
+  try {
+    return (value as Record<typeof key, unknown>)[key];
+  } catch {
+    return unreadable;
+  }
 }
