@@ -1,5 +1,10 @@
 import type { DecisionEvent } from './feed-format.ts';
-import type { Redactor } from './plain.ts';
+import { redacted, type Redactor } from './plain.ts';
+
+/** The redacted text of one member of a `decision`. */
+export function textUnder(key: string, text: string, redactor: Redactor): string {
+  return redactor.isHiddenKey(key) ? redacted : redactor.text(text);
+}
 
 /** The redacted code, severity and fields of a `decision`; empty if it has no code. */
 export function codeOf(
@@ -8,8 +13,8 @@ export function codeOf(
 ): Pick<DecisionEvent, 'code' | 'severity' | 'fields'> {
   if (typeof code !== 'string') return {};
   return {
-    code: redactor.text(code),
-    ...(typeof severity === 'string' && { severity: redactor.text(severity) }),
-    ...(fields !== undefined && { fields: redactor.plain(fields) }),
+    code: textUnder('code', code, redactor),
+    ...(typeof severity === 'string' && { severity: textUnder('severity', severity, redactor) }),
+    ...(fields !== undefined && { fields: redactor.plain(fields, 'fields') }),
   };
 }

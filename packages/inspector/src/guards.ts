@@ -5,7 +5,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { AskedGuard } from './feed-format.ts';
 
-type Guard = (args: { readonly event: object }, params: unknown) => boolean;
+type Guard = (args: { readonly event: object }, params: unknown) => unknown;
 
 /** Guards that are told of one event; a machine may ask the same one again and again. */
 export const mostAsked = 20;
@@ -42,7 +42,8 @@ function tellingOf(name: string, guard: Guard): Guard {
     own = (args, params) => {
       const said = guard(args, params);
       const before = answers.get(args.event) ?? [];
-      if (before.length < mostAsked) answers.set(args.event, [...before, { guard: name, said }]);
+      // A guard may return any value, including a hidden or a cyclic one.
+      if (before.length < mostAsked) answers.set(args.event, [...before, { guard: name, said: Boolean(said) }]);
       return said;
     };
     isTelling.add(own);

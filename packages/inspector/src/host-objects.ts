@@ -6,9 +6,9 @@ type Loose = Readonly<Record<string, unknown>>;
 export function summaryOf(value: object): string | Loose | undefined {
   const loose = value as Loose;
   if ('window' in value && 'document' in value && loose['window'] === value) return '[Window]';
-  if ('nodeType' in value && 'nodeName' in value && 'cloneNode' in value) {
-    const { nodeName, id } = loose;
-    return `<${String(nodeName).toLowerCase()}${typeof id === 'string' && id !== '' ? `#${id}` : ''}>`;
+  if ('nodeType' in value && 'cloneNode' in value && typeof loose['nodeName'] === 'string') {
+    const [nodeName, id] = [loose['nodeName'], loose['id']];
+    return `<${nodeName.toLowerCase()}${typeof id === 'string' && id !== '' ? `#${id}` : ''}>`;
   }
   if ('preventDefault' in value && 'stopPropagation' in value && 'target' in value) {
     const { type, target, key, clientX, clientY, detail } = loose;

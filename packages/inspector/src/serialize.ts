@@ -1,6 +1,6 @@
 /**
  * Copies any value into JSON with bounded work and size. The walk is breadth-first, so one huge member cannot crowd out its siblings.
- * It calls no getter that the value defines on itself, and a member that throws costs only that member.
+ * It calls no getters except those of the DOM, and a member that throws costs only that member.
  */
 import { comparedDepth, comparedItems } from './changes.ts';
 import type { Json } from './feed-format.ts';
@@ -50,6 +50,8 @@ interface Members {
   readonly names: readonly string[] | null;
   readonly at: (index: number) => unknown;
   readonly type?: string;
+  /** How many items were read to make this, if not as many as `names` has. */
+  readonly listed?: number;
 }
 
 /** An entry of a Map with keys of any type. */
@@ -61,6 +63,9 @@ class MapEntry {
 }
 
 const unreadable = '[unreadable]';
+const getter = '[getter]';
+/** A Proxy can have prototypes without end. */
+const longestChain = 20;
 const largestBigint = 10n ** 100n;
 /** Redaction scans more of a long string than it keeps. */
 export const scannedCharacters = 8_192;
@@ -86,7 +91,7 @@ export function serialize(root: unknown, rootKey: string, policy: Policy): Json 
       case 'object':
         return value === null ? null : copyOfObject(value, key, parent, isSecret);
       case 'function':
-        return `ƒ ${text(String(value.name))}()`;
+        return `ƒ ${text(nameOf(value, ''))}()`;
       case 'symbol':
         return isSecret ? redacted : text(value.toString());
       case 'bigint':
@@ -102,9 +107,9 @@ export function serialize(root: unknown, rootKey: string, policy: Policy): Json 
     if (depth >= limits.depth) return omitted;
     const shown = substituteFor(source, policy.hasHiddenKeys);
     if (typeof shown !== 'object' || shown === null) return copyOf(shown, key, parent, isSecret);
-    const members = membersOf(shown);
+    const members = membersOf(shown, isHiddenKey);
     // Listing the keys was work, whether or not they are copied.
-    if (members.names !== null) values -= members.names.length / 10;
+    values -= (members.listed ?? members.names?.length ?? 0) / 10;
     const copy = members.names === null ? [] : members.type === undefined ? {} : { [typeKey]: text(members.type) };
     queue.push({ source, parent, depth, key, isSecret, members, copy });
     return copy;
@@ -118,7 +123,7 @@ export function serialize(root: unknown, rootKey: string, policy: Policy): Json 
     for (; index < kept && values > 0 && characters > 0; index += 1) {
       values -= 1;
       const entryKey = source instanceof MapEntry && index === 1 ? source.pair[0] : undefined;
-      const name = members.names?.[index] ?? (typeof entryKey === 'string' ? entryKey : undefined);
+      const name = members.names?.[index] ?? (typeof entryKey === 'string' || typeof entryKey === 'number' ? String(entryKey) : undefined);
       let member: Json;
       try {
         const value = members.at(index);
@@ -162,21 +167,22 @@ function substituteFor(value: object, hasHiddenKeys: boolean): unknown {
   if (Array.isArray(value) || value instanceof Error) return value;
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return `[${value.byteLength} bytes]`;
   if (value instanceof RegExp || value instanceof String) return String(value);
-  if ('sessionId' in value && 'getSnapshot' in value) return { '@actor': String(value.sessionId) };
+  const sessionId = 'getSnapshot' in value ? memberOf(value, 'sessionId') : undefined;
+  if (typeof sessionId === 'string') return { '@actor': sessionId };
   const summary = summaryOf(value);
   if (summary !== undefined) return summary;
-  if (!('toJSON' in value) || typeof value.toJSON !== 'function') return value;
-  const toJson = value.toJSON as () => unknown;
+  const toJson = 'toJSON' in value ? inheritedOf(value, 'toJSON') : undefined;
+  if (typeof toJson !== 'function') return value;
   if (textualTypes.has(Object.prototype.toString.call(value))) return toJson.call(value) ?? 'Invalid Date';
   // `toJSON` could return a hidden member under another name.
   if (hasHiddenKeys || slowConverters.has(toJson)) return value;
   const startMs = realClock.now();
-  const json = toJson.call(value);
+  const json: unknown = toJson.call(value);
   if (realClock.now() - startMs > slowMs) slowConverters.add(toJson);
   return json;
 }
 
-function membersOf(value: object): Members {
+function membersOf(value: object, isHiddenKey: Policy['isHiddenKey']): Members {
   if (Array.isArray(value)) return { count: Number(value.length), names: null, at: (index) => memberOf(value, index) };
   if (value instanceof MapEntry) return { count: 2, names: null, at: (index) => value.pair[index] };
   if (value instanceof Map) {
@@ -184,23 +190,44 @@ function membersOf(value: object): Members {
     const names = pairs.map(([name]) => name);
     if (names.every((name) => typeof name === 'string')) return { count: value.size, names, at: (index) => pairs[index]?.[1], type: 'Map' };
     const entries = pairs.map((pair) => new MapEntry(pair));
-    return { count: 1, names: ['entries'], at: () => padded(entries, value.size), type: 'Map' };
+    return { count: 1, names: ['entries'], at: () => padded(entries, value.size), type: 'Map', listed: pairs.length };
   }
-  if (value instanceof Set) return { count: 1, names: ['values'], at: () => padded(firstOf(value), value.size), type: 'Set' };
+  if (value instanceof Set) {
+    const listed = Math.min(value.size, comparedItems);
+    return { count: 1, names: ['values'], at: () => padded(firstOf(value), value.size), type: 'Set', listed };
+  }
   const { names, count } = keysOf(value);
   if (value instanceof Error) {
     const all = ['message', ...names.filter((name) => !['name', 'message', 'stack', 'cause'].includes(name)), 'cause'];
-    const at = (index: number): unknown => (index === 0 ? value.message : memberOf(value, all[index] ?? ''));
-    return { count: all.length + count - names.length, names: all, at, type: String(value.name) };
+    const isOfDom = Object.prototype.toString.call(value) === '[object DOMException]';
+    const at = (index: number): unknown =>
+      index > 0 ? memberOf(value, all[index] ?? '') : isOfDom ? value.message : inheritedOf(value, 'message');
+    const type = isHiddenKey('name') ? 'Error' : isOfDom ? value.name : nameOf(value, 'Error');
+    return { count: all.length + count - names.length, names: all, at, type };
   }
   const prototype = Object.getPrototypeOf(value) as { readonly constructor?: unknown } | null;
-  const type = typeof prototype?.constructor === 'function' ? String(prototype.constructor.name) : 'Object';
+  const type = typeof prototype?.constructor === 'function' ? nameOf(prototype.constructor, 'Object') : 'Object';
   return { count, names, at: (index) => memberOf(value, names[index] ?? ''), ...(type !== 'Object' && { type }) };
 }
 
 function memberOf(owner: object, key: string | number): unknown {
   const property = Object.getOwnPropertyDescriptor(owner, key);
-  return property?.get === undefined ? property?.value : '[getter]';
+  return property?.get === undefined ? property?.value : getter;
+}
+
+/** Like `memberOf`, with the prototypes. Reading descriptors keeps a Proxy, such as an RPC client, from inventing the member. */
+function inheritedOf(value: object, key: string): unknown {
+  let owner: object | null = value;
+  for (let depth = 0; owner !== null && depth < longestChain; depth += 1) {
+    if (Object.hasOwn(owner, key)) return memberOf(owner, key);
+    owner = Object.getPrototypeOf(owner) as object | null;
+  }
+  return undefined;
+}
+
+function nameOf(value: object, otherwise: string): string {
+  const name = inheritedOf(value, 'name');
+  return typeof name === 'string' && name !== getter ? name : otherwise;
 }
 
 function firstOf<Item>(items: Iterable<Item>): Item[] {

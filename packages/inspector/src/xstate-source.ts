@@ -6,7 +6,7 @@
 import type { AnyActorRef, AnyStateMachine, AnyTransitionDefinition, InspectionEvent } from 'xstate';
 import { asItIs, changesBetween } from './changes.ts';
 import type { Clock } from './clock.ts';
-import { codeOf } from './decision.ts';
+import { codeOf, textUnder } from './decision.ts';
 import { definitionOf, nameOf } from './definition.ts';
 import type { FactsTeller } from './facts-teller.ts';
 import type { Feed } from './feed.ts';
@@ -248,7 +248,10 @@ export function createXStateSource(options: SourceOptions): XStateSource {
 
   const changesOf = (watched: Watched, snapshot: LooseSnapshot): Change[] => {
     const { compared } = watched;
-    const { status, value, tags, context, output, error } = snapshot;
+    const { status, tags, context, output, error } = snapshot;
+    // Only a machine's value consists of names. That of other logic is the program's data.
+    const value =
+      watched.definitionId !== undefined || snapshot.value === undefined ? snapshot.value : redactor.plain(snapshot.value, 'value');
     const next = {
       names: { status, value, tags: tags === undefined || tags.size === 0 ? undefined : [...tags] },
       values: { context: copyOf(context, 'context'), output: copyOf(output, 'output'), error: copyOf(error, 'error') },
@@ -304,7 +307,7 @@ export function createXStateSource(options: SourceOptions): XStateSource {
     const causeSeq = passed?.causeSeq ?? current?.seq;
     feed.append({
       type: '@inspector.decision',
-      sentence: redactor.text(String(decision['sentence'])),
+      sentence: textUnder('sentence', String(decision['sentence']), redactor),
       ...codeOf(decision, redactor),
       sessionId,
       ...(causeSeq !== undefined && { causeSeq }),

@@ -1,14 +1,14 @@
 /** What the client does to the program that it inspects, and what it lets out of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assign, createActor, createMachine, emit, fromPromise, type AnyStateMachine } from 'xstate';
+import { assign, createActor, createMachine, emit, fromPromise, setup, type AnyActorLogic } from 'xstate';
 import { createClient, type InspectOptions } from '#inspector/client/client.ts';
 import { createFeed } from '#inspector/feed.ts';
 import { watchNative } from '#inspector/native.ts';
 import { createRedactor, redacted } from '#inspector/plain.ts';
 
 /** Runs a machine with the client. `flush` returns what went over the wire since the last call. */
-function inspected(machine: AnyStateMachine, options: InspectOptions = {}, input?: unknown) {
+function inspected(machine: AnyActorLogic, options: InspectOptions = {}, input?: unknown) {
   const due: (() => void)[] = [];
   const clock = { now: () => 0, after: (delayMs: number, run: () => void) => (delayMs < 500 && due.push(run), () => undefined) };
   const feed = createFeed({ clock, run: 'r', title: 't', source: 'programs' });
@@ -99,6 +99,44 @@ test('an endless value is read only so far, a getter is never called, and a cycl
   assert.equal(value.count, 1);
 });
 
+test('the client of a remote API is not called, and neither is a getter of an error or of toJSON', () => {
+  const calls: string[] = [];
+  // As in Comlink and tRPC, every member is a remote procedure.
+  const remote = (path: string, target: object = () => undefined): object =>
+    new Proxy(target, { has: () => true, get: (_, key) => remote(`${path}.${String(key)}`), apply: () => calls.push(path) });
+  const getter = (name: string) => ({ get: () => calls.push(name) });
+  const { plain } = createRedactor();
+  plain([remote('callable'), remote('object', {}), Object.defineProperty({}, 'toJSON', getter('toJSON'))]);
+  assert.deepEqual(plain(Object.defineProperties(new Error(), { message: getter('message'), name: getter('name') })), {
+    '@type': 'Error',
+    message: '[getter]',
+  });
+  assert.deepEqual(calls, []);
+  assert.deepEqual(plain(new DOMException('too late', 'AbortError')), { '@type': 'AbortError', message: 'too late' });
+});
+
+test('many large collections are read only so far', () => {
+  let reads = 0;
+  class Counted extends Map<number, number> {
+    override *[Symbol.iterator](): MapIterator<[number, number]> {
+      for (;;) yield [(reads += 1), 0];
+    }
+  }
+  createRedactor().plain(times(10, () => times(400, () => new Counted())));
+  assert.ok(reads < 100_000, `${reads} reads`);
+});
+
+test('of the result of a guard, only its truth is sent', () => {
+  const user: Record<string, unknown> = { photo: 'x'.repeat(1_000_000) };
+  user['self'] = user;
+  const machine = setup({ guards: { isPaid: () => 918_273 as never, hasUser: () => user as never, isAdmin: () => undefined as never } });
+  for (const guard of ['isPaid', 'hasUser'] as const) {
+    const { actor, flush } = inspected(machine.createMachine({ on: { go: [{ guard: 'isAdmin' }, { guard }] } }));
+    actor.send({ type: 'go' });
+    assert.ok(flush().includes(`"asked":[{"guard":"isAdmin","said":false},{"guard":"${guard}","said":true}]`), guard);
+  }
+});
+
 test('a program that sends without ever yielding does not pile up events', () => {
   const { actor, sent } = inspected(keeper);
   for (let k = 0; k < 600; k += 1) actor.send({ type: 'keep', value: `${k}${'x'.repeat(4_000)}` });
@@ -151,6 +189,21 @@ test('nothing under a hidden key leaves the program', async () => {
   assert.equal(shown().snapshot.status, 'done');
   assert.doesNotMatch(wire, /918_?273/);
   assert.deepEqual(new Set(wire.match(/"salary":[^,}]*/g)), new Set([`"salary":"${redacted}"`]));
+});
+
+test('a key is also hidden in a decision, as the name of an error, as a number in a Map, and in the value of custom logic', () => {
+  const mark = '918273';
+  const hide = ['sentence', 'code', 'severity', 'fields', 'name', '42', 'salary'];
+  const machine = createMachine({
+    context: { error: Object.assign(new Error('no'), { name: mark }), byId: new Map([[42, mark]]) },
+    entry: emit({ type: 'decision', sentence: mark, code: mark, severity: mark, fields: { mark } }),
+  });
+  const snapshot = { status: 'active', output: undefined, error: undefined, value: { salary: mark } } as const;
+  const custom = { getInitialSnapshot: () => snapshot, getPersistedSnapshot: () => snapshot, transition: () => snapshot };
+  for (const logic of [machine, custom]) {
+    const wire = inspected(logic, { hide }).flush();
+    assert.deepEqual([wire.includes(redacted), wire.match(/.{20}918273/g)], [true, null]);
+  }
 });
 
 test('a context that is changed in place is shown as it is now', () => {
