@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';
 import { definitionOf } from '#inspector/definition.ts';
-import type { FeedEvent } from '#inspector/feed-format.ts';
+import type { FeedEvent, Json } from '#inspector/feed-format.ts';
 import { evenly } from '#inspector/web/model/activity.ts';
 import { blocksOf, rootLanes, sayRoots, type Span } from '#inspector/web/model/lanes.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { LiveWorld } from '../../../../src/cli/demo/live-world.ts';
+import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { lanesOf } from '../../../../src/inspector/web/lanes.ts';
 
 test('what comes at the same rate is drawn at the same height, whatever part of time is shown', () => {
@@ -104,7 +105,7 @@ test('a cluster has lanes for its incidents, leader, term, epoch and containers'
     const wordsOf = (name: string): string[] => lanes.get(name)?.map(({ word }) => word) ?? [];
     assert.equal(wordsOf('Incidents').length, 1);
     assert.match(wordsOf('Incidents')[0] ?? '', /^SIGKILL to the leader demo-0/);
-    // The daemon sees no gap if the election is over before its next poll.
+    // The simulator decides which of the two orders below this is.
     const [before, after, ...later] = wordsOf('Leader').filter((word) => word !== 'no leader');
     assert.deepEqual([after, later], [labels[0], []]);
     assert.ok(before !== after && wordsOf('Incidents')[0]?.endsWith(before ?? '?'), 'the lane names the leader that was killed');
@@ -127,3 +128,40 @@ test('a cluster has lanes for its incidents, leader, term, epoch and containers'
     world.end();
   }
 });
+
+/** The containers of slots 0 and 1. Slot 0 is replaced once it is `lost`, and slot 1 gets its hostname once it is `renamed`. */
+function cluster(leader: 0 | 1 | null, stage: 'healthy' | 'lost' | 'renamed'): Partial<ClusterFacts> {
+  const tasks = [`demo-s0-g1-i${stage === 'healthy' ? 1 : 2}`, 'demo-s1-g1-i1'];
+  const names = { healthy: tasks, lost: [null, tasks[1]], renamed: [tasks[1], null] }[stage].map((taskId) => taskId ?? null);
+  const containers = tasks.map((taskId, slot) => {
+    return [slot, { slot, taskId, name: names.includes(taskId) ? `demo-${names.indexOf(taskId)}` : null, etcd: {} }];
+  });
+  return {
+    names,
+    leader: leader === null ? null : { taskId: `demo-s${leader}-g1-i1`, memberId: 'm', raftTerm: String(2 + leader) },
+    containers: Object.fromEntries(containers) as ClusterFacts['containers'],
+    exposure: { epoch: 1, container: null },
+    masters: { state: 'connected.subscribed', addresses: [], leading: null },
+    daemons: [],
+    waitingFor: [],
+  };
+}
+
+const [killed, gap, elected] = ['demo-0 (s0-i1)', 'no leader', 'demo-0 (s1-i1)'];
+for (const [order, between, expected] of [
+  ['the loss is reported before the election', [cluster(0, 'lost'), cluster(null, 'lost'), cluster(1, 'lost')], [killed, gap, elected]],
+  ['the election is reported before the loss', [cluster(1, 'healthy'), cluster(1, 'lost')], [killed, elected]],
+] as const)
+  test(`the Leader lane shows the change of leader if ${order}`, () => {
+    const store = new Store();
+    store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
+    for (const [k, facts] of [cluster(0, 'healthy'), ...between, cluster(1, 'renamed')].entries())
+      store.add({ type: '@inspector.facts', seq: k + 1, atMs: k * 1_000, changes: [[[], facts as Json]] });
+    const spans = lanesOf(store).find(({ name }) => name === 'Leader')?.spans ?? [];
+    const drawn = blocksOf(spans, 0, 10_000, 10_000, 0.01);
+    assert.deepEqual(
+      drawn.map(({ word }) => word),
+      expected,
+    );
+    assert.equal(spans.at(-1)?.startMs, 1_000 * (1 + between.findIndex(({ leader }) => leader?.raftTerm === '3')));
+  });
