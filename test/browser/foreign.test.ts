@@ -100,7 +100,7 @@ test('an XState 4 program that is watched appears, too', async () => {
   visitor.assertClean();
 });
 
-test('two thousand actors that are spawned at once are all listed', async (context) => {
+test('two thousand actors that are spawned at once are all listed', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -112,13 +112,9 @@ test('two thousand actors that are spawned at once are all listed', async (conte
       for (let k = 0; k < 2_000; k += 1) enqueue.spawnChild('worker', { id: `worker-${k}` });
     }),
   });
-  const beganMs = performance.now();
   const actor = createActor(crowd, { id: 'crowd', inspect: connection.inspect }).start();
-  const madeMs = performance.now() - beganMs;
   // Only rows in sight exist: the list is as long as all of them.
   while (!(await page.evaluate('document.querySelector(".tree-rows ul").clientHeight > 2_000 * 26'))) await page.waitForTimeout(20);
-  const shownMs = performance.now() - beganMs;
-  context.diagnostic(`made after ${madeMs.toFixed(0)} ms, shown after ${shownMs.toFixed(0)} ms`);
   await page.getByLabel('Search actors').fill('worker-1999');
   await page.locator('[data-actor="worker-1999"]').waitFor();
   connection.stop();

@@ -11,30 +11,13 @@ before(async () => {
 });
 after(() => browser?.close());
 
-test('a container that was killed is shown as lost, and then as it is replaced', async (context) => {
+test('a container that was killed is shown as lost, and then as it is replaced', async () => {
   await using inspector = await SimInspector.open({ seed: 11 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
-  // The page notes by its own clock when it shows the loss; both clocks are this machine's.
-  await page.evaluate(`new MutationObserver((_, observer) => {
-    if (!/Lost/.test(document.querySelector('.agents')?.textContent ?? '')) return;
-    window.lostShownMs = Date.now();
-    observer.disconnect();
-  }).observe(document.body, { subtree: true, childList: true, characterData: true })`);
-  const knownMs = new Promise<number>((resolve) => {
-    inspector.feed.read(
-      (event) => {
-        if (event.type === '@inspector.decision' && event.code === 'container.lost') resolve(Date.now());
-      },
-      () => {},
-    );
-  });
   const victim = inspector.killFollower();
   await page.locator('.agents').getByText(/Lost/).first().waitFor();
-  const tookMs = Number(await page.evaluate('window.lostShownMs')) - (await knownMs);
-  // Reported, not asserted: the time depends on the machine's load.
-  context.diagnostic(`shown ${tookMs} ms after the daemon knew`);
   await inspector.whole();
   await page.getByText('Healthy', { exact: true }).waitFor();
   const successor = page.locator('.container', { hasText: victim.replace(/\d+$/, '2') });

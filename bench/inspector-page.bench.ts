@@ -1,0 +1,86 @@
+/** How soon the inspector's page shows what has happened, in Chromium. It needs the page that the launcher builds, but no cluster. */
+import { createWebSocketInspector } from '@statelyai/inspect';
+import type { Browser } from 'playwright-core';
+import { createActor, createMachine, enqueueActions, setup } from 'xstate';
+import { SimInspector } from '../test/browser/sim-inspector.ts';
+import { openBrowser, Visitor } from '../test/browser/visitor.ts';
+import { median } from './median.ts';
+import type { Row } from './run.ts';
+
+const runs = 5;
+const actors = 2_000;
+/** The least height of a row in the list of actors. */
+const rowPx = 26;
+
+/** Has the page note when a condition first holds. The function that is returned waits for that time, which is by this host's clock. */
+async function watch({ page }: Visitor, condition: string): Promise<() => Promise<number>> {
+  await page.evaluate(`new MutationObserver((_, observer) => {
+    if (!(${condition})) return;
+    window.shownMs = Date.now();
+    observer.disconnect();
+  }).observe(document.body, { subtree: true, childList: true, characterData: true, attributes: true })`);
+  return async () => {
+    await page.waitForFunction(() => 'shownMs' in globalThis);
+    return Number(await page.evaluate('window.shownMs'));
+  };
+}
+
+/** From the daemon's decision that a container is lost. */
+async function lossMs(inspector: SimInspector, visitor: Visitor): Promise<number> {
+  const shownMs = await watch(visitor, `/Lost/.test(document.querySelector('.agents')?.textContent ?? '')`);
+  const knownMs = new Promise<number>((resolve) => {
+    inspector.feed.read(
+      (event) => {
+        if (event.type === '@inspector.decision' && event.code === 'container.lost') resolve(Date.now());
+      },
+      () => {},
+    );
+  });
+  inspector.killFollower();
+  return (await shownMs()) - (await knownMs);
+}
+
+/** From the moment at which the program has spawned the last actor. */
+async function crowdMs(inspector: SimInspector, visitor: Visitor): Promise<number> {
+  await visitor.show('Statechart');
+  // Only visible rows exist, but the list is as high as all of them.
+  const shownMs = await watch(visitor, `document.querySelector('.tree-rows ul')?.clientHeight > ${actors * rowPx}`);
+  const connection = createWebSocketInspector({ url: inspector.programUrl, maxDeferredEvents: 10 * actors });
+  const worker = createMachine({ id: 'worker', initial: 'idle', states: { idle: {} } });
+  const crowd = setup({ actors: { worker } }).createMachine({
+    entry: enqueueActions(({ enqueue }) => {
+      for (let k = 0; k < actors; k += 1) enqueue.spawnChild('worker', { id: `worker-${k}` });
+    }),
+  });
+  createActor(crowd, { id: 'crowd', inspect: connection.inspect }).start();
+  const spawnedMs = Date.now();
+  try {
+    return (await shownMs()) - spawnedMs;
+  } finally {
+    connection.stop();
+  }
+}
+
+async function row(browser: Browser, what: string, targetMs: number, time: typeof lossMs): Promise<Row> {
+  const times: number[] = [];
+  for (let seed = 1; seed <= runs; seed += 1) {
+    await using inspector = await SimInspector.open({ seed });
+    await using visitor = await Visitor.open(browser, inspector.url);
+    await visitor.ready();
+    times.push(await time(inspector, visitor));
+  }
+  const ms = median(times);
+  return { what: `${what} (target ${targetMs} ms)`, measured: `${ms} ms, max ${Math.max(...times)} ms`, ratio: targetMs / ms, atLeast: 1 };
+}
+
+export default async function measure(): Promise<readonly Row[]> {
+  const browser = await openBrowser();
+  try {
+    return [
+      await row(browser, 'A lost container is shown', 300, lossMs),
+      await row(browser, `${actors} new actors are listed`, 2_000, crowdMs),
+    ];
+  } finally {
+    await browser.close();
+  }
+}
