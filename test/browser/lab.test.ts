@@ -28,9 +28,11 @@ test('the election is played by the button, a leader is crashed and a message lo
     for (let step = 2; step <= 4; step += 1) await next.click();
     const leader = page.getByRole('article', { name: 'Node C' });
     await leader.getByText('leader', { exact: true }).waitFor();
-    assert.match(await leader.innerText(), /term\s+1\s+voted for\s+C\s+votes/);
+    assert.match(await leader.innerText(), /term\s+1\s+voted for\s+C\s+votes received\s+a majority/);
     await page.locator('.lab-arrow.delivered', { hasText: 'A to C: vote (term 1, granted)' }).waitFor();
     await page.locator('.lab-arrow.inFlight', { hasText: 'C to A: appendEntries' }).waitFor();
+    await page.locator('.lab-now', { hasText: /^In flight.*C to A: appendEntries/ }).waitFor();
+    await page.getByRole('button', { name: 'Lanes', pressed: false }).waitFor();
     await page.getByRole('tab', { name: 'Event log' }).click();
     await page
       .getByText(/C leads term 1 with the votes of A, C/)
@@ -78,7 +80,7 @@ test('the statechart of an acceptor is seen, in the state that the scenario brou
     await page.getByRole('tab', { name: 'Sequence', selected: true }).waitFor();
     await page.goto(`${page.url().replace(/#.*/, '')}#view=cluster`);
     await page.getByRole('tab', { name: 'Nodes', selected: true }).waitFor();
-    assert.match(await page.getByRole('article', { name: 'Node acceptor 2' }).innerText(), /ballot\s+\d/);
+    assert.match(await page.getByRole('article', { name: 'Node acceptor 2' }).innerText(), /promised\s+20\s+accepted/);
     await page
       .locator('.lab-arrow', { hasText: /to acceptor 2: prepare/ })
       .first()

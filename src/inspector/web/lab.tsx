@@ -4,24 +4,29 @@ import type { Moment } from '#inspector/web/model/moment.ts';
 import { Empty } from '#inspector/web/parts/virtual.tsx';
 import { session } from '#inspector/web/session.ts';
 import { labIn, type LabFacts, type Traffic } from '../lab-facts.ts';
+import { notationOf, variablesOf } from './lab-cards.ts';
 import { toneOfNode } from './node-tone.ts';
 
-/** Paxos papers say "proposal number" or "ballot". */
-const headings: Readonly<Record<string, string>> = { number: 'ballot' };
-const outcomes: Readonly<Record<Traffic['kind'], string>> = { delivered: '', dropped: 'dropped', inFlight: 'in flight', local: '' };
+/** The most height below the nodes that messages in flight get at first. The rest shows what has just happened. */
+const inFlightShare = 0.45;
 
 export const LabView = memo(function LabView({ moment }: { readonly moment: Moment }) {
   const lab = labIn(moment.store.facts.at(moment.position));
   const list = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    if (list.current !== null) list.current.scrollTop = list.current.scrollHeight;
+    if (list.current !== null) scrollToNow(list.current);
   }, [lab]);
   if (lab === null) return <Empty title="No nodes">The lab has not started at this moment.</Empty>;
   const names = lab.nodes.map((row) => row['node'] ?? '');
   const columns = { gridTemplateColumns: `repeat(${2 * names.length}, minmax(70px, 1fr))` };
+  const isWaiting = lab.traffic.length === 0 && moment.isLive && session.connection !== 'recording';
+  const firstInFlight = lab.traffic.findIndex(({ kind }) => kind === 'inFlight');
   return (
     <div className="lab">
       <p className="lab-step">{lab.step}</p>
+      <p className="lab-help">
+        Time runs downwards. {notationOf(lab.nodes)} {isWaiting && <strong>Press "Next step" below to begin.</strong>}
+      </p>
       {lab.broken.map((sentence) => (
         <p key={sentence} className="bad">
           Invariant violated: {sentence}
@@ -30,12 +35,13 @@ export const LabView = memo(function LabView({ moment }: { readonly moment: Mome
       <div className="lab-diagram" ref={list} tabIndex={-1}>
         <div className="lab-nodes" style={columns}>
           {lab.nodes.map((row) => (
-            <Node key={row['node']} row={row} moment={moment} />
+            <Node key={row['node']} row={row} size={names.length} moment={moment} />
           ))}
         </div>
         <ol className="lab-traffic" aria-label="Messages, oldest first" style={{ backgroundSize: `${100 / names.length}% 100%` }}>
           {lab.traffic.map((row, index) => (
-            <li key={`${index}${row.text}`} style={columns}>
+            <li key={`${index}${row.text}`} style={columns} className={index === firstInFlight ? 'lab-now' : undefined}>
+              {index === firstInFlight && <span className="lab-divider">In flight: sent, but not yet delivered</span>}
               <Arrow row={row} names={names} />
             </li>
           ))}
@@ -45,8 +51,17 @@ export const LabView = memo(function LabView({ moment }: { readonly moment: Mome
   );
 });
 
-function Node({ row, moment }: { readonly row: LabFacts['nodes'][number]; readonly moment: Moment }) {
-  const { node = '', state = '', ...variables } = row;
+function scrollToNow(diagram: HTMLElement): void {
+  diagram.scrollTop = diagram.scrollHeight;
+  const nodes = diagram.querySelector('.lab-nodes')?.getBoundingClientRect();
+  const now = diagram.querySelector('.lab-now')?.getBoundingClientRect();
+  if (nodes === undefined || now === undefined) return;
+  const { bottom } = diagram.getBoundingClientRect();
+  diagram.scrollTop -= Math.max(0, bottom - inFlightShare * (bottom - nodes.bottom) - now.top);
+}
+
+function Node({ row, size, moment }: { readonly row: LabFacts['nodes'][number]; readonly size: number; readonly moment: Moment }) {
+  const { node = '', state = '' } = row;
   const track = [...moment.store.tracks.values()].findLast(({ name, born }) => name === node && born <= moment.position);
   return (
     <article className="lab-node" aria-label={`Node ${node}`}>
@@ -57,9 +72,9 @@ function Node({ row, moment }: { readonly row: LabFacts['nodes'][number]; readon
         {state !== '' && <span className={`pill ${toneOfNode(state)}`}>{state}</span>}
       </header>
       <dl>
-        {Object.entries(variables).map(([name, value]) => (
+        {variablesOf(row, size).map(([name, value]) => (
           <div key={name}>
-            <dt>{headings[name] ?? name}</dt>
+            <dt>{name}</dt>
             <dd>{value}</dd>
           </div>
         ))}
@@ -71,7 +86,7 @@ function Node({ row, moment }: { readonly row: LabFacts['nodes'][number]; readon
 /** Each node has two grid columns, so that its lifeline is a grid line. */
 function Arrow({ row: { kind, from, to, text }, names }: { readonly row: Traffic; readonly names: readonly string[] }) {
   const [start, end] = [names.indexOf(from), names.indexOf(to)];
-  const outcome = outcomes[kind] === '' ? '' : `, ${outcomes[kind]}`;
+  const outcome = kind === 'dropped' ? ', dropped' : '';
   if (start === end || start < 0 || end < 0) {
     const at = Math.max(start, end);
     return (
@@ -84,8 +99,10 @@ function Arrow({ row: { kind, from, to, text }, names }: { readonly row: Traffic
   const gridColumn = `${2 * Math.min(start, end) + 2} / ${2 * Math.max(start, end) + 2}`;
   return (
     <span className={`lab-arrow ${kind} ${start < end ? 'right' : 'left'}`} style={{ gridColumn }}>
-      <span className="unseen">{`${from} to ${to}: `}</span>
-      {text + outcome}
+      <span className="lab-label">
+        <span className="unseen">{`${from} to ${to}: `}</span>
+        {text + outcome}
+      </span>
     </span>
   );
 }

@@ -18,7 +18,7 @@ openPage({
   title: 'Regent inspector',
   firstViews: [
     { name: 'cluster', title: 'Cluster', isFor: hasCluster, Component: ClusterView },
-    { name: 'nodes', title: 'Nodes', isFor: isLab, Component: LabView },
+    { name: 'nodes', title: 'Nodes', isFor: isLab, needsHeight: true, Component: LabView },
   ],
   lastViews: [{ name: 'incidents', title: 'Incidents', isFor: hasCluster, Component: IncidentsView }],
 });

@@ -133,7 +133,7 @@ export function App() {
       </main>
       <div>
         {demo !== null && <DemoBar demo={demo} />}
-        <TimeBar moment={moment} view={shown.name} version={session.version()} />
+        <TimeBar moment={moment} isCompact={shown.needsHeight === true} version={session.version()} />
       </div>
       <Dialogs />
       <output className="toast">{session.notice}</output>

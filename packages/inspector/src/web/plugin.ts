@@ -12,6 +12,8 @@ export interface View {
   readonly title: string;
   /** Whether there can be anything in it. */
   readonly isFor: (hello: HelloMessage, store: Store) => boolean;
+  /** The timeline's lanes start closed. */
+  readonly needsHeight?: boolean;
   readonly Component: ComponentType<{ readonly moment: Moment; readonly place: Place }>;
 }
 

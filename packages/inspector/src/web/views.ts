@@ -15,7 +15,7 @@ export async function loadViews(): Promise<void> {
 }
 
 const own: readonly View[] = [
-  { name: 'chart', title: 'Statechart', isFor: () => true, Component: lazy(chart) },
+  { name: 'chart', title: 'Statechart', isFor: () => true, needsHeight: true, Component: lazy(chart) },
   { name: 'sequence', title: 'Sequence', isFor: () => true, Component: lazy(sequence) },
   // Most programs never emit a sentence.
   { name: 'story', title: 'Event log', isFor: (_hello, store) => store.hasStory, Component: StoryView },

@@ -19,17 +19,16 @@ const roomy = '(min-width: 761px) and (min-height: 720px)';
 
 export const TimeBar = memo(function TimeBar({
   moment,
-  view,
+  isCompact,
 }: {
   readonly moment: Moment;
-  readonly view: string;
+  readonly isCompact: boolean;
   readonly version: number;
 }) {
   const { store } = moment;
   const [copied, setCopied] = useState<boolean | null>(null);
   const [chosen, setHasMore] = useState<boolean | null>(null);
-  // A statechart needs the height.
-  const hasMore = chosen ?? (view !== 'chart' && matchMedia(roomy).matches);
+  const hasMore = chosen ?? (!isCompact && matchMedia(roomy).matches);
   const { span, filter } = session.place;
   const entry = store.entries.at(moment.position);
   const link = async (): Promise<void> => {
