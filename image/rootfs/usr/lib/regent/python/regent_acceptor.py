@@ -29,10 +29,18 @@ class Acceptor:
         self._server = server
         self._loop = IOLoop.current()
         self._read_proof = read_proof
+        self._listeners = listeners
         self._selector = selectors.DefaultSelector()
         for listener in listeners:
             self._selector.register(listener, selectors.EVENT_READ)
         threading.Thread(target=self._run, daemon=True).start()
+
+    def close(self) -> None:
+        """New connections are refused from now on."""
+        for listener in self._listeners:
+            self._selector.unregister(listener)
+            listener.close()
+        self._listeners = []
 
     def _run(self) -> None:
         while True:

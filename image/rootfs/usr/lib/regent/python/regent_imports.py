@@ -2,7 +2,7 @@
 Faster imports from the share, where every component of a path costs round trips to the bricks.
 
 While an import is running, each package folder is opened once and its files are reached relative to that descriptor. Bytecode is cached
-in the container. Every import still checks the module's source file on the share, so it sees a change made in any container.
+in the container. An import still checks each source file on the share, so it sees what any container changed before the import began.
 """
 
 import _imp
@@ -63,7 +63,6 @@ def _list(path: str, stem: str) -> dict[str, bool]:
     if path in _folders.checked and (known := _listings.get(path)) and (stem in known[1] or f"{stem}.py" in known[1]):
         return known[1]
     folder = _folders.open(path)
-    _folders.checked.add(path)
     modified = os.fstat(folder).st_mtime_ns
     if path not in _listings or _listings[path][0] != modified:
         readable = os.open(".", os.O_RDONLY, dir_fd=folder)
@@ -72,6 +71,7 @@ def _list(path: str, stem: str) -> dict[str, bool]:
                 _listings[path] = modified, {entry.name: entry.is_dir() for entry in entries if entry.is_dir() or entry.is_file()}
         finally:
             os.close(readable)
+    _folders.checked.add(path)
     return _listings[path][1]
 
 

@@ -8,6 +8,7 @@ import importlib.util
 import json
 import os
 import sys
+from contextlib import suppress
 from typing import Any
 
 # As in ipykernel_launcher, nothing is imported from the working directory.
@@ -48,7 +49,9 @@ class SpareKernelApp(IPKernelApp):
         """The first step of `initialize` that depends on the notebook."""
         with shared_folders:
             for name in PRELOADED:
-                importlib.import_module(name)
+                # The user's IPython may lack it.
+                with suppress(ImportError):
+                    importlib.import_module(name)
             localinterfaces.local_ips()
             regent_ipython_paths.cache_lookups()
             launcher = importlib.util.find_spec("ipykernel_launcher")

@@ -83,6 +83,12 @@ def main():
 
     class ServerApp(serverapp.ServerApp):
         _is_serving = False
+        _acceptor = None
+
+        def stop(self, *args, **kwargs):
+            if self._acceptor:
+                self._acceptor.close()
+            super().stop(*args, **kwargs)
 
         def init_server_extensions(self):
             self.update_config(Config(setup.CONFIG))
@@ -147,7 +153,7 @@ def main():
                     return why
                 self._is_serving = True
                 since = regent_lease_proof.now()
-                Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
+                self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()
             return "serving"
 

@@ -12,15 +12,19 @@ RESOURCES = {"kernels", "sessions", "terminals"}
 HOLD_S = 15
 
 
-def _is_known(handler: Any) -> bool:
-    ids = [handler.path_kwargs.get("kernel_id"), *(terminal_record(name, {})["id"] for name in handler.path_args)]
-    return any(hosted_id in registry.records for hosted_id in ids)
+def _needs_list(handler: Any, resource: str) -> bool:
+    """A new session or terminal needs it too, or it could duplicate a listed one."""
+    if resource not in RESOURCES or (resource == "kernels" and handler.request.method == "POST" and not handler.path_kwargs):
+        return False
+    ids = {*handler.path_kwargs.values(), *(terminal_record(name, {})["id"] for name in handler.path_args)}
+    sessions = (session[0] for record in registry.records.values() for session in record.get("sessions", []))
+    return ids.isdisjoint([*registry.records, *sessions])
 
 
 class HoldingAuthorizer(Authorizer):
     """Like Jupyter's default, it allows an authenticated user everything. It is the one hook that all these handlers await."""
 
     async def is_authorized(self, handler: Any, user: Any, action: str, resource: str) -> bool:
-        if resource in RESOURCES and not _is_known(handler) and not await registry.until_listed(HOLD_S):
+        if _needs_list(handler, resource) and not await registry.until_listed(HOLD_S):
             raise HTTPError(503, "The list of kernels is not available, because the shared storage does not respond.")
         return True

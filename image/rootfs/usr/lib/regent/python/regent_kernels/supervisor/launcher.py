@@ -53,6 +53,8 @@ class Launcher:
         self._children = children
         self._spare: Spare | None = None
         self._is_used = False
+        # False after a spare has died, until one survives a check: the user's packages may break it.
+        self._can_preload = True
         self._wishes = 0
         self._check_now = asyncio.Event()
         spawn(self._keep_spare())
@@ -72,8 +74,8 @@ class Launcher:
         asyncio.get_running_loop().call_later(REPLACE_AFTER_S, self._check_now.set)
         if command[:3] == IPYKERNEL and additions.keys() <= LATE_VARIABLES:
             # Even a spare that has only just started is faster, because it makes fewer lookups on the share.
-            spare = self._take_spare(changed_at) or await self._start_spare(changed_at)
-            if orders := spare.child.process.stdin:
+            spare = self._take_spare(changed_at) or (await self._start_spare(changed_at) if self._can_preload else None)
+            if spare and (orders := spare.child.process.stdin):
                 with suppress(OSError), orders:
                     orders.write(json.dumps({"arguments": command[3:], "env": env, "cwd": cwd}).encode())
                     return spare.child
@@ -104,11 +106,12 @@ class Launcher:
     async def _renew_spare(self) -> None:
         changed_at = await asyncio.to_thread(_packages_changed_at) if self._wishes else None
         self._spare = self._take_spare(changed_at)
+        self._can_preload |= self._spare is not None
         if self._spare is None and changed_at is not None:
             self._spare = spare = await self._start_spare(changed_at)
             spare.child.exited.add_done_callback(lambda _: self._forget(spare.child))
 
     def _forget(self, child: Child) -> None:
         if self._spare and self._spare.child is child:
-            self._spare = None
+            self._spare, self._can_preload = None, False
             asyncio.get_running_loop().call_later(CHECK_EVERY_S, self._check_now.set)
