@@ -29,7 +29,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
     const metricsPort = await freePort();
     const gateway = await Gateway.start(etcd, {
       etcdUrl: `http://127.0.0.1:${link.port}`,
-      waitMs,
+      ...(waitMs !== undefined && { waitMs }),
       args: ['--metrics-listen', `127.0.0.1:${metricsPort}`],
     });
     t.after(() => gateway.stop());

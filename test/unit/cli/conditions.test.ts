@@ -45,7 +45,7 @@ describe('C2', () => {
   test('accepts a second allocation of a running container, which Calico releases together with the first', async () => {
     const cluster = new FakeCluster();
     const { allocations, endpoints } = cluster;
-    cluster.allocations = () => [...allocations(), { ...left, containerId: endpoints()[0].containerId }];
+    cluster.allocations = () => [...allocations(), { ...left, containerId: endpoints()[0]?.containerId ?? '' }];
     assert.deepEqual(await leakSentences(cluster), []);
   });
 
