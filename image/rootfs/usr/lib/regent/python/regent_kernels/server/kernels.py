@@ -146,7 +146,7 @@ class KernelsManager(AsyncMappingKernelManager):
     ) -> None:
         manager: Any = self.get_kernel(kernel_id)
         async with manager.turn:
-            await super().shutdown_kernel(kernel_id, now, restart)
+            await self._async_shutdown_kernel(kernel_id, now, restart)
 
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         """Called when the server stops, which kernels outlive."""
