@@ -146,7 +146,8 @@ class KernelsManager(AsyncMappingKernelManager):
     ) -> None:
         manager: Any = self.get_kernel(kernel_id)
         async with manager.turn:
-            await self._async_shutdown_kernel(kernel_id, now, restart)
+            shut_down: Any = super().shutdown_kernel
+            await shut_down(kernel_id, now, restart)
 
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         """Called when the server stops, which kernels outlive."""
