@@ -14,9 +14,9 @@ sys.path.insert(0, sys.argv[1])
 import regent_sessions
 other = subprocess.Popen(["sleep", "600"], start_new_session=True)
 jupyter = subprocess.Popen([sys.executable, "-c", """
-import subprocess, time
+import os, subprocess, time
 shell = subprocess.Popen(["bash", "-c", "set -m; sleep 600 & echo $!; wait"], start_new_session=True)
-print(shell.pid, flush=True)
+os.write(1, b"%d\\\\n" % shell.pid)
 time.sleep(600)
 """], stdout=subprocess.PIPE, text=True)
 shell, job = sorted(int(jupyter.stdout.readline()) for _ in range(2))
