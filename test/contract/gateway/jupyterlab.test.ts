@@ -175,21 +175,27 @@ function cases(): void {
     await page.goto(`${jupyter}/lab/tree/open.ipynb`);
     await kernelIsIdle();
     // JupyterLab may still arrange its parts, and take the keys from the cell.
-    const isRunning = (): Promise<boolean> =>
-      cell(0)
-        .getByText('[*]:')
-        .waitFor({ timeout: 5_000 })
-        .then(
-          () => true,
-          () => false,
-        );
+    const appears = (element: Locator): Promise<boolean> =>
+      element.waitFor({ timeout: 5_000 }).then(
+        () => true,
+        () => false,
+      );
     // It may ask which kernel to use where one takes long to start.
     const accept = page.locator('.jp-Dialog .jp-mod-accept');
-    do {
-      if (await accept.isVisible()) await accept.click();
-      await run(0);
-    } while (!(await isRunning()));
-    await page.getByText('Python 3 (ipykernel) | Busy').waitFor();
+    const busy = page.getByText('Python 3 (ipykernel) | Busy');
+    await until(
+      'the cell runs, and the page says that the kernel is busy',
+      async () => {
+        if (await accept.isVisible()) await accept.click();
+        await run(0);
+        if (!(await appears(cell(0).getByText('[*]:')))) return false;
+        const isBusy = await appears(busy);
+        // The page shows the status of the last request, which just after connecting may be one of its debugger's.
+        if (!isBusy) await page.locator('.jp-NotebookPanel [data-command="notebook:interrupt-kernel"]').click();
+        return isBusy;
+      },
+      120_000,
+    );
     await cell(1).locator('.cm-content').click();
     await page.keyboard.type('print("answer" in globals(), 6 * 7)');
 
