@@ -139,15 +139,15 @@ class KernelsManager(AsyncMappingKernelManager):
         manager: Any = self.get_kernel(kernel_id)
         async with manager.turn:
             # It may have been shut down meanwhile.
-            await self.get_kernel(kernel_id).restart_kernel(now=now)
+            self._check_kernel_id(kernel_id)
+            await manager.restart_kernel(now=now)
 
     async def shutdown_kernel(  # pyright: ignore[reportIncompatibleVariableOverride]
         self, kernel_id: str, now: bool = False, restart: bool = False
     ) -> None:
         manager: Any = self.get_kernel(kernel_id)
         async with manager.turn:
-            shut_down: Any = super().shutdown_kernel
-            await shut_down(kernel_id, now, restart)
+            await super().shutdown_kernel(kernel_id, now, restart)
 
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         """Called when the server stops, which kernels outlive."""
