@@ -51,18 +51,17 @@ class _Folders(_local):
         return os.stat(name, dir_fd=self.open(folder))
 
 
-_folders = _Folders()
-# A block of imports can share its open folders, like the imports within a package.
-shared_folders = _folders
+# A block of imports can enter this too, and share open folders like the imports within a package.
+open_folders = _Folders()
 # Folder -> (modification time, name -> whether it is a folder)
 _listings: dict[str, tuple[int, dict[str, bool]]] = {}
 
 
 def _list(path: str, stem: str) -> dict[str, bool]:
     """Within one import, a listing is checked again only if it lacks `stem`, which a module may just have created."""
-    if path in _folders.checked and (known := _listings.get(path)) and (stem in known[1] or f"{stem}.py" in known[1]):
+    if path in open_folders.checked and (known := _listings.get(path)) and (stem in known[1] or f"{stem}.py" in known[1]):
         return known[1]
-    folder = _folders.open(path)
+    folder = open_folders.open(path)
     modified = os.fstat(folder).st_mtime_ns
     if path not in _listings or _listings[path][0] != modified:
         readable = os.open(".", os.O_RDONLY, dir_fd=folder)
@@ -71,19 +70,19 @@ def _list(path: str, stem: str) -> dict[str, bool]:
                 _listings[path] = modified, {entry.name: entry.is_dir() for entry in entries if entry.is_dir() or entry.is_file()}
         finally:
             os.close(readable)
-    _folders.checked.add(path)
+    open_folders.checked.add(path)
     return _listings[path][1]
 
 
 class _Loader(machinery.SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
-        with _folders:
+        with open_folders:
             super().exec_module(module)
 
     def get_code(self, fullname: str) -> CodeType | None:
         try:
-            with _folders:
-                source = _folders.stat(self.path)
+            with open_folders:
+                source = open_folders.stat(self.path)
         except OSError:
             return super().get_code(fullname)
         version = ascii((self.path, source.st_ino, source.st_size, source.st_mtime_ns, source.st_ctime_ns, sys.flags.optimize)).encode()
@@ -126,7 +125,7 @@ class _Finder(machinery.FileFinder):
     def find_spec(self, fullname: str, target: ModuleType | None = None) -> machinery.ModuleSpec | None:
         name = fullname.rpartition(".")[2]
         try:
-            with _folders:
+            with open_folders:
                 names, package = _list(self.path, name), f"{self.path}/{name}"
                 is_folder = names.get(name, False)
                 if is_folder and (spec := _find_in(package, _list(package, "__init__"), "__init__", fullname)):
@@ -140,7 +139,7 @@ class _Finder(machinery.FileFinder):
 
     def invalidate_caches(self) -> None:
         _listings.clear()
-        _folders.close()
+        open_folders.close()
         super().invalidate_caches()
 
 
@@ -164,4 +163,4 @@ def install(site_packages: str) -> None:
     sys.path_hooks.insert(0, find_finder)
     sys.path_importer_cache.pop(site_packages, None)
     # A child may close or reuse the descriptors.
-    os.register_at_fork(after_in_child=_folders.close)
+    os.register_at_fork(after_in_child=open_folders.close)

@@ -14,9 +14,9 @@ from typing import Any
 # As in ipykernel_launcher, nothing is imported from the working directory.
 del sys.path[0]
 
-from regent_imports import shared_folders  # noqa: E402
+from regent_imports import open_folders  # noqa: E402
 
-with shared_folders:
+with open_folders:
     from ipykernel.kernelapp import IPKernelApp
     from jupyter_client import localinterfaces
 
@@ -47,7 +47,7 @@ class SpareKernelApp(IPKernelApp):
 
     def init_connection_file(self) -> None:
         """The first step of `initialize` that depends on the notebook."""
-        with shared_folders:
+        with open_folders:
             for name in PRELOADED:
                 # The user's IPython may lack it.
                 with suppress(ImportError):
