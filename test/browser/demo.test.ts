@@ -41,7 +41,8 @@ test('the button kills the leader, the page shows the new one, and a paused worl
     ]) {
       await page.setViewportSize(viewport);
       const open = page.getByRole('button', { name: 'Faults', exact: true });
-      if ((await open.getAttribute('aria-pressed')) === 'true') await open.click();
+      // The simulation is paused, so only the resize can close the lanes of the large window.
+      await open.and(page.locator('[aria-pressed="false"]')).waitFor();
       const { height } = (await page.locator('.shell > :has(> .time)').boundingBox()) ?? assert.fail();
       assert.ok(height <= 0.15 * viewport.height, `with the faults the controls take ${height} px of ${viewport.height}`);
       await open.click();
@@ -52,6 +53,7 @@ test('the button kills the leader, the page shows the new one, and a paused worl
           .evaluate(({ scrollWidth, clientWidth }) => ({ scrollWidth, clientWidth }));
         assert.ok(scrollWidth <= clientWidth && clientWidth <= viewport.width, `${inner} is ${scrollWidth} px wide at ${viewport.width}`);
       }
+      await open.click();
     }
     visitor.assertClean();
   } finally {

@@ -1,5 +1,5 @@
 /** Time: steps, filters, the moment that is shown, and below them the strip. */
-import { memo, useEffect, useState } from 'react';
+import { memo, useEffect, useState, useSyncExternalStore } from 'react';
 import { noFilter, type Filter } from '../model/place.ts';
 import { copyText } from '../copy-text.ts';
 import { demo } from '../demo.ts';
@@ -15,7 +15,12 @@ import { Back, First, Forth, Link } from './icons.tsx';
 import { TimeStrip } from './time-strip.tsx';
 
 /** Where lanes leave enough to the view. */
-const roomy = '(min-width: 761px) and (min-height: 720px)';
+const roomy = matchMedia('(min-width: 761px) and (min-height: 720px)');
+
+function onRoomChange(listener: () => void): () => void {
+  roomy.addEventListener('change', listener);
+  return () => roomy.removeEventListener('change', listener);
+}
 
 export const TimeBar = memo(function TimeBar({
   moment,
@@ -28,7 +33,8 @@ export const TimeBar = memo(function TimeBar({
   const { store } = moment;
   const [copied, setCopied] = useState<boolean | null>(null);
   const [chosen, setHasMore] = useState<boolean | null>(null);
-  const hasMore = chosen ?? (!isCompact && matchMedia(roomy).matches);
+  const isRoomy = useSyncExternalStore(onRoomChange, () => roomy.matches);
+  const hasMore = chosen ?? (!isCompact && isRoomy);
   const { span, filter } = session.place;
   const entry = store.entries.at(moment.position);
   const link = async (): Promise<void> => {
