@@ -512,3 +512,9 @@ test('a misspelled name is a type error; without types it is refused or reported
   assert.throws(() => checkModel(machine, { invariant: {} }), /unknown option "invariant"/);
   assert.throws(() => checkModel(machine, { inputs: [] }), /at least one input/);
 });
+
+test('event names in place of events, and a file name in place of the page options, are refused', () => {
+  const door = createMachine({ id: 'door', initial: 'shut', states: { shut: { on: { OPEN: 'open' } }, open: { type: 'final' } } });
+  assert.throws(() => checkModel(door, { events: ['OPEN'] as never }), /`events` must list objects with a `type`/);
+  assert.throws(() => checkModel(door, { page: 'door.md' as never }), /`page` must be an object/);
+});

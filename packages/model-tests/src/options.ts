@@ -113,6 +113,10 @@ export function subjectOf<M extends AnyStateMachine>(machine: M, given: ModelOpt
     if (!optionNames.some((known) => known === name)) refuse(`unknown option "${name}"; use one of ${optionNames.toSorted().join(', ')}`);
   for (const name of limits) if (!((options[name] ?? 1) >= 1)) refuse(`\`${name}\` must be at least 1`);
   if (options.inputs !== undefined && !(options.inputs.length > 0)) refuse('`inputs` must be a list of at least one input');
+  if (Array.isArray(options.events) && options.events.some((event: Partial<AnyEventObject> | null) => typeof event?.type !== 'string'))
+    refuse("`events` must list objects with a `type`, such as { type: 'OPEN' }");
+  if (options.page !== undefined && typeof options.page.file !== 'string')
+    refuse('`page` must be an object with `file`, `isRenewed` and `by`');
   for (const name of ['laws', 'invariants', 'answers', 'failures'] as const)
     if (!isTable(options[name] ?? {})) refuse(`\`${name}\` must be an object with one property for each name`);
   for (const group of [options.laws, options.invariants]) {
