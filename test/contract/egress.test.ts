@@ -65,6 +65,8 @@ function cases(): void {
     pool = new ConnectionPool(authority);
     container = root.start(authority.daemonKeys[0]?.publicKey ?? '', node.taskId, share);
     const { hostKeyFingerprint: fingerprint } = await shell.provision(node, { expectedFingerprint: null, keepsJupyter: false }, never);
+    // Provisioning reloads sshd, which refuses connections for a moment.
+    await pool.pin(node, fingerprint, never);
     writeFileSync(join(share, 'ca.pem'), site.authority);
     await pool.run(node, 'trusting the site', 'cat /shared/ca.pem > /etc/ssl/certs/ca-certificates.crt', never);
     await pool.run(node, 'publishing', 'cd /shared && sh', never, readFileSync(join(import.meta.dirname, 'egress/publish.sh'), 'utf8'));
@@ -86,7 +88,8 @@ function cases(): void {
     await setEgress('none');
   });
   after(async () => {
-    keeper.stop();
+    // It is missing if the setup has failed.
+    keeper?.stop();
     site.close();
     pool.close();
     await shell.close();

@@ -18,6 +18,8 @@ export async function againInOwnNetwork(t: TestContext, file: string, prepare = 
   const script = `ip link set lo up && ${prepare} && exec "$@"`;
   const { stdout, stderr, status } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, 'sh', ...again], {
     encoding: 'utf8',
+    // The runner's timeout cannot interrupt this call.
+    timeout: 600_000,
     env: { ...process.env, [ownNetworkVariable]: '1', NODE_TEST_CONTEXT: undefined },
   });
   const results = [...stdout.matchAll(/^ {4}(not )?ok \d+ - (.+)\n((?: {6}.*\n)*)/gm)];
