@@ -131,6 +131,17 @@ def change(): indirect.append(2)
     assert "untouched" in listed(kernel.fail_over())
 
 
+def test_a_large_save_does_not_compete_with_a_short_cell():
+    kernel = Kernel(LOAD, GATE, "data = bytearray(5 << 20)")
+    kernel.wait_for_background_save()
+    # Both cells are queued, as by Run All.
+    kernel.client.execute("data[0] = 1; open('/tmp/hold', 'w').close(); time.sleep(0.5)")
+    kernel.run("time.sleep(2.5); competed = os.path.exists('/tmp/held'); os.unlink('/tmp/hold')")
+    kernel.wait_for_background_save()
+    equal(listed(kernel.fail_over()), set())
+    equal(kernel.value("competed, data[0]"), (False, 1))
+
+
 def test_a_kill_during_a_cell_restores_the_state_before_it_and_a_restart_discards_it():
     kernel = Kernel(LOAD, "import time; steps = [0]; data = bytearray(5 << 20)")
     kernel.wait_for_background_save()

@@ -1,5 +1,6 @@
 """Decides when a snapshot is started, awaited, cancelled and retried."""
 
+import mmap
 import threading
 import time
 from collections.abc import Callable
@@ -12,8 +13,6 @@ from .writer import LOW_MEMORY, MEMORY_RESERVE_BYTES, Job
 
 # A cell waits this long at most for a small snapshot.
 WAIT_S = 1
-# A large snapshot starts this late, because a following cell often supersedes it.
-DELAY_S = 1
 # After this long without a complete snapshot, cells no longer supersede the running one.
 OVERDUE_S = 60
 
@@ -28,13 +27,15 @@ class Scheduler:
         self._lock = threading.RLock()
         self._head = Head()
         self._attempt: Attempt | None = None
-        self._is_idle = self._has_saved = False
+        # One byte that snapshot processes can read: 1 between cells.
+        self._idle = mmap.mmap(-1, 1)
+        self._has_saved = False
         self._behind_since: float | None = None
         self._excluded: dict[str, str] = {}
 
     def cell_started(self) -> None:
         with self._lock:
-            self._is_idle = False
+            self._idle[0] = 0
             if self._attempt:
                 self._attempt.overlapped_cell = True
                 # The cell may overwrite every page faster than the snapshot process can react.
@@ -43,7 +44,7 @@ class Scheduler:
 
     def submit(self, head: Head, rebound: set[str], is_urgent: bool) -> None:
         with self._lock:
-            self._head, self._is_idle = head, True
+            self._head, self._idle[0] = head, 1
             unchanged = set(head.objects) - rebound
             self._excluded = {name: reason for name, reason in self._excluded.items() if name in unchanged}
             self._behind_since = self._behind_since or time.monotonic()
@@ -52,7 +53,7 @@ class Scheduler:
                 if is_overdue and not is_urgent and not self._attempt.is_cancelled:
                     return
                 self._attempt.cancel()
-            self._start(DELAY_S if self.is_large and not is_urgent and not is_overdue else 0)
+            self._start(is_deferred=self.is_large and not is_urgent and not is_overdue)
 
     def wait_if_small(self) -> None:
         if not self.is_large and (attempt := self._attempt):
@@ -74,11 +75,12 @@ class Scheduler:
             attempt.cancel()
             attempt.finished.wait()
 
-    def _start(self, delay_s: float) -> None:
+    def _start(self, is_deferred: bool) -> None:
         current = self._read_variables()
         variables = {name: current[name] for name in self._head.objects if name in current}
+        job = Job(self._head, variables, self._excluded, is_deferred, lambda: bool(self._idle[0]), not self._has_saved)
         try:
-            self._attempt = Attempt(self._store, Job(self._head, variables, self._excluded, delay_s, not self._has_saved), self._on_exit)
+            self._attempt = Attempt(self._store, job, self._on_exit)
         except OSError as error:
             self._attempt, self.problems = None, {EVERYTHING: describe(error)}
 
@@ -100,5 +102,5 @@ class Scheduler:
             elif not attempt.is_saved:
                 self.problems = {EVERYTHING: attempt.failure}
             # The end of a running cell starts the next attempt.
-            if should_retry and self._is_idle:
-                self._start(0)
+            if should_retry and self._idle[0]:
+                self._start(is_deferred=False)

@@ -153,11 +153,16 @@ def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
 
 
 def _write(path: Path, data: Buffer, sync: bool = False) -> None:
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
-        file.write(data)
+    """A file object would cost two more round trips to the bricks."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
+    try:
+        rest = memoryview(data).cast("B")
+        while rest:
+            rest = rest[os.write(descriptor, rest) :]
         if sync:
-            file.flush()
-            os.fsync(file)
+            os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
 
 
 def _sync(path: Path) -> None:

@@ -18,7 +18,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import NoReturn
@@ -32,6 +32,8 @@ LOW_MEMORY = "not enough free memory"
 LARGE_BYTES = 2 << 20
 MEMORY_RESERVE_BYTES = 384 << 20
 MEMORY_POLL_S = 0.02
+# The end of the next cell supersedes a snapshot. So a deferred one waits until the kernel is idle, or that cell turns out to be long.
+IDLE_DELAY_S, BUSY_DELAY_S = 1, 10
 # A library that waits for its worker threads hangs after a fork.
 STALL_S = 30
 READ_ONLY_EVENTS = ("os.listdir", "os.scandir", "socket.gethostname")
@@ -53,7 +55,8 @@ class Job:
     variables: dict[str, object]
     # Variables to omit, with reasons.
     excluded: dict[str, str]
-    delay_s: float
+    is_deferred: bool
+    is_kernel_idle: Callable[[], bool]
     deletes_expired: bool
 
 
@@ -70,7 +73,10 @@ class Writer:
             reserve = min(MEMORY_RESERVE_BYTES, memory.available_bytes() // 2)
             threading.Thread(target=self._watch, args=(kernel_pid, reserve), daemon=True).start()
             self._store.sync_head()
-            time.sleep(self._job.delay_s)
+            if self._job.is_deferred:
+                time.sleep(IDLE_DELAY_S)
+                if not self._job.is_kernel_idle():
+                    time.sleep(BUSY_DELAY_S - IDLE_DELAY_S)
             with self._store.local_path("lock").open("w") as lock:
                 # A killed predecessor may still be in a system call on the share.
                 fcntl.flock(lock, fcntl.LOCK_EX)
