@@ -5,6 +5,7 @@ import {
   assign,
   cancel,
   createMachine,
+  enqueueActions,
   fromCallback,
   fromPromise,
   raise,
@@ -517,4 +518,72 @@ test('event names in place of events, and a file name in place of the page optio
   const door = createMachine({ id: 'door', initial: 'shut', states: { shut: { on: { OPEN: 'open' } }, open: { type: 'final' } } });
   assert.throws(() => checkModel(door, { events: ['OPEN'] as never }), /`events` must list objects with a `type`/);
   assert.throws(() => checkModel(door, { page: 'door.md' as never }), /`page` must be an object/);
+});
+
+describe('names of states and actions in the options', () => {
+  const noop = (): void => {};
+  const door = setup({ actions: { ring: noop } }).createMachine({
+    id: 'door',
+    initial: 'shut',
+    states: {
+      shut: { initial: 'locked', states: { locked: {} }, on: { OPEN: { target: 'open', actions: 'ring' } } },
+      open: { type: 'final' },
+    },
+  });
+
+  test('an unknown one is refused before the search, with the known names', () => {
+    assert.throws(() => checkModel(door, { rests: ['locked'] }), {
+      name: 'TypeError',
+      message: 'door: unknown state "locked" in `rests`; use one of open, shut.locked',
+    });
+    assert.throws(() => model(door, { ends: ['open', 'opne'] }), /unknown state "opne" in `ends`/);
+    assert.throws(() => checkModel(door, { runActions: ['rign'] }), /unknown action "rign" in `runActions`; use one of ring$/);
+    assert.throws(() => shortestPath(door, () => true, { runActions: ['rign'] }), /unknown action "rign"/);
+    assert.throws(() => checkModel(counter, { runActions: ['assign'] }), /unknown action "assign" in `runActions`; the machine has none/);
+  });
+
+  test('nested states, empty regions and keys with a dot are accepted', () => {
+    const machine = createMachine({ type: 'parallel', states: { empty: {}, api: { initial: 'v1.0', states: { 'v1.0': {} } } } });
+    for (const name of ['empty', 'api.v1.0']) {
+      const { counterexamples, notes } = checkModel(machine, { rests: [name] });
+      assert.deepEqual([counterexamples, notes], [[], []]);
+    }
+  });
+
+  test('a parent state is accepted, and reported as having no effect', () => {
+    const report = checkModel(door, { rests: ['shut'], runActions: true });
+    assert.match(only(report).message, /dead end/);
+    assert.match(report.notes.join(), /only innermost states, not: shut$/);
+  });
+
+  test('inline, anonymous, provided and unimplemented actions are accepted, wherever they are', () => {
+    const machine = createMachine({
+      entry: [noop, () => {}],
+      initial: { target: 'a', actions: 'first' } as never,
+      states: {
+        a: { exit: { type: 'leave' }, after: { 1: { target: 'b', actions: 'late' } } },
+        b: { always: { target: 'c', actions: 'next' } },
+        c: { invoke: { src: kid, onDone: { target: 'd', actions: 'done' }, onError: 'd' } },
+        d: { type: 'final' },
+      },
+    }).provide({ actions: { late: noop } });
+    assert.deepEqual(checkModel(machine, { runActions: ['noop', '(anonymous)', 'first', 'leave', 'late', 'next', 'done'] }).notes, []);
+  });
+
+  test('an action of a child machine is accepted, and reported as never called', () => {
+    for (const machine of [
+      setup({ actors: { door } }).createMachine({}),
+      createMachine({ invoke: { src: door } }),
+      createMachine({ entry: spawnChild(door) }),
+    ])
+      assert.match(checkModel(machine, { runActions: ['ring'] }).notes.join(), /never called: ring/);
+  });
+
+  test('`enqueueActions` can call any action, so an unknown name is reported after the search', () => {
+    const queue = enqueueActions(({ enqueue }) => enqueue(noop));
+    for (const machine of [createMachine({ entry: queue }), createMachine({ entry: 'queue' }).provide({ actions: { queue } })]) {
+      assert.deepEqual(checkModel(machine, { runActions: ['noop'] }).notes, []);
+      assert.match(checkModel(machine, { runActions: ['nope'] }).notes.join(), /not executed.*: noop.*never called: nope/);
+    }
+  });
 });

@@ -4,7 +4,8 @@ import { Coverage } from './coverage.ts';
 import { guardReadsOf } from './hold.ts';
 import { watchingGlobals } from './impurity.ts';
 import { monitorsOf } from './invariants.ts';
-import type { Subject } from './options.ts';
+import { stateNamesOf } from './names.ts';
+import { listOf, type Subject } from './options.ts';
 import { missingPayloads } from './payloads.ts';
 import { search, type Extent, type Strategy } from './search.ts';
 import { shorten } from './shorten.ts';
@@ -117,7 +118,8 @@ function notesOf(
   untyped: Iterable<string>,
   payloads: readonly string[],
 ): readonly string[] {
-  const { runActions = false, answers, failures, goesOn = [], events = [] } = options;
+  const { runActions = false, answers, failures, goesOn = [], events = [], rests, ends } = options;
+  const states = [...listOf(rests), ...listOf(ends)];
   const notRun = [...coverage.actions].filter((name) => (typeof runActions === 'boolean' ? !runActions : !runActions.includes(name)));
   const named = new Set([...Object.keys({ ...answers, ...failures }), ...goesOn]);
   const handled = nodesOf(machine).flatMap(({ transitions }) => [...transitions.keys()]);
@@ -133,6 +135,8 @@ function notesOf(
       (id) => typeof events !== 'function' && !given.has(`xstate.snapshot.${id}`),
     ),
     'the options name actors that never started': [...named].filter((name) => !coverage.actors.has(name)),
+    '`runActions` names custom actions that were never called': listOf(runActions).filter((name) => !coverage.actions.has(name)),
+    '`rests` and `ends` match only innermost states, not': stateNamesOf(machine).parents.filter((name) => states.includes(name)),
     '`events` has types that no state handles': [...given].filter((type) => !isHandled(type)),
     'invariants returned a number or an object, which counted as true': [...untyped],
   };

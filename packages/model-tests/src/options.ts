@@ -1,4 +1,5 @@
 import type { AnyEventObject, AnyStateMachine, ContextFrom, EventFromLogic, SnapshotFrom } from 'xstate';
+import { actionNamesOf, stateNamesOf } from './names.ts';
 import type { Run } from './run.ts';
 import type { Effect, Step } from './step.ts';
 
@@ -38,11 +39,11 @@ export interface ModelOptions<M extends AnyStateMachine = AnyStateMachine> {
   readonly invariants?: Readonly<Record<string, Invariant<M>>>;
   /** Alias of `invariants`. If both are given, both are checked. */
   readonly laws?: Readonly<Record<string, Invariant<M>>>;
-  /** Custom actions to execute, by name, or `true` for all. By default they are only recorded. */
+  /** Custom actions to execute, by name (of the function, if inline), or `true` for all. By default they are only recorded. */
   readonly runActions?: boolean | readonly string[];
-  /** Innermost states in which it may wait for others, however long. By default all that an event leads out of. */
+  /** Innermost states, as `parent.child`, in which it may wait indefinitely. By default all that an event leads out of. */
   readonly rests?: readonly string[];
-  /** States that may end it; by default every final one. */
+  /** Innermost states that may end it, as `parent.child`; by default every final one. */
   readonly ends?: readonly string[];
   /** Ids of the spawned actors that are to run now; by default they are not looked at. */
   readonly spawned?: (run: Run<M>) => readonly string[];
@@ -58,7 +59,7 @@ export interface ModelOptions<M extends AnyStateMachine = AnyStateMachine> {
   readonly shape?: (context: ContextFrom<M>, snapshot: SnapshotFrom<M>) => unknown;
   /** Fields that guards look at and that need not be in `shape`, each with the reason. */
   readonly alike?: Readonly<Record<string, string>>;
-  /** A step is followed further if one of these is new; by default the value, the actors and the shape together. */
+  /** Keys of a state, which is expanded only if one of them is new. Replaces the default comparison and `shape`. */
   readonly novelty?: (run: Run<M>) => readonly string[];
   /** More states end the search, which is reported. With `shape` they also fail the tests. Default: 10,000. */
   readonly maxStates?: number;
@@ -125,5 +126,29 @@ export function subjectOf<M extends AnyStateMachine>(machine: M, given: ModelOpt
   }
   for (const name of Object.keys(options.laws ?? {}))
     if (Object.hasOwn(options.invariants ?? {}, name)) refuse(`"${name}" is in both \`laws\` and \`invariants\``);
+  const unknown = findUnknownName({ machine, options });
+  if (unknown !== null) refuse(unknown);
   return { machine, options };
+}
+
+/** Actors and events are not checked here: a run can spawn or send any name, so the report notes the unused ones. */
+function findUnknownName({ machine, options }: Subject): string | null {
+  const { leaves, parents } = stateNamesOf(machine);
+  for (const option of ['rests', 'ends'] as const)
+    for (const name of listOf(options[option]))
+      if (!leaves.includes(name) && !parents.includes(name)) return sayUnknown('state', name, option, leaves);
+  const selected = listOf(options.runActions);
+  const actions = selected.length === 0 ? null : actionNamesOf(machine);
+  if (actions !== null) for (const name of selected) if (!actions.includes(name)) return sayUnknown('action', name, 'runActions', actions);
+  return null;
+}
+
+function sayUnknown(kind: string, name: string, option: string, known: readonly string[]): string {
+  const hint = known.length === 0 ? 'the machine has none' : `use one of ${known.toSorted().join(', ')}`;
+  return `unknown ${kind} "${name}" in \`${option}\`; ${hint}`;
+}
+
+/** The names in an option. Untyped callers may pass a single name instead of a list. */
+export function listOf(option: boolean | readonly string[] | undefined): readonly string[] {
+  return typeof option === 'boolean' ? [] : [option ?? []].flat();
 }
