@@ -47,7 +47,7 @@ test('the README calls the package by its name', () => {
   assert.ok(readme.startsWith(`# ${name}\n`));
   assert.ok(readme.includes(`npm install --save-dev ./${name}-*.tgz\n`));
   assert.ok(readme.includes('npm pkg set type=module\n'));
-  assert.equal(programs.size, 5);
+  assert.equal(programs.size, 6);
   assert.equal(pictured.length, 8);
 });
 
@@ -72,6 +72,7 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
       assert.match(said, /pass 2\n[^]*fail 1\n/, 'other tests than that one fail');
       for (const line of pictured) assert.ok(said.includes(line), `the picture shows "${line}"`);
       assert.equal(run(node, ['by-hand.js'], project), 'cart\n');
+      assert.equal(run(node, ['withdraw.js'], project), '[ 50, 80 ]\n');
       assert.equal(run(node, ['drive.js'], project), 'PAY, charge answers\nPAY, charge fails\nPAY, 5000 ms in checkout.paying\n');
     }
 
