@@ -1,7 +1,7 @@
 /**
- * The cluster as a whole. It takes charge, finds what a daemon before it left, owns one `container` actor for each wanted
- * container, and brings together what the others report: leader, members, names, and where Jupyter is.
- * It decides placement and names; everything else is decided where it is seen.
+ * The root statechart. It acquires the daemon lease, loads the stored state, owns one `container` actor per slot, and combines the other
+ * charts' reports on the leader, members, hostnames and route. It decides placement and hostnames, and leaves other decisions to the chart
+ * that observes their cause.
  */
 import { assign, stopChild } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';

@@ -1,7 +1,7 @@
 /**
- * One wanted container, through all its incarnations: an offer is assigned, the intent written down, the task launched,
- * provisioned over SSH, taken into etcd; then it follows or leads until it is lost, is replaced, and begins again. The actor
- * lives as long as the cluster, so that a replacement needs no new id; tasks come and go under it.
+ * One slot, across all of its replacements. It takes an offer, stores the launch, starts the task, provisions it over SSH and joins etcd.
+ * The container then follows or leads until it is lost and replaced. The actor lives as long as the cluster, so a replacement is a new task
+ * but needs no new actor id.
  */
 import { assign, sendTo } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';

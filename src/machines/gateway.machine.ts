@@ -1,7 +1,7 @@
 /**
- * Moves the one exposed Jupyter after the leader: close the old exposure; have the gateways let go, end or fence the old Jupyter and
- * write down whose Jupyter may serve; start the new one; expose it under the next epoch. Each step is decided from the epoch that
- * stands, so a daemon that stopped anywhere goes on from there.
+ * Moves Jupyter to the leader. It closes the route, waits for the gateways to disconnect, stops or fences the old Jupyter and grants the
+ * serving lease. It then starts the new Jupyter and opens the route under the next epoch. Each step follows from the stored epoch, so
+ * another daemon can resume at any point.
  */
 import { and, assign, not, stateIn } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';

@@ -1,6 +1,6 @@
 /**
- * Watches which member leads the etcd cluster inside the containers. A leader counts only when a majority of the voters names it in the
- * same term, so that a cut-off leader is not believed; it is looked for more often while there is none.
+ * Finds the leader of the cluster etcd. A leader counts only if a majority of the voters reports it in the same term, which rules out a
+ * partitioned one. Polling is more frequent while there is no leader.
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { heirAmong, isSameLeadership, settledLeader, silentLeader, type Leader, type MemberStatus } from '../domain/leadership.ts';

@@ -1,6 +1,6 @@
 /**
- * Brings etcd's members in line with the containers: one step, then look again. The first formation is one bootstrap of all
- * containers together; afterwards members are removed, added as learners, and promoted, never more than one at a time.
+ * Reconciles etcd's members with the containers, and reads the member list again after each step. The initial members bootstrap together.
+ * Later, members are removed, added as learners and promoted, one at a time.
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, eventKey, type RegentEvent } from '../domain/events/catalog.ts';

@@ -1,6 +1,6 @@
 /**
- * The daemon's one conversation with the Mesos master: subscribing, being subscribed, losing the master and finding it again.
- * What the master says is passed on to the cluster; what the cluster wants said goes through the open subscription.
+ * The daemon's subscription to the Mesos master. It subscribes, detects a lost master and reconnects. It forwards the master's events to
+ * the cluster chart, and sends that chart's calls through the open subscription.
  */
 import { assign, sendParent, sendTo, setup } from 'xstate';
 import { backoffMs } from '../domain/backoff.ts';

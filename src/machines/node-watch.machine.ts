@@ -1,6 +1,6 @@
 /**
- * Looks after one running container: follows its supervisor's reports, over a new connection whenever one breaks, and puts right
- * from time to time what other hands changed in it. A container that stays silent is reported; what becomes of it, the cluster decides.
+ * Monitors one running container. It follows the supervisor's reports, reconnects if the connection breaks, and periodically repairs
+ * external changes. It reports an unresponsive container, and the cluster chart decides whether to replace it.
  */
 import { assign, raise, sendParent, setup } from 'xstate';
 import type { ReachableNode } from '../domain/observations.ts';

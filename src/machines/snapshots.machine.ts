@@ -1,6 +1,6 @@
 /**
- * Takes snapshots of the cluster's etcd: from time to time, when an operator asks for one, and before a snapshot is restored. Any member
- * can do it, and one that fails is no harm to the cluster.
+ * Takes snapshots of the cluster etcd: periodically, on an operator's request, and before a restore. Any member can take one, and a failed
+ * snapshot does not affect the cluster.
  */
 import { assign, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';

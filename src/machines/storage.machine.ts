@@ -1,4 +1,4 @@
-/** Whether the shared storage can be written and read, asked through the containers in turn. */
+/** Probes whether the share can be written and read, through each container in turn. */
 import { assign, sendParent, setup } from 'xstate';
 import { limits } from './limits.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
