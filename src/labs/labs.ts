@@ -52,7 +52,7 @@ export const protocols: readonly Protocol[] = [
     instances: [
       { says: 'two proposers with one number each, three acceptors', instance: paxosInstance({}, 2) as Instance },
       {
-        says: "Lamport's specification, the same acceptors between proposers without memory, two numbers, two values",
+        says: "Lamport's specification, three acceptors, stateless proposers, two numbers, two values",
         instance: specificationInstance(2, ['v1', 'v2']) as Instance,
         published: 3_921,
       },
@@ -60,7 +60,7 @@ export const protocols: readonly Protocol[] = [
   },
   {
     name: 'exposure',
-    source: 'how Regent exposes one Jupyter: src/domain/exposure.ts, src/domain/exposure-follower.ts, src/machines/gateway.machine.ts',
+    source: 'how Regent routes to one Jupyter: src/domain/exposure.ts, src/domain/exposure-follower.ts, src/machines/gateway.machine.ts',
     scenarios: anyGhost(exposureScenarios),
     mutants: anyGhost(exposureMutants),
     instances: [
@@ -69,7 +69,7 @@ export const protocols: readonly Protocol[] = [
         instance: gatewayInstance({}, { epochs: 3, lost: 1, leases: 1 }) as Instance,
       },
       {
-        says: 'one daemon, a gateway that is killed and starts again, up to epoch 2',
+        says: 'one daemon, a gateway that is killed and restarts, up to epoch 2',
         instance: gatewayInstance({}, { epochs: 2, lost: 0, kills: 1, leases: 2 }) as Instance,
       },
       { says: 'one daemon, a gateway in failsafe mode, up to epoch 3', instance: failsafeInstance() as Instance },

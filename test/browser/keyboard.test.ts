@@ -60,10 +60,7 @@ test('one search leads to everything, time is zoomed into, and Back leads to whe
   const { page } = visitor;
   await page.keyboard.press('Control+k');
   await page.keyboard.type('leads etcd');
-  await page
-    .getByRole('option', { name: /^Decision/ })
-    .first()
-    .waitFor();
+  await page.getByRole('option', { name: /^Log/ }).first().waitFor();
   await page.keyboard.press('Enter');
   await page.getByText('All views show').waitFor();
   await page.keyboard.press('z');

@@ -88,7 +88,7 @@ function list({ name, source, scenarios, mutants }: Protocol, { out, json }: Out
   const lines = (all: readonly { readonly name: string; readonly about: string }[]): string =>
     all.map(({ name: one, about }) => `  ${one.padEnd(24)}${about}\n`).join('');
   if (json) out(`${JSON.stringify({ lab: name, source, scenarios: named(scenarios), mutants: named(mutants) })}\n`);
-  else out(`${name}: ${source}\n\nScenarios (--scenario):\n${lines(scenarios)}\nPlanted faults (--mutant):\n${lines(mutants)}`);
+  else out(`${name}: ${source}\n\nScenarios (--scenario):\n${lines(scenarios)}\nMutants (--mutant):\n${lines(mutants)}`);
   return 0;
 }
 
@@ -99,7 +99,7 @@ function check({ name, instances }: Protocol, { out, json }: Output): number {
     const { states, steps, depth, isComplete, counterexample: broken } = search(instance);
     const tookMs = Math.round(performance.now() - startedMs);
     const ok = broken === null && isComplete && states === (published ?? states);
-    const held = published === undefined ? 'every property holds in each of them' : `${published} states are published`;
+    const held = published === undefined ? 'all invariants hold' : `the published count is ${published} states`;
     const verdict = isComplete ? held : (broken?.sentence ?? 'the search is incomplete');
     if (!json) out(`${says}: ${states} states, ${steps} steps, depth ${depth}, in ${tookMs} ms: ${verdict}\n`);
     return { instance: says, ok, states, steps, depth, tookMs };

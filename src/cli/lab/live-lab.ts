@@ -127,7 +127,7 @@ class Stage {
       this.#show({ ...frame, nodes, broken: [] });
     }
     this.#show(frame);
-    for (const sentence of frame.broken) this.#say(`Broken: ${sentence}`);
+    for (const sentence of frame.broken) this.#say(`Invariant violated: ${sentence}`);
     return frame.title;
   }
 

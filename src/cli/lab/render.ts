@@ -23,7 +23,7 @@ export function frameText(frame: Frame, of: number, room = Number.POSITIVE_INFIN
       .trimEnd()
       .split('\n')
       .map((line) => `  ${line}`),
-    ...frame.broken.map((sentence) => `  BROKEN: ${sentence}`),
+    ...frame.broken.map((sentence) => `  Invariant violated: ${sentence}`),
     '',
     '',
   ].join('\n');

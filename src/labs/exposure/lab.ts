@@ -95,12 +95,12 @@ export function exposureLab({
   const gatewayMoves = remembered(movesOfGateway);
   const properties: readonly Property<null>[] = [
     {
-      name: 'Let Go',
+      name: 'Confirmed Closure',
       broken(_before, after) {
         for (const { epoch, container } of servedIn(after)) {
           const told = officesIn(after).find((office) => office.isFollowed && office.exposure.epoch > epoch);
           if (told !== undefined)
-            return `${container} is served under epoch ${epoch}, though ${told.id} was told that epoch ${told.exposure.epoch} is followed.`;
+            return `${container} is served under epoch ${epoch}, but the gateways confirmed epoch ${told.exposure.epoch} to ${told.id}.`;
         }
         return null;
       },
@@ -118,12 +118,12 @@ export function exposureLab({
             rules.mayAct(isSure) && (act?.slot === 'startJupyter' || (act !== null && epoch <= newest)),
         );
         if (acting === undefined) return null;
-        const does = acting.act?.slot === 'startJupyter' ? 'starts' : 'ends';
+        const does = acting.act?.slot === 'startJupyter' ? 'starts' : 'stops';
         return `${acting.id} ${does} Jupyter on ${acting.act?.node} while that of ${served} is served.`;
       },
     },
     {
-      name: 'One After Another',
+      name: 'Epoch Order',
       broken(before, after) {
         const [was, is] = [storeOf(before).exposure, storeOf(after).exposure];
         if (was === is) return null;
@@ -133,7 +133,7 @@ export function exposureLab({
       },
     },
     {
-      name: 'Known Exposure',
+      name: 'Current Route',
       broken(_before, after) {
         const { exposure: standing, inCharge } = storeOf(after);
         const wrong = officesIn(after).find(

@@ -10,7 +10,7 @@ export function scenarioOf<Ghost>(mutant: LabMutant<Ghost>, { steps, sentence }:
     title: titleOf(lab, step),
     moves: movesFor(step, isOnce ? [] : steps.slice(k + 1)),
   }));
-  const scenario = { name, about: `${about} ${sentence}`, lab, beginning: 'The beginning.', beats };
+  const scenario = { name, about: `${about} ${sentence}`, lab, beginning: 'Initial state.', beats };
   // Messages that the search delivers with the step that sends them may come after it.
   const end = play(scenario).frames.findIndex(({ broken }) => broken.length > 0);
   return end === -1 ? scenario : { ...scenario, beats: beats.slice(0, end) };

@@ -112,7 +112,7 @@ export function makeMove(nodes: readonly LabNode[], world: World, move: Move): M
     }
     case 'timer': {
       const type = runningTimers(snapshotOf(world, move.node)).get(move.timer);
-      if (type === undefined) throw new ImpossibleMove(`${move.node} has no timer ${move.timer} that could run out now`);
+      if (type === undefined) throw new ImpossibleMove(`${move.node} has no timer ${move.timer} that can expire now`);
       return happen(nodes, world, move.node, { type });
     }
     case 'event':
@@ -157,7 +157,7 @@ function snapshotOf(world: World, id: string): AnyMachineSnapshot {
 
 function envelopeOf(world: World, id: number): Envelope {
   const envelope = world.flying.find((candidate) => candidate.id === id);
-  if (envelope === undefined) throw new ImpossibleMove(`no message ${id} is on its way`);
+  if (envelope === undefined) throw new ImpossibleMove(`no message ${id} is in flight`);
   return envelope;
 }
 

@@ -102,7 +102,7 @@ export const multiAcceptorMachine = setup({
     },
     down: {
       description: 'Messages to it are lost.',
-      on: { restart: { target: 'up', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} starts again.` }) } } },
+      on: { restart: { target: 'up', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} restarts.` }) } } },
     },
   },
 });

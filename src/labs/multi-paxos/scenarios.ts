@@ -8,12 +8,12 @@ const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]):
 
 export const multiPaxos: Scenario<MultiGhost> = {
   name: 'multi-paxos',
-  about: 'One prepare makes a leader of all slots; a command then takes one round. The next leader finishes what the last one began.',
+  about: 'A leader prepares once for all slots, so each command takes one round trip. Its successor completes the open slots.',
   lab: multiPaxosLab(),
   beginning: 'Two proposers stand by; three acceptors have promised nothing.',
   beats: [
     beat('Proposer 1 asks once, for all slots, and leads.', happens('proposer 1', { type: 'stand' }), answered(1)),
-    beat('Two commands take one round each: no prepare any more.', command(1, 'a'), answered(1), command(1, 'b'), answered(1)),
+    beat('Two commands take one round each: no further prepare is needed.', command(1, 'a'), answered(1), command(1, 'b'), answered(1)),
     beat(
       'Two more: "c" for slot 3 reaches no acceptor, "d" for slot 4 only acceptor 3. Then proposer 1 crashes.',
       command(1, 'c'),
@@ -24,7 +24,7 @@ export const multiPaxos: Scenario<MultiGhost> = {
       happens('proposer 1', { type: 'crash' }),
     ),
     beat(
-      'Proposer 2 asks for all slots. The promises of 3 and 1 tell it of slots 1, 2 and 4: it proposes those values again, ' +
+      'Proposer 2 asks for all slots. The promises of 3 and 1 report slots 1, 2 and 4: it proposes those values again, ' +
         'and a no-op for 3.',
       happens('proposer 2', { type: 'stand' }),
       deliverAll({ type: 'prepare' }),
@@ -32,7 +32,7 @@ export const multiPaxos: Scenario<MultiGhost> = {
       deliver('promise', 'acceptor 1', 'proposer 2'),
     ),
     beat(
-      'All four are chosen: "c", which no acceptor took, is lost. The next command takes slot 5.',
+      'All four are chosen: "c", which no acceptor accepted, is lost. The next command takes slot 5.',
       answered(2),
       command(2, 'e'),
       answered(2),

@@ -139,9 +139,7 @@ export function acceptor(rules: AcceptorRules = paperAcceptor) {
             actions: [
               'restore',
               say(({ id, ballot: { promised } }) => {
-                return promised === 0
-                  ? `${id} starts again and remembers no promise.`
-                  : `${id} starts again; its promise of ${promised} stands.`;
+                return promised === 0 ? `${id} restarts without a promise.` : `${id} restarts and keeps its promise of ${promised}.`;
               }),
             ],
           },

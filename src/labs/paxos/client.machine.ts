@@ -42,7 +42,7 @@ export const clientMachine = setup({
           target: 'told',
           actions: [
             'noteOutcome',
-            say(({ id, told, value }) => `${id} hears that "${told}" is chosen${told === value ? '' : ', not its own'}.`),
+            say(({ id, told, value }) => `${id} learns that "${told}" is chosen${told === value ? '' : ', not its own'}.`),
           ],
         },
       },

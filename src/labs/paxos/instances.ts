@@ -42,7 +42,7 @@ const mutant = (
 });
 
 export const paxosMutants: readonly LabMutant<PaxosGhost>[] = [
-  mutant('amnesia', 'An acceptor forgets in a crash what it promised and accepted.', { acceptor: withoutStableStorage }, 2, true),
+  mutant('amnesia', 'An acceptor loses its promise and its accepted proposal in a crash.', { acceptor: withoutStableStorage }, 2, true),
   mutant('promise-broken', 'An acceptor accepts a proposal below what it promised.', { acceptor: { mayAccept: () => true } }, 2),
   mutant(
     'promise-lowered',
@@ -65,7 +65,7 @@ export const paxosMutants: readonly LabMutant<PaxosGhost>[] = [
   ),
   mutant(
     'lowest-value',
-    'A proposer takes the value of the lowest-numbered proposal that it hears of, not of the highest.',
+    'A proposer takes the value of the lowest-numbered reported proposal instead of the highest.',
     {
       proposer: {
         valueToPropose: (own, answers) =>

@@ -44,7 +44,7 @@ export const learnerMachine = setup({
   context: ({ input }) => ({ ...input, heard: {}, learned: [] }),
   initial: 'learning',
   on: {
-    crash: { target: '.down', actions: ['forget', say(({ id }) => `${id} crashes and forgets what it heard.`)] },
+    crash: { target: '.down', actions: ['forget', say(({ id }) => `${id} crashes and loses its state.`)] },
     accepted: [
       {
         guard: and(['isMajority', 'isNews']),

@@ -38,7 +38,7 @@ const bribes: Scenario<PaxosGhost> = {
     beat('With a majority proposer 2 proposes "client 2 wins" for 11.', answers(2, 3, 1, 2)),
     beat('The proposal of proposer 1 for 10 arrives too late: every official has promised 11 and refuses.', accepts(1, 1, 2, 3)),
     beat(
-      'Proposer 1 hears of it and starts again with 20. Official 1 promises.',
+      'Proposer 1 receives the refusals and retries with 20. Official 1 promises.',
       answers(1, 1, 2, 3),
       again(1),
       prepared(1, 1),
@@ -56,13 +56,13 @@ const bribes: Scenario<PaxosGhost> = {
       answers(1, 2),
     ),
     beat('All three officials accept "client 2 wins" for 20.', accepts(1, 1, 2, 3), answers(1, 1, 2, 3)),
-    beat('Every learner learns one value, and both clients are told: client 2 wins.', learning, telling),
+    beat('Every learner learns one value, and both clients are notified: client 2 wins.', learning, telling),
   ],
 };
 
 const duel: Scenario<PaxosGhost> = {
   name: 'duel',
-  about: 'Two proposers outbid each other again and again: nothing is chosen, until one of them waits longer (the backoff).',
+  about: 'Two proposers keep outbidding each other (livelock). No value is chosen until one of them backs off.',
   lab: paxosLab(),
   beginning: 'Each client has a proposer; three acceptors have promised nothing.',
   beats: [
@@ -75,7 +75,7 @@ const duel: Scenario<PaxosGhost> = {
     ]),
     ...[1, 2, 3].map((round) => {
       const [one, two] = [10 + round * 10, 11 + round * 10];
-      return beat(`Proposer 1 comes back at once with ${one}, proposer 2 with ${two}: both proposals are refused again.`, [
+      return beat(`Proposer 1 retries immediately with ${one}, proposer 2 with ${two}: both proposals are refused again.`, [
         ...answers(1, 1, 2, 3),
         again(1),
         ...prepared(1, 1, 2, 3),
@@ -113,7 +113,7 @@ function restart(name: string, about: string, end: string, acceptorRules?: Accep
         ...answers(1, 1, 2),
         ...learning,
       ]),
-      beat('Acceptor 2 crashes and starts again.', happens(A(2), { type: 'crash' }), happens(A(2), { type: 'restart' })),
+      beat('Acceptor 2 crashes and restarts.', happens(A(2), { type: 'crash' }), happens(A(2), { type: 'restart' })),
       beat(end, [...asks(2), ...prepared(2, 2, 3), ...answers(2, 2, 3), ...accepts(2, 2, 3), ...answers(2, 2, 3), ...learning]),
     ],
   };
@@ -129,8 +129,8 @@ export const paxosScenarios: readonly Scenario<PaxosGhost>[] = [
   ),
   restart(
     'amnesia',
-    'An acceptor without stable storage forgets in a crash what it accepted, and a second value is chosen: safety is lost.',
-    'Proposer 2 asks acceptors 2 and 3. Acceptor 2 has forgotten all, so that "client 2 wins" is chosen, too.',
+    'An acceptor without stable storage loses its accepted proposal in a crash, and a second value is chosen: safety is lost.',
+    'Proposer 2 asks acceptors 2 and 3. Acceptor 2 has lost its state, so "client 2 wins" is chosen, too.',
     withoutStableStorage,
   ),
 ];

@@ -221,7 +221,7 @@ export function raftNode(rules: Rules = paperRules) {
     const why = isFree ? `the log of ${from} is behind` : `its vote in term ${term} went to ${votedFor}`;
     return `${id} refuses ${from} its vote: ${asked < term ? `term ${asked} is over` : why}.`;
   });
-  const stepsDown = say(({ id, stable }) => `${id} hears of term ${stable.term} and follows.`);
+  const stepsDown = say(({ id, stable }) => `${id} sees term ${stable.term} and becomes a follower.`);
 
   return node.createMachine({
     id: 'raft',

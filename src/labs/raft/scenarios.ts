@@ -26,14 +26,14 @@ const election: Scenario<RaftGhost> = {
   lab: raftLab(),
   beginning: 'A, B and C are followers in term 0; each waits for its election timer.',
   beats: [
-    beat("C's timer runs out first: C is a candidate in term 1, votes for itself and asks A and B.", timeout('C')),
+    beat("C's timer expires first: C is a candidate in term 1, votes for itself and asks A and B.", timeout('C')),
     beat('A and B vote for C.', deliver('requestVote', 'C', 'A'), deliver('requestVote', 'C', 'B')),
     beat('C has the majority: it leads term 1 and sends heartbeats.', deliver('vote', 'A', 'C'), deliver('vote', 'B', 'C')),
     beat('The heartbeats reset the election timers of A and B; both respond.', replicated('C', 'A', 'B')),
     beat('C crashes. Without heartbeats, the timers of A and B run down.', crash('C')),
-    beat("B's timer runs out: B is a candidate in term 2.", timeout('B')),
+    beat("B's timer expires: B is a candidate in term 2.", timeout('B')),
     beat(
-      'B leads term 2 with the vote of A. C starts again and follows in term 2.',
+      'B leads term 2 with the vote of A. C restarts and follows in term 2.',
       deliver('requestVote', 'B', 'C'),
       elected('B', 'A'),
       restart('C'),
@@ -115,7 +115,7 @@ const figureEight: Scenario<RaftGhost> = {
       dropAll({}),
     ),
     beat(
-      '(c) S5 crashes. S1 starts again, leads term 4 and replicates its old entry to S3: three of five hold it, and it is not committed.',
+      '(c) S5 crashes. S1 restarts, leads term 4 and replicates its old entry to S3: three of five hold it, and it is not committed.',
       crash('S5'),
       restart('S1'),
       timeout('S1'),
@@ -136,7 +136,7 @@ const figureEight: Scenario<RaftGhost> = {
       dropAll({}),
     ),
     beat(
-      '(d) S1 crashes. S5 starts again, leads term 5 with S2, S3 and S4 and replaces entry 2 everywhere: ' +
+      '(d) S1 crashes. S5 restarts, leads term 5 with S2, S3 and S4 and replaces entry 2 everywhere: ' +
         'had it been committed in (c), it would be lost now.',
       crash('S1'),
       restart('S5'),
@@ -156,7 +156,7 @@ const figureEight: Scenario<RaftGhost> = {
 const figureEightOwnTerm: Scenario<RaftGhost> = {
   ...figureEight,
   name: 'figure-8-e',
-  about: 'The other end of figure 8: an entry of its own term commits the earlier one with it, and no later leader can replace them.',
+  about: 'The other outcome of figure 8: an entry of its own term commits the earlier one with it, and no later leader can replace them.',
   beats: [
     ...figureEight.beats.slice(0, 3),
     beat(
@@ -166,7 +166,7 @@ const figureEightOwnTerm: Scenario<RaftGhost> = {
       dropAll({}),
     ),
     beat(
-      'S1 crashes, and S5 starts again. S2 and S3 refuse it their votes, since its log is behind: it cannot lead.',
+      'S1 crashes, and S5 restarts. S2 and S3 refuse it their votes, since its log is behind: it cannot lead.',
       crash('S1'),
       restart('S5'),
       timeout('S5'),
@@ -184,20 +184,16 @@ const partition: Scenario<RaftGhost> = {
   beginning: 'A, B and C are followers.',
   beats: [
     beat('A leads term 1.', timeout('A'), elected('A', 'B', 'C'), replicated('A', 'B', 'C')),
-    beat('A is cut off. A command reaches it; it cannot be committed.', command('A', 'x'), lost('A', 'B'), lost('A', 'C')),
-    beat('B hears no heartbeat and leads term 2 with the vote of C.', timeout('B'), elected('B', 'C'), lost('B', 'A')),
+    beat('A is partitioned. A command reaches it; it cannot be committed.', command('A', 'x'), lost('A', 'B'), lost('A', 'C')),
+    beat('B receives no heartbeat and leads term 2 with the vote of C.', timeout('B'), elected('B', 'C'), lost('B', 'A')),
     beat('A command at B is committed by B and C.', command('B', 'y'), deliverAll({ from: 'B', to: 'C' }), to('B'), lost('B', 'A')),
-    beat(
-      'The network heals. A hears of term 2, follows, and takes the entry of B in place of its own.',
-      heartbeat('B'),
-      replicated('B', 'A'),
-    ),
+    beat('The network heals. A sees term 2, follows, and takes the entry of B in place of its own.', heartbeat('B'), replicated('B', 'A')),
   ],
 };
 
 const preVote: Scenario<RaftGhost> = {
   name: 'pre-vote',
-  about: 'With pre-vote a node that was cut off does not disturb the leader when it comes back.',
+  about: 'With pre-vote, a partitioned node does not disrupt the leader when it returns.',
   lab: raftLab({ preVote: true }),
   beginning: 'A, B and C are followers.',
   beats: [
@@ -210,7 +206,7 @@ const preVote: Scenario<RaftGhost> = {
       replicated('A', 'B', 'C'),
     ),
     beat(
-      'C is cut off. Its timer runs out three times: its term stays 1.',
+      'C is partitioned. Its timer expires three times: its term stays 1.',
       timeout('C'),
       lost('C', 'A'),
       lost('C', 'B'),

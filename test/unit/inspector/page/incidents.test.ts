@@ -41,7 +41,7 @@ test('a killed leader is one incident: fault, loss, election, exposure, whole, w
 
     const kinds = (text: string): string[] => [...new Set(find(store, text).map(({ kind }) => kind))];
     assert.deepEqual(kinds('gateway').slice(0, 2), ['Actor', 'State']);
-    assert.deepEqual(kinds('sigkill leader'), ['Decision']);
+    assert.deepEqual(kinds('sigkill leader'), ['Log']);
     assert.deepEqual(kinds('leader.settled'), ['Event']);
     assert.equal(find(store, sayTime(startMs).slice(0, 8))[0]?.kind, 'Time');
     assert.deepEqual(find(store, 'no such thing'), []);

@@ -7,7 +7,7 @@ import { storyOf } from './story-lines.ts';
 import type { Store } from './store.ts';
 
 export interface Found {
-  readonly kind: 'Time' | 'Actor' | 'State' | 'Decision' | 'Event';
+  readonly kind: 'Time' | 'Actor' | 'State' | 'Log' | 'Event';
   readonly text: string;
   readonly note: string;
   readonly actor?: SessionId;
@@ -56,9 +56,9 @@ export function find(store: Store, text: string): readonly Found[] {
     if (definition !== undefined) walk(definition.root);
   }
   for (const { line } of storyOf(store).toReversed()) {
-    if (!few('Decision')) break;
+    if (!few('Log')) break;
     const said = sayings.saySentence(store, line);
-    if (isMeant(said, line.sentence)) found.push({ kind: 'Decision', text: said, note: sayTime(line.atMs), moment: line.seq });
+    if (isMeant(said, line.sentence)) found.push({ kind: 'Log', text: said, note: sayTime(line.atMs), moment: line.seq });
   }
   const types = new Set<string>();
   for (let at = entries.end - 1; at >= entries.first && few('Event'); at -= 1) {

@@ -32,8 +32,8 @@ export function SearchDialog() {
         aria-expanded={found.length > 0}
         aria-controls="found"
         aria-activedescendant={found.length > 0 ? `found-${chosen}` : undefined}
-        aria-label="Actors, states, decisions, events, or a time such as 15:43:10"
-        placeholder="Actors, states, decisions, events, 15:43:10"
+        aria-label="Actors, states, log entries, events, or a time such as 15:43:10"
+        placeholder="Actors, states, log entries, events, 15:43:10"
         value={text}
         onChange={({ target }) => {
           setText(target.value);

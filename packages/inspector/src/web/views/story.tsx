@@ -49,7 +49,7 @@ export const StoryView = memo(function StoryView({ moment, place }: { readonly m
         <Empty title="No entries">{length === 0 ? 'Nothing has been logged yet.' : 'No entries match the filters and the search.'}</Empty>
       ) : (
         // eslint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reached by keyboard
-        <section className="scroller" ref={scroller} tabIndex={0} aria-label="Decisions, oldest first">
+        <section className="scroller" ref={scroller} tabIndex={0} aria-label="Log entries, oldest first">
           <ol className="story-list" style={{ height: lines.length * rowHeight }}>
             {lines.slice(sight.first, sight.last).map(({ line, position }, index) => (
               <Line
