@@ -133,7 +133,7 @@ etcd-fsync: auto
 # (16 to 4096 MiB, such as 512 or 2G)
 #etcd-quota: MIB
 
-# warm preloads Jupyter in every container (up to 140 MB) for fast failover; cold starts it on failover
+# warm preloads Jupyter in every container for a fast failover; cold saves that memory
 # (warm or cold)
 standby: warm
 

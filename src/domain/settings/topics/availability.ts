@@ -30,7 +30,7 @@ export const availabilitySettings = topic('Availability and etcd:', [
     commands: ['up', 'run'],
   }),
   setting('standby', oneOf('warm', 'cold'), {
-    help: 'warm preloads Jupyter in every container (up to 140 MB) for fast failover; cold starts it on failover',
+    help: 'warm preloads Jupyter in every container for a fast failover; cold saves that memory',
     fallback: 'warm',
     commands: ['up', 'run'],
   }),
