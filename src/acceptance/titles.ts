@@ -7,8 +7,8 @@ export const conditionTitles = {
   C5: 'ssh: passwordless login between all containers',
   C6: 'storage: writes are visible in all containers',
   C7: 'jupyter: runs only on the leader',
-  C8: 'outside: the public URL responds',
-  C9: 'closed: containers reach only their own network',
+  C8: 'gateway: the public URL responds',
+  C9: 'isolation: containers reach only their own network',
 } as const;
 
 export type ConditionId = keyof typeof conditionTitles;

@@ -426,7 +426,7 @@ function post(
           }
           try {
             const answer = JSON.parse(text) as unknown;
-            if (typeof answer !== 'object' || answer === null) throw new Error(`it said ${text.slice(0, 100)}`);
+            if (typeof answer !== 'object' || answer === null) throw new Error(`it responded with ${text.slice(0, 100)}`);
             resolve(answer as Record<string, unknown>);
           } catch (error) {
             reject(new EtcdError(`etcd's response to ${path} is not JSON`, { cause: error }));

@@ -58,7 +58,7 @@ export function keepRoutes(rig: RigDescription, failed: (why: string) => void): 
   const monitor = spawn('setpriv', ['--pdeathsig', 'KILL', 'ip', '-oneline', 'monitor', 'link'], { stdio: ['ignore', 'pipe', 'inherit'] });
   monitor.stdout.on('data', keep);
   monitor.on('error', (error) => failed(String(error)));
-  monitor.on('close', () => failed('the monitor of network links ended'));
+  monitor.on('close', () => failed('the link monitor exited'));
   // Deleting an address removes its routes without a route notification.
   const mayHaveChanged = monitorChanges([ipMonitor('address', 'route', 'all-nsid')]);
   setInterval(() => {

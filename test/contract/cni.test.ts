@@ -220,7 +220,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
       for (const { exitCode, stdout, result } of all) {
         assert.equal(exitCode, 1);
         assert.equal(result.code, 999, stdout);
-        assert.match(result.msg ?? '', /does not answer|did not end within/);
+        assert.match(result.msg ?? '', /does not answer|timed out after/);
       }
       assert.ok(!deadline.isOver);
       await replay.cni('DEL', 'c3', 'k92rec0000000');

@@ -34,7 +34,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
         return await call(clients.at(address));
       } catch (error) {
         const words = error instanceof Error ? error.message : String(error);
-        if (notYet.test(words)) throw new RegentError('REGENT_ETCD_NOT_YET', `etcd says: ${words}`, { cause: error });
+        if (notYet.test(words)) throw new RegentError('REGENT_ETCD_NOT_YET', `etcd reports: ${words}`, { cause: error });
         failure = error;
       }
     }

@@ -57,7 +57,7 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
 
     async exec(id, command, { timeoutMs = 10_000 } = {}) {
       const pid = taskProcess(await pidOf(id));
-      if (pid === null) throw new RegentError('REGENT_MESOS_CONTAINER', `nothing of the image runs in the container ${id}`);
+      if (pid === null) throw new RegentError('REGENT_MESOS_CONTAINER', `no process of the image runs in the container ${id}`);
       return runInside(pid, command, timeoutMs);
     },
 

@@ -17,4 +17,4 @@ export const oldAfterDays = 30;
 
 export const daysSince = (made: Date): number => Math.floor((Date.now() - made.getTime()) / 86_400_000);
 
-const sayAge = (made: Date): string => `made on ${made.toISOString().slice(0, 10)} (${daysSince(made)} days ago)`;
+const sayAge = (made: Date): string => `built on ${made.toISOString().slice(0, 10)} (${daysSince(made)} days ago)`;

@@ -17,7 +17,7 @@ import { stopCluster } from '../stop-cluster.ts';
 import type { UpgradePlan } from './plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
 
-const stopStep = 'save the etcd keys and stop the cluster; Jupyter goes offline and its kernels end';
+const stopStep = 'save the etcd keys and stop the cluster; Jupyter goes offline and its kernels stop';
 const startStep = 'start the cluster with the same files, etcd keys, tokens and settings';
 const notes = ['This upgrade cannot be rolled back.'];
 

@@ -24,7 +24,7 @@ export const clusterRoutes: Feature = ({ api, actor, status }) => {
     async (input) => {
       // Parsing drops unknown fields, which this route tolerates.
       const order = parseOrder(JSON.stringify(input));
-      if (order === null) throw new UsageError('invalid request: not an order');
+      if (order === null) throw new UsageError('invalid request: not a valid command');
       await leaving(isLoading);
       const result = { state: status().state, isTaken: actor.getSnapshot().can(order) };
       if (result.isTaken) actor.send(order);

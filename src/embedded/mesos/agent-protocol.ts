@@ -58,15 +58,15 @@ export interface Report {
 export function readRegistration(value: unknown): Registration {
   const { agentId, hostname, ip, port, resources, attributes, tasks } = object(value);
   for (const text of [agentId, hostname, ip])
-    if (typeof text !== 'string') throw new Error('a registration names agentId, hostname and ip');
-  if (typeof port !== 'number' || !Number.isInteger(port)) throw new Error('a registration names its port');
-  if (!Array.isArray(resources) || !Array.isArray(tasks)) throw new Error('a registration lists its resources and tasks');
-  for (const text of Object.values(object(attributes))) if (typeof text !== 'string') throw new Error('attributes are texts');
+    if (typeof text !== 'string') throw new Error('a registration needs agentId, hostname and ip');
+  if (typeof port !== 'number' || !Number.isInteger(port)) throw new Error('a registration needs a port');
+  if (!Array.isArray(resources) || !Array.isArray(tasks)) throw new Error('a registration needs resources and tasks');
+  for (const text of Object.values(object(attributes))) if (typeof text !== 'string') throw new Error('attributes must be strings');
   const brought = (tasks as unknown[]).map((each): AgentTask => {
     const { framework, task, state, statuses } = object(each);
     idOf(object(framework)['id']);
     idOf(object(task)['task_id']);
-    if (typeof state !== 'string' || !Array.isArray(statuses)) throw new Error('a task has a state and statuses');
+    if (typeof state !== 'string' || !Array.isArray(statuses)) throw new Error('a task needs a state and statuses');
     for (const status of statuses as unknown[]) object(status);
     return { ...(each as AgentTask), task: withResources(object(task)) };
   });
@@ -77,7 +77,7 @@ export function readRegistration(value: unknown): Registration {
 export function readReport(value: unknown): Report {
   const { agentId, frameworkId, status, latestState } = object(value);
   for (const text of [agentId, frameworkId, latestState, object(status)['state'], object(status)['uuid']]) {
-    if (typeof text !== 'string') throw new Error('a report names agentId, frameworkId, latestState, and the status with its uuid');
+    if (typeof text !== 'string') throw new Error('a report needs agentId, frameworkId, latestState, and the status with its uuid');
   }
   idOf(object(status)['task_id']);
   return value as Report;
@@ -86,7 +86,7 @@ export function readReport(value: unknown): Report {
 /** The id of the agent that answers a ping. Throws. */
 export function readPong(value: unknown): string {
   const { agentId } = object(value);
-  if (typeof agentId !== 'string') throw new Error('a pong names its agent');
+  if (typeof agentId !== 'string') throw new Error('a pong needs agentId');
   return agentId;
 }
 
@@ -104,9 +104,9 @@ const fieldsToAgent: Readonly<Record<ToAgent['type'], readonly string[]>> = {
 export function readToAgent(value: unknown): ToAgent {
   const message = object(value);
   const type = message['type'];
-  if (typeof type !== 'string' || !Object.hasOwn(fieldsToAgent, type)) throw new Error('a message to an agent has a type');
+  if (typeof type !== 'string' || !Object.hasOwn(fieldsToAgent, type)) throw new Error('a message to an agent needs a known type');
   for (const field of fieldsToAgent[type as ToAgent['type']])
-    if (typeof message[field] !== 'string') throw new Error(`a message ${type} has ${field}`);
+    if (typeof message[field] !== 'string') throw new Error(`a ${type} message needs ${field}`);
   if (type === 'launch') {
     idOf(object(message['framework'])['id']);
     idOf(object(message['task'])['task_id']);
@@ -114,14 +114,14 @@ export function readToAgent(value: unknown): ToAgent {
   }
   const { graceMs } = message;
   if (graceMs !== undefined && (typeof graceMs !== 'number' || !(graceMs >= 0)))
-    throw new Error('a grace period is a number of milliseconds');
+    throw new Error('a grace period must be a number of milliseconds');
   return value as ToAgent;
 }
 
 function withResources(task: Message): Message {
   const { resources } = task;
   if (resources === undefined) return task;
-  if (!Array.isArray(resources)) throw new Error('a task lists its resources');
+  if (!Array.isArray(resources)) throw new Error('the resources of a task must be a list');
   return { ...task, resources: readResources(resources) };
 }
 
@@ -132,7 +132,7 @@ function readResources(values: readonly unknown[]): readonly Resource[] {
     resourcesOf(resources);
     return resources;
   } catch (error) {
-    throw new Error(`resources that are none: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`invalid resources: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
 }
 
@@ -142,5 +142,5 @@ function object(value: unknown): Readonly<Record<string, unknown>> {
 }
 
 function idOf(value: unknown): void {
-  if (typeof object(value)['value'] !== 'string') throw new Error('an id has a value');
+  if (typeof object(value)['value'] !== 'string') throw new Error('an id needs a value');
 }

@@ -20,17 +20,17 @@ restartIfCompiled();
 const flags = readFlags(
   process.argv.slice(2),
   {
-    master: { help: 'base URL of the master, or zk://host:port,…/path where several stand for election' },
-    credential: { help: 'JSON file with the principal and secret that the master knows this agent by', fallback: '' },
-    'zk-session-timeout': { help: 'milliseconds that ZooKeeper may be silent', fallback: '10000' },
+    master: { help: 'base URL of the master, or zk://host:port,…/path for several masters' },
+    credential: { help: 'JSON file with the principal and secret for authentication with the master', fallback: '' },
+    'zk-session-timeout': { help: 'ZooKeeper session timeout, in milliseconds', fallback: '10000' },
     ip: { help: 'address to listen on' },
     port: { help: 'port to listen on', fallback: '5051' },
-    hostname: { help: 'name under which offers come' },
-    'work-dir': { help: 'where tasks are kept over restarts' },
+    hostname: { help: 'hostname to advertise in offers' },
+    'work-dir': { help: 'folder for task checkpoints' },
     'docker-host': { help: 'Docker engine', fallback: 'unix:///var/run/docker.sock' },
     'cni-config-dir': { help: 'folder of CNI network configurations', fallback: '/etc/cni/net.d' },
     'cni-plugins-dir': { help: 'folder of CNI plugins', fallback: '/opt/cni/bin' },
-    'endpoint-status-dir': { help: 'folder in which Felix notes programmed endpoints', fallback: '' },
+    'endpoint-status-dir': { help: 'folder of the endpoint status files that Felix writes', fallback: '' },
     attributes: { help: 'name:value;name:value', fallback: '' },
     resources: { help: 'such as cpus:4;mem:4096;disk:10000;ports:[31000-32000]', fallback: 'cpus:1;mem:1024' },
     'cgroups-enable-cfs': { help: 'true: a task may never use more than its CPUs', fallback: 'false' },
@@ -79,7 +79,7 @@ function post(path: string, body: unknown): void {
     (response) => response.resume(),
   );
   outgoing.setTimeout(5_000, () => outgoing.destroy());
-  outgoing.on('error', (error) => log('the master did not take a report', { error: error.message }));
+  outgoing.on('error', (error) => log('cannot deliver a status update to the master', { error: error.message }));
   outgoing.end(payload);
 }
 
@@ -111,7 +111,7 @@ function connect(): void {
     if (ended) return;
     ended = true;
     leave = null;
-    if (isConnected) log('the master is away', { why });
+    if (isConnected) log('the master is unreachable', { why });
     isConnected = false;
     outgoing.destroy();
     setTimeout(connect, 250);
@@ -127,14 +127,14 @@ function connect(): void {
       response.on('data', (chunk: string) => {
         if (ended) return;
         rest += chunk;
-        if (rest.length > longestLine) return again(`the master said a line of more than ${longestLine} characters`);
+        if (rest.length > longestLine) return again(`the master sent a line of more than ${longestLine} characters`);
         if (!chunk.includes('\n')) return;
         const lines = rest.split('\n');
         rest = lines.pop() ?? '';
         try {
           for (const line of lines) take(readToAgent(JSON.parse(line)));
         } catch (error) {
-          again(`the master said what is no message: ${error instanceof Error ? error.message.slice(0, 200) : 'it cannot be read'}`);
+          again(`the master sent an invalid message: ${error instanceof Error ? error.message.slice(0, 200) : 'it cannot be read'}`);
         }
       });
       response.on('end', () => again('the stream ended'));

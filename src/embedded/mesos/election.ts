@@ -103,7 +103,7 @@ export class Election {
     void this.#session.close();
     this.#listener.lost(
       error === errors.noAuth
-        ? `ZooKeeper does not let us into ${this.#place.path}`
+        ? `ZooKeeper denied access to ${this.#place.path}`
         : error === errors.badVersion
           ? 'another master has written'
           : `error ${error} of ZooKeeper`,

@@ -26,7 +26,7 @@ export function readFlags<K extends string>(
     const [name = '', given] = word.replace(/^--/, '').split(/=(.*)/s);
     if (!word.startsWith('--') || !(name in known)) fail(`unknown flag ${word}\n`, 2);
     const value = given ?? argv[(at += 1)];
-    values[name] = value ?? fail(`--${name} wants a value\n`, 2);
+    values[name] = value ?? fail(`--${name} needs a value\n`, 2);
     if (value?.startsWith('file://')) values[name] = readFileSync(value.slice('file://'.length), 'utf8').trim();
   }
   for (const name of Object.keys(known)) if (values[name] === undefined) fail(`--${name} is missing\n`, 2);

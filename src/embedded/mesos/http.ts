@@ -38,7 +38,7 @@ export function serve(answer: (request: IncomingMessage, response: ServerRespons
 
 const refusals: Readonly<Record<string, readonly [status: string, sentence: string]>> = {
   HPE_HEADER_OVERFLOW: ['431 Request Header Fields Too Large', 'The headers are too long'],
-  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request did not come to its end'],
+  ERR_HTTP_REQUEST_TIMEOUT: ['408 Request Timeout', 'The request is incomplete'],
 };
 
 /** Reads a body; `null` where it is longer than allowed: then it was refused, and the connection ends. */
@@ -73,7 +73,7 @@ export function readBody(request: IncomingMessage, response: ServerResponse): Pr
       });
     request.once('end', () => resolve(Buffer.concat(chunks)));
     request.once('error', reject);
-    request.once('close', () => reject(new Error('the request was broken off')));
+    request.once('close', () => reject(new Error('the request was aborted')));
   });
 }
 

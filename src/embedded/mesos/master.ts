@@ -34,13 +34,13 @@ const given = readFlags(
   {
     ip: { help: 'address to listen on' },
     port: { help: 'port to listen on', fallback: '5050' },
-    'work-dir': { help: 'where admitted agents are remembered' },
+    'work-dir': { help: 'folder for the agent registry' },
     credentials: { help: 'JSON file with the principals and secrets that are accepted (default: no authentication)', fallback: '' },
-    cluster: { help: 'name that operators see', fallback: '' },
+    cluster: { help: 'display name of the cluster', fallback: '' },
     'allocation-interval': { help: 'milliseconds between two batch allocations', fallback: '1000' },
-    'agent-ping-timeout': { help: 'milliseconds without an agent that count as a missed ping', fallback: '15000' },
+    'agent-ping-timeout': { help: 'agent ping timeout, in milliseconds', fallback: '15000' },
     zk: { help: 'zk://host:port,host:port/path: one of several masters, of which one leads', fallback: '' },
-    'zk-session-timeout': { help: 'milliseconds until a master that is silent leads no more', fallback: '10000' },
+    'zk-session-timeout': { help: 'ZooKeeper session timeout, in milliseconds', fallback: '10000' },
     'max-agent-ping-timeouts': { help: 'missed pings before an agent is unreachable', fallback: '5' },
   },
   'usage: master.ts --ip ADDRESS --work-dir DIR',
@@ -94,7 +94,7 @@ const leadership = new Leadership({
   onElected: (state) => master.lead(readRegistry(state)),
   // What this master knows may be out of date from now on: its supervisor starts it again, and it stands behind the others in the line.
   onDeposed: (why) => {
-    log('leads no more', { why });
+    log('lost leadership', { why });
     process.exit(1);
   },
 });
@@ -142,7 +142,9 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   if (body === null) return;
   if (path === null) return sendText(response, 404, '404 Not Found.');
   if (!openToAll.includes(path) && !isKnown(request.headers.authorization))
-    return sendText(response, 401, 'Who asks? Give a principal and its secret.', { 'www-authenticate': 'Basic realm="mesos-master"' });
+    return sendText(response, 401, 'Authentication required: give a principal and its secret.', {
+      'www-authenticate': 'Basic realm="mesos-master"',
+    });
   const own = Object.hasOwn(ownViews, path) ? ownViews[path] : undefined;
   if (own !== undefined) return sendJson(response, own());
   if (path === '/health') return sendEmpty(response, 200);

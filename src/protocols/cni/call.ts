@@ -103,7 +103,7 @@ export function readCall(environment: Environment, stdin: string): CniCall {
     );
   if (link === '.' || link === '..') throw new CniFailure(failureCode.environment, 'interface name is . or ..');
   if (/[\s/:]/.test(link)) throw new CniFailure(failureCode.environment, 'interface name contains / or : or whitespace characters');
-  if (netns !== '' && !validNetns.test(netns)) throw new CniFailure(failureCode.environment, 'CNI_NETNS is no path of a namespace', netns);
+  if (netns !== '' && !validNetns.test(netns)) throw new CniFailure(failureCode.environment, 'CNI_NETNS is not a namespace path', netns);
   const config = readConfig(stdin);
   if (command === 'CHECK' && withoutCheck.includes(config.cniVersion))
     throw new CniFailure(failureCode.incompatibleVersion, 'config version does not allow CHECK');
@@ -145,7 +145,7 @@ function readConfig(stdin: string): NetworkConfig {
     throw new CniFailure(failureCode.config, node === '' ? 'missing nodename' : 'invalid characters found in nodename', node);
   const mtu = given['mtu'] ?? 1500;
   if (typeof mtu !== 'number' || !Number.isInteger(mtu)) return wrong('mtu', 'a whole number');
-  if (mtu < 68 || mtu > 65_535) throw new CniFailure(failureCode.config, `mtu ${mtu} is none of 68 to 65535`);
+  if (mtu < 68 || mtu > 65_535) throw new CniFailure(failureCode.config, `mtu ${mtu} is not between 68 and 65535`);
   const endpoints = (text(given['etcd_endpoints'], 'etcd_endpoints') ?? '')
     .split(',')
     .map((endpoint) => endpoint.trim())
@@ -159,7 +159,7 @@ function readConfig(stdin: string): NetworkConfig {
     );
   const ipam = object(given['ipam'], 'ipam');
   const pools = list(ipam?.['ipv4_pools'], 'ipam.ipv4_pools').map(
-    (pool) => text(pool, 'ipam.ipv4_pools') ?? wrong('ipam.ipv4_pools', 'a list of texts'),
+    (pool) => text(pool, 'ipam.ipv4_pools') ?? wrong('ipam.ipv4_pools', 'a list of strings'),
   );
   return {
     cniVersion: version,
@@ -192,7 +192,7 @@ function readLabels(args: Given | undefined): NetworkConfig['labels'] {
   return list(object(info?.['labels'], where)?.['labels'], `${where}.labels`).map((item) => {
     const label = object(item, where) ?? {};
     return [
-      text(label['key'], `${where}: key`) ?? wrong(`${where}: key`, 'a text'),
+      text(label['key'], `${where}: key`) ?? wrong(`${where}: key`, 'a string'),
       text(label['value'], `${where}: value`) ?? '',
     ] as const;
   });
@@ -231,5 +231,5 @@ function list(value: unknown, what: string): readonly unknown[] {
 
 function text(value: unknown, what: string): string | undefined {
   if (value === undefined || value === null) return undefined;
-  return typeof value === 'string' ? value : wrong(what, 'a text');
+  return typeof value === 'string' ? value : wrong(what, 'a string');
 }

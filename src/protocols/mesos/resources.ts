@@ -149,7 +149,7 @@ export function firstOf(intervals: Intervals, count: number): readonly bigint[] 
 /** Mesos' fixed point: the nearest thousandth. Throws `ResourceError` for what no amount can be. */
 export function toThousandths(value: number): number {
   const thousandths = Math.round(value * 1000);
-  if (!Number.isSafeInteger(thousandths) || value < 0) throw new ResourceError(`${value} is no amount`);
+  if (!Number.isSafeInteger(thousandths) || value < 0) throw new ResourceError(`${value} is not a valid amount`);
   return thousandths;
 }
 
@@ -242,7 +242,7 @@ function amountOf({ name, type, scalar, ranges, set }: Resource): Amount {
 
 function interval(begin: Integer64, end: Integer64): readonly [bigint, bigint] {
   const pair = [BigInt(begin), BigInt(end)] as const;
-  if (pair[1] < pair[0]) throw new ResourceError(`${begin}-${end} is no range`);
+  if (pair[1] < pair[0]) throw new ResourceError(`${begin}-${end} is not a valid range`);
   return pair;
 }
 

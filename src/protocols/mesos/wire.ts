@@ -350,7 +350,7 @@ export class Writer {
   }
 
   double(value: unknown, field: string): void {
-    if (typeof value !== 'number') throw new WireError(`${field}: ${describe(value)} is no number`);
+    if (typeof value !== 'number') throw new WireError(`${field}: ${describe(value)} is not a number`);
     this.#reserve(8);
     this.#at = this.#bytes.writeDoubleLE(value, this.#at);
   }
@@ -369,7 +369,7 @@ export class Writer {
           ? value
           : null;
     if (whole === null || whole < min || whole > max)
-      throw new WireError(`${field}: ${describe(value)} is no whole number from ${min} to ${max}`);
+      throw new WireError(`${field}: ${describe(value)} is not an integer from ${min} to ${max}`);
     if (whole >= 0 && whole <= 0xffff_ffff) this.uint32(Number(whole));
     else this.varint64(BigInt(whole));
   }
@@ -377,12 +377,12 @@ export class Writer {
   /** An enum's value by its name; one that has no name here goes by its number. */
   enumeration(value: unknown, numbers: Readonly<Record<string, number>>, field: string): void {
     const number = typeof value === 'string' && Object.hasOwn(numbers, value) ? numbers[value] : value;
-    if (typeof number !== 'number') throw new WireError(`${field}: ${describe(value)} is none of ${Object.keys(numbers).join(', ')}`);
+    if (typeof number !== 'number') throw new WireError(`${field}: ${describe(value)} is not one of ${Object.keys(numbers).join(', ')}`);
     this.integer(number, -0x8000_0000n, 0x7fff_ffffn, field);
   }
 
   string(value: unknown, field: string): void {
-    if (typeof value !== 'string') throw new WireError(`${field}: ${describe(value)} is no text`);
+    if (typeof value !== 'string') throw new WireError(`${field}: ${describe(value)} is not a string`);
     const length = Buffer.byteLength(value, 'utf8');
     this.uint32(length);
     this.#reserve(length);
@@ -391,7 +391,7 @@ export class Writer {
   }
 
   base64(value: unknown, field: string): void {
-    if (typeof value !== 'string') throw new WireError(`${field}: ${describe(value)} is no text in base64`);
+    if (typeof value !== 'string') throw new WireError(`${field}: ${describe(value)} is not a base64 string`);
     this.raw(Buffer.from(value, 'base64'));
   }
 
@@ -410,7 +410,7 @@ export class Writer {
   /** A message with its length in front, which is known only afterwards. */
   nested(value: unknown, write: (writer: Writer, message: Draft) => void, field: string): void {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw new WireError(`${field}: ${describe(value)} is no message`);
+      throw new WireError(`${field}: ${describe(value)} is not a message`);
     this.#reserve(1);
     const start = (this.#at += 1);
     write(this, value);
@@ -429,14 +429,14 @@ export class Writer {
 
   /** Each of a repeated field's values. */
   each(values: unknown, write: (value: unknown) => void, field: string): void {
-    if (!Array.isArray(values)) throw new WireError(`${field}: ${describe(values)} is no list`);
+    if (!Array.isArray(values)) throw new WireError(`${field}: ${describe(values)} is not a list`);
     for (const value of values) write(value);
   }
 
   /** Each of a map's entries, as the message of key and value that it is on the wire. */
   entries(values: unknown, tag: number, write: (writer: Writer, value: unknown) => void, field: string): void {
     if (typeof values !== 'object' || values === null || Array.isArray(values))
-      throw new WireError(`${field}: ${describe(values)} is no map`);
+      throw new WireError(`${field}: ${describe(values)} is not a map`);
     for (const [key, value] of Object.entries(values)) {
       this.uint32(tag);
       this.nested(

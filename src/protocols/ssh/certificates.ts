@@ -104,7 +104,7 @@ function rawKey(publicKey: string): Buffer {
   const bytes = Buffer.from(encoded, 'base64');
   const head = Buffer.concat([text(keyType), uint32(keyBytes)]);
   if (type !== keyType || bytes.length !== head.length + keyBytes || !bytes.subarray(0, head.length).equals(head))
-    throw new TypeError('it is no ed25519 key');
+    throw new TypeError('not an ed25519 key');
   return bytes.subarray(head.length);
 }
 

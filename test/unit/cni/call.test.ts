@@ -93,7 +93,7 @@ describe('a call of a CNI plugin', () => {
   test('labels without a value have an empty one', () => {
     const labelled = (labels: unknown): object => ({ args: { 'org.apache.mesos': { network_info: { labels: { labels } } } } });
     assert.deepEqual(read(labelled([{ key: 'a' }])).config.labels, [['a', '']]);
-    assert.match(refusal(() => read(labelled([{ value: 'a' }])))[1], /key must be a text/);
+    assert.match(refusal(() => read(labelled([{ value: 'a' }])))[1], /key must be a string/);
     assert.match(refusal(() => read(labelled(['a'])))[1], /labels must be an object/);
     assert.match(refusal(() => read(labelled('a')))[1], /labels\.labels must be a list/);
   });
@@ -137,13 +137,13 @@ describe('a call of a CNI plugin', () => {
     ['an MTU that is no number', { mtu: '1500' }, {}, 6, /mtu must be a whole number/],
     ['an MTU that is no whole number', { mtu: 1500.5 }, {}, 6, /mtu must be a whole number/],
     ['an MTU that no link has', { mtu: 1_000_000 }, {}, 7, /mtu 1000000/],
-    ['a name that is a number', { name: 5 }, {}, 6, /name must be a text/],
-    ['a version that is a list', { cniVersion: ['0.3.1'] }, {}, 6, /cniVersion must be a text/],
-    ['an etcd that is a list', { etcd_endpoints: ['http://127.0.0.1:9'] }, {}, 6, /etcd_endpoints must be a text/],
+    ['a name that is a number', { name: 5 }, {}, 6, /name must be a string/],
+    ['a version that is a list', { cniVersion: ['0.3.1'] }, {}, 6, /cniVersion must be a string/],
+    ['an etcd that is a list', { etcd_endpoints: ['http://127.0.0.1:9'] }, {}, 6, /etcd_endpoints must be a string/],
     ['an etcd over a scheme that is not spoken', { etcd_endpoints: 'unix://127.0.0.1:9' }, {}, 7, /etcd_endpoints must be http/],
     ['no etcd', { etcd_endpoints: ' , ' }, {}, 7, /etcd_endpoints must be http/],
     ['pools that are a text', { ipam: { ipv4_pools: '10.60.0.0/16' } }, {}, 6, /ipv4_pools must be a list/],
-    ['pools that are numbers', { ipam: { ipv4_pools: [1] } }, {}, 6, /ipv4_pools must be a text/],
+    ['pools that are numbers', { ipam: { ipv4_pools: [1] } }, {}, 6, /ipv4_pools must be a string/],
     ['ipam that is a list', { ipam: [] }, {}, 6, /ipam must be an object/],
     ['args that are a text', { args: 'x' }, {}, 6, /args must be an object/],
     ['a version of the future', { cniVersion: '9.9.9' }, {}, 1, /^incompatible CNI versions$/],

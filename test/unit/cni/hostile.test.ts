@@ -60,7 +60,7 @@ const inputs: Readonly<Record<string, readonly [string | Buffer, { readonly code
   'another kind of JSON': ['[1, 2, 3]', { code: 6, msg: /the config must be an object$/ }],
   'wrong types': [JSON.stringify({ ...config, ipam: { ipv4_pools: { a: 1 } } }), { code: 6, msg: /ipam\.ipv4_pools must be a list$/ }],
   'lists nested without end': ['['.repeat(500_000), { code: 6, msg: /unexpected end of JSON input$/ }],
-  'objects nested 100000 deep': [`{"name":${'{"a":'.repeat(100_000)}1${'}'.repeat(100_001)}`, { code: 6, msg: /name must be a text$/ }],
+  'objects nested 100000 deep': [`{"name":${'{"a":'.repeat(100_000)}1${'}'.repeat(100_001)}`, { code: 6, msg: /name must be a string$/ }],
   'keys that mean something to JavaScript': [
     text.replace('{', '{"__proto__":{"name":5},"constructor":null,"toString":1,'),
     { code: 999, msg: /^etcd at http:\/\/127\.0\.0\.1:9 does not answer/ },

@@ -175,14 +175,10 @@ test('messages that lie too deep in each other are refused by name', () => {
 
 for (const [what, message, says] of [
   ['lacks a required field', { type: 'ERROR', error: {} }, /Event.Error.message is missing/],
-  [
-    'has a text where a number belongs',
-    { type: 'FAILURE', failure: { status: 'nine' } },
-    /Event.Failure.status: "nine" is no whole number/,
-  ],
-  ['has a number that is too large', { type: 'FAILURE', failure: { status: 2 ** 31 } }, /no whole number from -2147483648 to 2147483647/],
-  ['has an enum value that there is not', { type: 'NEWS' }, /Event.type: "NEWS" is none of UNKNOWN, SUBSCRIBED/],
-  ['has one message where a list belongs', { type: 'OFFERS', offers: { offers: {} } }, /Offers.offers: a message is no list/],
+  ['has a text where a number belongs', { type: 'FAILURE', failure: { status: 'nine' } }, /Event.Failure.status: "nine" is not an integer/],
+  ['has a number that is too large', { type: 'FAILURE', failure: { status: 2 ** 31 } }, /not an integer from -2147483648 to 2147483647/],
+  ['has an enum value that there is not', { type: 'NEWS' }, /Event.type: "NEWS" is not one of UNKNOWN, SUBSCRIBED/],
+  ['has one message where a list belongs', { type: 'OFFERS', offers: { offers: {} } }, /Offers.offers: a message is not a list/],
 ] as const) {
   test(`a message that ${what} is not written, and the error names the field`, () => {
     assert.throws(

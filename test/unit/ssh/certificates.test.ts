@@ -69,7 +69,7 @@ describe('certificates', () => {
   test('what is no ed25519 key is not signed', async () => {
     const authority = await openAuthority('c', memorySecrets());
     for (const key of ['', 'root:x:0:0', 'ssh-ed25519 AAAA', 'ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAAA'])
-      assert.throws(() => authority.signHost(key, 't', ['c-0']), /no ed25519 key/);
+      assert.throws(() => authority.signHost(key, 't', ['c-0']), /not an ed25519 key/);
   });
 
   test('a revocation list refuses all tasks but those that are named, whatever authority signed', async () => {

@@ -71,13 +71,13 @@ function refuseWhatOthersDo({ config: { ipamType, wantsIpv4, wantsIpv6, policyTy
     ipamType === ''
       ? 'no plugin name provided'
       : ipamType !== 'calico-ipam'
-        ? `addresses of "${ipamType}" are not had here: ipam.type must be "calico-ipam"`
+        ? `unsupported IPAM plugin "${ipamType}": ipam.type must be "calico-ipam"`
         : wantsIpv6
           ? 'cannot find a qualified ippool'
           : !wantsIpv4
             ? 'IPAM plugin returned no IP addresses in result'
             : policyType === 'k8s'
-              ? 'there is no Kubernetes here whose policies could be asked for'
+              ? 'Kubernetes policies are not supported'
               : null;
   if (why !== null) throw new CniFailure(failureCode.other, why);
 }
@@ -134,7 +134,7 @@ async function writeEndpoint(
   // A call that was frozen for long may have been taken for one that died: its address may be another container's by now.
   const handle = await etcd.get(handleKey(handleOf(call)));
   const isMine = handle !== null && (await etcd.transaction([{ key: handle.key, modRevision: handle.modRevision }], [{ put: key, value }]));
-  if (!isMine) throw new CniFailure(failureCode.other, `the address ${address} was given back before ADD was done with it`);
+  if (!isMine) throw new CniFailure(failureCode.other, `the address ${address} was released before ADD finished`);
 }
 
 async function remove(call: CniCall, etcd: EtcdJsonClient): Promise<string> {

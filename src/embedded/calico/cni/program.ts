@@ -42,7 +42,7 @@ export function runProgram(answer: (call: CniCall) => Promise<string>): void {
   try {
     if (process.env['CNI_COMMAND'] === 'VERSION') end(`${JSON.stringify({ cniVersion: '1.1.0', supportedVersions })}\n`, 0);
     const call = readCall(process.env, readStdin());
-    setTimeout(() => fail(new CniFailure(failureCode.other, `${call.command} did not end within ${deadlineMs} ms`)), deadlineMs);
+    setTimeout(() => fail(new CniFailure(failureCode.other, `${call.command} timed out after ${deadlineMs} ms`)), deadlineMs);
     answer(call).then((text) => end(text, 0), fail);
   } catch (error) {
     fail(error);

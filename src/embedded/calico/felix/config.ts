@@ -40,7 +40,7 @@ export function readLocalConfig(env: Readonly<Record<string, string | undefined>
   const datastore = environment.get('datastoretype') ?? env['DATASTORE_TYPE'];
   if (datastore !== 'etcdv3')
     throw new Error(
-      `the only datastore known here is "etcdv3", not "${datastore ?? 'kubernetes'}"; set FELIX_DATASTORETYPE and DATASTORE_TYPE`,
+      `the only supported datastore is "etcdv3", not "${datastore ?? 'kubernetes'}"; set FELIX_DATASTORETYPE and DATASTORE_TYPE`,
     );
   const endpoints = (environment.get('etcdendpoints') ?? env['ETCD_ENDPOINTS'] ?? '')
     .split(',')

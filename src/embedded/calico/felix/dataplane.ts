@@ -45,11 +45,11 @@ export function createDataplane(node: string, config: Config, log: Log): Datapla
     });
     if (ruleset?.text === wanted) {
       if (!isFull || (await list()) === ruleset.listing) return;
-      log('warning', `table ${tableName} was changed by another program; it is put back`);
+      log('warning', `table ${tableName} was changed by another program; restoring it`);
     }
     ruleset = undefined;
     await command('nft', ['-f', '-'], replacement(wanted));
-    log('info', 'a new ruleset is in force');
+    log('info', 'applied a new ruleset');
     ruleset = { text: wanted, listing: await list() };
   }
 

@@ -29,12 +29,12 @@ export function followDatastore(etcd: EtcdJsonClient, log: Log, onChange: (value
       values.set(key, JSON.parse(value));
     } catch {
       values.delete(key);
-      log('warning', `${key} is ignored: its value is no JSON`);
+      log('warning', `${key} is ignored: its value is not JSON`);
     }
   };
   const retry = (why: string): void => {
     if (isStopped) return;
-    log('warning', `the datastore is read again in ${backoffMs} ms: ${why}`);
+    log('warning', `cannot read the datastore, retrying in ${backoffMs} ms: ${why}`);
     again = setTimeout(() => void begin(), backoffMs);
     backoffMs = Math.min(backoffMs * 2, longestBackoffMs);
   };

@@ -57,7 +57,7 @@ export function watchLinks(log: Log, onChange: () => void): { stop(): void } {
     });
     child.on('close', () => {
       if (isStopped) return;
-      if (isThere) log('warning', 'the monitor of network links ended and is started again');
+      if (isThere) log('warning', 'the link monitor exited, restarting it');
       setTimeout(
         () => {
           if (isStopped) return;

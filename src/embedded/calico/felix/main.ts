@@ -48,7 +48,7 @@ function createLoop(dataplane: Dataplane, refreshMs: number, log: Log, onApplied
       onApplied();
       if (againMs !== undefined) within(againMs);
     } catch (error) {
-      log('error', `not programmed, again in ${backoffMs} ms: ${error instanceof Error ? error.message : String(error)}`);
+      log('error', `cannot program the dataplane, retrying in ${backoffMs} ms: ${error instanceof Error ? error.message : String(error)}`);
       within(backoffMs);
       isFullDue ||= isFull;
       backoffMs = Math.min(backoffMs * 2, longestBackoffMs);
@@ -119,20 +119,20 @@ export function runFelix(): void {
     loop = createLoop(dataplane, config.refreshMs, log, () => {
       if (isReady) return;
       isReady = true;
-      log('info', 'the agent is programmed as the datastore says');
+      log('info', 'the dataplane is in sync with the datastore');
     });
   };
 
   followDatastore(createEtcdJsonClient(local.etcd), log, (values) => {
     if (!isDatastoreReady(values)) {
-      if (loop === undefined) return log('warning', 'the datastore is not ready: it has no ClusterInformation that says so');
-      log('fatal', 'the datastore became unready; to be started again');
+      if (loop === undefined) return log('warning', 'the datastore is not ready: ClusterInformation is missing or not marked ready');
+      log('fatal', 'the datastore became unready; exiting for a restart');
       leave(1);
     }
     const inForce = mergeParameters(local, values);
     if (parameters === undefined) begin(inForce);
     else if (!sameParameters(parameters, inForce)) {
-      log('warning', 'the configuration changed; to be started again');
+      log('warning', 'the configuration changed; exiting for a restart');
       leave(configurationChanged);
     }
     const snapshot = readSnapshot(values);

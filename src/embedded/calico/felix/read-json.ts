@@ -8,7 +8,7 @@ export class Unreadable extends Error {
 export type Json = Readonly<Record<string, unknown>>;
 
 export function record(value: unknown, what: string): Json {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Unreadable(`${what} is no object`);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Unreadable(`${what} is not an object`);
   return value as Json;
 }
 

@@ -38,7 +38,7 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
       },
     };
     const program = join(pluginsDir, String(config['type']));
-    if (!existsSync(program)) throw new CniError(`the CNI plugin ${program} is not there`);
+    if (!existsSync(program)) throw new CniError(`the CNI plugin ${program} is missing`);
     return new Promise((resolve, reject) => {
       const child = spawn(program, {
         env: {
@@ -64,7 +64,7 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
         } catch {
           // It has ended meanwhile.
         }
-        reject(new CniError(`${command} did not end within ${deadlineMs} ms`));
+        reject(new CniError(`${command} timed out after ${deadlineMs} ms`));
       }, deadlineMs);
       child.on('error', (error) => {
         clearTimeout(deadline);

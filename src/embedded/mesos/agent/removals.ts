@@ -57,10 +57,10 @@ export class Removals {
     if (trouble === '') {
       this.#pending.delete(removal.cniId);
       rmSync(this.#file(removal), { force: true });
-      if (before !== '') log('removed at last', { taskId: removal.taskId });
+      if (before !== '') log('container removed after a retry', { taskId: removal.taskId });
       return;
     }
-    if (trouble !== before) log('a container is not removed yet, it is tried again', { taskId: removal.taskId, error: trouble });
+    if (trouble !== before) log('cannot remove a container, retrying', { taskId: removal.taskId, error: trouble });
     setTimeout(() => void this.#try(removal, Math.min(2 * nextMs, againMs.longest), trouble), nextMs).unref();
   }
 

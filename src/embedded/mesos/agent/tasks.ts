@@ -99,7 +99,7 @@ export class Tasks {
         });
       }
     } catch (error) {
-      log('containers without a task cannot be looked for yet', { error: String(error) });
+      log('cannot list orphaned containers yet', { error: String(error) });
       setTimeout(() => void this.#removeOrphans(), askEngineAgainMs).unref();
     }
   }
@@ -170,7 +170,7 @@ export class Tasks {
       this.#save(task);
       const folder = this.#options.endpointStatusDir;
       if (folder !== null && !(await isProgrammed(folder, task.cniId)))
-        log('Felix did not say that it programmed the endpoint', { taskId: task.taskId });
+        log('Felix has not confirmed the endpoint', { taskId: task.taskId });
     }
     if (task.killed) await docker.kill(id).catch(() => undefined);
     else this.#update(task, 'TASK_RUNNING', { data: dataOf(inspected) });

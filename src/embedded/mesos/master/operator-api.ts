@@ -88,7 +88,7 @@ export function answerOperator(program: Program, request: IncomingMessage, respo
     return wrong === null ? sendEmpty(response, 200) : sendText(response, 400, wrong);
   }
   const answer = answers(program)[type];
-  if (answer === undefined) return sendText(response, 501, `The embedded master does not know the call ${type}`);
+  if (answer === undefined) return sendText(response, 501, `The embedded master does not support the call ${type}`);
   const said = { type, [field]: answer() };
   const bytes = Buffer.from(encode('master.Response', output === 'json' ? withDefaults('master.Response', said) : said, output));
   response.writeHead(200, { 'content-type': mediaTypes[output], 'content-length': String(bytes.length) });
