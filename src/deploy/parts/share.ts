@@ -10,10 +10,11 @@ import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
 import { networkUnits } from './certificates.ts';
-import { brickProblem, clientProblem } from './gluster/brick.ts';
+import { brickProblem } from './gluster/brick.ts';
+import { clientProblem, restartOutdatedClient, volfileServers } from './gluster/client.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { dropLegacyOption } from './gluster/versions.ts';
-import { highPriority, nearestControlHosts, script, seeLog, succeeds } from './support.ts';
+import { highPriority, script, seeLog, succeeds } from './support.ts';
 
 const clientOptions = [
   '--no-daemon',
@@ -56,7 +57,7 @@ export const share: Part = {
       script(paths, 'mount-share', verb, paths.storage, ...args);
     // A restart invalidates open files, so the server list is not part of the unit.
     const servers = join(paths.config, 'share.env');
-    const addresses = nearestControlHosts(context).map(({ meshAddress }) => meshAddress);
+    const addresses = volfileServers(context);
     const text = serviceFile({
       description: `Shared storage of ${name}`,
       program: {
@@ -77,7 +78,10 @@ export const share: Part = {
     return { files: [{ path: servers, content: `SERVERS="${addresses.join(' ')}"\n` }], units: [{ name: unitName(name, 'share'), text }] };
   },
 
-  prepare: dropLegacyOption,
+  async prepare(context) {
+    await dropLegacyOption(context);
+    if (usesGluster(context.deployment) && isMounted(glusterLayout(context.paths).share)) await restartOutdatedClient(context);
+  },
 
   async configure(context) {
     const problem = mountProblem(context);

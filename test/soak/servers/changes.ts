@@ -41,11 +41,29 @@ export const operatorCommands: Scenario = {
   },
 };
 
+async function meshAddressOf(cluster: DeployedCluster, { host }: Server): Promise<string> {
+  return (await host.sh(`awk '/bind-address/ { print $3 }' ${hostPaths(cluster.name).config}/glusterd.vol`)).trim();
+}
+
 export const replaceHost: Scenario = {
   async run({ site, cluster, client, user, log }) {
     await client.save('before-replacement.txt', 'healed');
+    // One storage client has gone through all of its volfile servers. The other knows only host2, as a worker's can after outages.
+    const [wandering, stranded] = [site.server(3), site.server(1)];
+    for (const number of [3, 1, 2]) {
+      await cluster.systemctl(site.server(number), 'restart', 'glusterd');
+      await cluster.redundant();
+    }
+    const servers = join(hostPaths(cluster.name).config, 'share.env');
+    await stranded.host.sh(`echo SERVERS=${await meshAddressOf(cluster, site.server(2))} >${servers}`);
+    await cluster.systemctl(stranded, 'restart', 'share');
+    await cluster.redundant();
+    const invocation = (): Promise<string> =>
+      wandering.host.sh(`systemctl show --value --property=InvocationID ${unitName(cluster.name, 'share')}`);
+    const before = await invocation();
     const { host } = await site.add(2);
     await cluster.deploy();
+    assert.equal(await invocation(), before, 'the share of host3 was remounted');
     log(`host2 was replaced, and runs Debian ${(await host.sh('cat /etc/debian_version')).trim()}`);
     assert.equal(await host.sh(`find ${hostPaths(cluster.name).data} -xdev -name before-replacement.txt -exec cat {} +`), 'healed');
     await cluster.redundant();

@@ -1,17 +1,17 @@
-/** The state of this host's brick and storage client. */
+/** The state of this host's brick. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { opendir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { healBacklog } from '../../../adapters/heal-backlog.ts';
 import { accepts, brickProcess, volume } from '../../../provision/bricks.ts';
-import { controlHosts, type Host } from '../../deployment.ts';
+import type { Host } from '../../deployment.ts';
 import type { Obstacle } from '../../obstacle.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { otherControlHosts, succeeds } from '../support.ts';
 import { glusterLayout } from './layout.ts';
 
 /** Bricks are in the order of the seats, and a replacement keeps its predecessor's id. */
-const brickId = ({ seat }: Host): string => `${volume}-client-${Number(seat) - 1}`;
+export const brickId = ({ seat }: Host): string => `${volume}-client-${Number(seat) - 1}`;
 
 /**
  * GlusterFS heals only what a brick missed while it was offline. A change that a brick acknowledged and then lost with its page cache would
@@ -64,15 +64,4 @@ export async function problemWithout(context: HookContext, leaving: Host): Promi
   const pending = (host: Host): number => counters.match(new RegExp(`^trusted\\.afr\\.${brickId(host)}=0x0*[1-9a-f]`, 'gm'))?.length ?? 0;
   const behind = remaining.find((host) => pending(host) > 0);
   return behind === undefined ? null : { message: `the storage on ${behind.name} has not healed yet`, backlog: pending(behind) };
-}
-
-/** A client that lacks one brick loses its quorum when another stops. */
-export async function clientProblem({ deployment, paths, run }: HookContext): Promise<string | null> {
-  for (const host of controlHosts(deployment)) {
-    const state = await run('cat', [join(glusterLayout(paths).share, '.meta/graphs/active', brickId(host), 'private')], {
-      timeoutMs: 15_000,
-    });
-    if (!/^connected = 1$/m.test(state)) return `the share is not connected to the brick on ${host.name}`;
-  }
-  return null;
 }
