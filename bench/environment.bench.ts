@@ -47,9 +47,8 @@ async function importRows(name: string): Promise<readonly Row[]> {
   const timed = (prefix: string): string =>
     `cd /; ${prefix}/bin/python -c 'import time; t = time.perf_counter(); import pandas
 assert pandas.__file__.startswith("${prefix}"); print((time.perf_counter() - t) * 1000)'`;
-  // This compiles the modules that are used. Compiling all of them on the share would take minutes.
-  for (const prefix of ['/tmp/local', '/shared/home/python']) inLeader(name, timed(prefix));
-  inLeader(name, 'rm -r /home/regent/.cache/regent-bytecode');
+  // This compiles the modules that are used.
+  inLeader(name, timed('/tmp/local'));
   const first = spread([Number(inLeader(name, timed('/shared/home/python')))]);
   const [local, shared] = inTurns(name, [timed('/tmp/local'), timed('/shared/home/python')]);
   return [

@@ -72,7 +72,10 @@ assert seen[0].filename == "<string>", seen[0].filename
 write("bad.py", "1 / 0")
 try: import changing.bad
 except ZeroDivisionError as error: assert len(traceback.extract_tb(error.__traceback__)) == 2
-assert {"bad", "inner", "old"} == {found.name for found in pkgutil.iter_modules(changing.__path__)}
+write("loose.py", "value = 1 is 1")
+with warnings.catch_warnings(action="error"): import changing.loose
+assert not os.path.exists("${folder}/__pycache__")
+assert {"bad", "inner", "loose", "old"} == {found.name for found in pkgutil.iter_modules(changing.__path__)}
 os.remove("${folder}/bad.py"); assert importlib.util.find_spec("changing.bad") is None
 assert not [entry for entry in os.scandir("/proc/self/fd") if "/share" in os.readlink(entry)]
 shutil.rmtree("${folder}"); print(type(changing.__loader__).__module__)`;
@@ -84,7 +87,7 @@ shutil.rmtree("${folder}"); print(type(changing.__loader__).__module__)`;
     const download = ['-I', join(imageSources, 'download_wheels.py'), `--dest=${wheels.path}`, 'distributed', 'asyncssh'];
     await command(pythonOf(cacheDirectory()), download, { timeoutMs: 600_000 });
     await outputOf(tryRegent(world(), 'cp', wheels.path, ':/tmp'));
-    await login(world(), 0, `pip install --quiet --no-compile --no-index --find-links /tmp/${basename(wheels.path)} distributed asyncssh`);
+    await login(world(), 0, `pip install --quiet --no-index --find-links /tmp/${basename(wheels.path)} distributed asyncssh`);
     const hosts = [0, 0, 1, 2].map((k) => `${world().name}-${k}`);
     const job = `import socket
 from dask.distributed import Client, SSHCluster
@@ -94,5 +97,6 @@ with SSHCluster(${JSON.stringify(hosts)}, scheduler_options={"dashboard": False}
     print(len(set(client.gather(tasks))), "hosts")`;
     t.after(() => login(world(), 0, 'pip uninstall --quiet --yes distributed dask asyncssh'));
     assert.match(await login(world(), 0, `python -c ${shellQuote(job)}`), /^3 hosts$/m);
+    assert.equal(await login(world(), 0, 'find ~/python/lib/*/site-packages/distributed -name __pycache__'), '');
   });
 }

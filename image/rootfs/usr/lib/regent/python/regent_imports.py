@@ -1,14 +1,16 @@
 """
 Faster imports from the share, where every component of a path costs round trips to the bricks.
 
-While an import is running, each package folder is opened once and its files are reached relative to that descriptor. Bytecode is cached
-in the container. An import still checks each source file on the share, so it sees what any container changed before the import began.
+While an import is running, each package folder is opened once and its files are reached relative to that descriptor. Bytecode is kept
+only in the container, because compiling is faster than writing to the share. An import still checks each source file on the share, so it
+sees what any container changed before the import began.
 """
 
 import _imp
 import marshal
 import os
 import sys
+import warnings
 from _thread import _local, get_native_id
 from importlib import machinery
 from importlib.util import spec_from_file_location
@@ -49,6 +51,11 @@ class _Folders(_local):
     def stat(self, path: str) -> os.stat_result:
         folder, _, name = path.rpartition("/")
         return os.stat(name, dir_fd=self.open(folder))
+
+    def read(self, path: str) -> bytes:
+        folder, _, name = path.rpartition("/")
+        with open(os.open(name, os.O_RDONLY, dir_fd=self.open(folder)), "rb", buffering=0) as file:
+            return file.readall()
 
 
 # A block of imports can enter this too, and share open folders like the imports within a package.
@@ -93,7 +100,14 @@ class _Loader(machinery.SourceFileLoader):
                     return marshal.loads(file.read())
         except (OSError, EOFError, ValueError):
             pass
-        code = super().get_code(fullname)
+        try:
+            with open_folders:
+                text = open_folders.read(self.path)
+        except OSError:
+            return super().get_code(fullname)
+        # Elsewhere pip compiles a package when it installs it, and hides these warnings.
+        with warnings.catch_warnings(action="ignore", category=SyntaxWarning):
+            code = self.source_to_code(text, self.path)
         _store(cached, version + marshal.dumps(code))
         return code
 
