@@ -14,13 +14,16 @@ const usage = `Usage: ${ownCommand} [options] [recording]
 Inspect running XState programs, or open a recording (*.inspector.jsonl.gz).
 
 Options:
-  --port <PORT>  port on 127.0.0.1 (default: ${usualPort})
+  --port <PORT>  port on 127.0.0.1 (default: ${usualPort}, or a free one for a recording)
   --version      print the version number
   --help         print this help
 
 Example:
   ${ownCommand}
 `;
+
+const isAddressInUse = (error: unknown): boolean => (error as { code?: unknown }).code === 'EADDRINUSE';
+const portInUse = (port: number): string => `port ${port} is in use by another program. Give another one with --port.`;
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -40,14 +43,14 @@ async function main(): Promise<number> {
     try {
       server = await startAlone({ token, port });
     } catch (error) {
-      if ((error as { code?: unknown }).code !== 'EADDRINUSE') throw error;
+      if (!isAddressInUse(error)) throw error;
       const url = `http://127.0.0.1:${port}/`;
       if (await isInspector(url, token)) {
         // Programs may have been sent to another one since.
         writeHome({ token, programUrl: `ws://127.0.0.1:${port}/inspect/${token}` });
         return say(`Already running:\n  ${url}?token=${token}\n`);
       }
-      return complain(`port ${port} is in use by another program. Give another one with --port.`);
+      return complain(portInUse(port));
     }
     writeHome({ token, programUrl: server.programUrl });
     say(`${server.url}
@@ -60,7 +63,12 @@ Programs with @statelyai/inspect connect to ${server.programUrl}
 `);
   } else {
     const recording = await openRecording(file, (sentence) => process.stderr.write(`${sentence}\n`));
-    server = await startAlone({ token, recording });
+    try {
+      server = await startAlone({ token, recording, port: values.port === undefined ? 0 : port });
+    } catch (error) {
+      if (!isAddressInUse(error)) throw error;
+      return complain(portInUse(port));
+    }
     say(`${server.url}\n`);
   }
   await new Promise<void>((resolve) => {

@@ -159,3 +159,19 @@ test('an inspector whose port is taken leaves its program alone, tells it once, 
   assert.deepEqual(troubles, [`the inspector cannot listen on 127.0.0.1:${port}, retrying`]);
   await inspector.close();
 });
+
+test("the package's command serves a recording on the given port, and refuses one that is in use", async (t) => {
+  const command = resolve(import.meta.dirname, '../../../packages/inspector/src/cli.ts');
+  const recording = resolve(import.meta.dirname, '../../fixtures/interfaces/ebfde5d.recording.jsonl.gz');
+  const holder = createServer().listen(0, '127.0.0.1').unref();
+  await once(holder, 'listening');
+  const { port } = holder.address() as AddressInfo;
+  const firstOutput = async (): Promise<string> => {
+    const child = spawn(process.execPath, [command, recording, '--port', String(port)]);
+    t.after(() => void child.kill());
+    return String(await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]));
+  };
+  assert.match(await firstOutput(), new RegExp(`port ${port} is in use`));
+  await once(holder.close(), 'close');
+  assert.equal(new URL(await firstOutput()).port, String(port));
+});
