@@ -531,12 +531,13 @@ describe('names of states and actions in the options', () => {
     },
   });
 
-  test('an unknown one is refused before the search, with the known names', () => {
-    assert.throws(() => checkModel(door, { rests: ['locked'] }), {
-      name: 'TypeError',
-      message: 'door: unknown state "locked" in `rests`; use one of open, shut.locked',
-    });
-    assert.throws(() => model(door, { ends: ['open', 'opne'] }), /unknown state "opne" in `ends`/);
+  test('an unknown state is only reported, so that machines can share a list', () => {
+    const { counterexamples, notes } = checkModel(door, { rests: ['shut.locked', 'locked'], ends: ['open', 'opne'], runActions: true });
+    assert.deepEqual(counterexamples, []);
+    assert.match(notes.join(), /no innermost state: locked, opne$/);
+  });
+
+  test('an unknown action is refused before the search, with the known names', () => {
     assert.throws(() => checkModel(door, { runActions: ['rign'] }), /unknown action "rign" in `runActions`; use one of ring$/);
     assert.throws(() => shortestPath(door, () => true, { runActions: ['rign'] }), /unknown action "rign"/);
     assert.throws(() => checkModel(counter, { runActions: ['assign'] }), /unknown action "assign" in `runActions`; the machine has none/);
@@ -553,7 +554,7 @@ describe('names of states and actions in the options', () => {
   test('a parent state is accepted, and reported as having no effect', () => {
     const report = checkModel(door, { rests: ['shut'], runActions: true });
     assert.match(only(report).message, /dead end/);
-    assert.match(report.notes.join(), /only innermost states, not: shut$/);
+    assert.match(report.notes.join(), /no innermost state: shut$/);
   });
 
   test('inline, anonymous, provided and unimplemented actions are accepted, wherever they are', () => {

@@ -4,7 +4,7 @@ import { Coverage } from './coverage.ts';
 import { guardReadsOf } from './hold.ts';
 import { watchingGlobals } from './impurity.ts';
 import { monitorsOf } from './invariants.ts';
-import { stateNamesOf } from './names.ts';
+import { leafNamesOf } from './names.ts';
 import { listOf, type Subject } from './options.ts';
 import { missingPayloads } from './payloads.ts';
 import { search, type Extent, type Strategy } from './search.ts';
@@ -136,7 +136,7 @@ function notesOf(
     ),
     'the options name actors that never started': [...named].filter((name) => !coverage.actors.has(name)),
     '`runActions` names custom actions that were never called': listOf(runActions).filter((name) => !coverage.actions.has(name)),
-    '`rests` and `ends` match only innermost states, not': stateNamesOf(machine).parents.filter((name) => states.includes(name)),
+    '`rests` or `ends` has names that match no innermost state': states.filter((name) => !leafNamesOf(machine).includes(name)),
     '`events` has types that no state handles': [...given].filter((type) => !isHandled(type)),
     'invariants returned a number or an object, which counted as true': [...untyped],
   };

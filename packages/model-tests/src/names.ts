@@ -3,11 +3,8 @@ import type { AnyStateMachine } from 'xstate';
 import { nodesOf, transitionsOf } from './transitions.ts';
 
 /** Paths from the root, in the form of `leavesOf`. */
-export function stateNamesOf(machine: AnyStateMachine): { readonly leaves: readonly string[]; readonly parents: readonly string[] } {
-  const leaves: string[] = [];
-  const parents: string[] = [];
-  for (const { path, states } of nodesOf(machine).slice(1)) (Object.keys(states).length === 0 ? leaves : parents).push(path.join('.'));
-  return { leaves, parents };
+export function leafNamesOf(machine: AnyStateMachine): readonly string[] {
+  return nodesOf(machine).flatMap(({ path, states }) => (Object.keys(states).length === 0 ? [path.join('.')] : []));
 }
 
 interface BuiltInAction {

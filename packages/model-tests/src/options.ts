@@ -1,5 +1,5 @@
 import type { AnyEventObject, AnyStateMachine, ContextFrom, EventFromLogic, SnapshotFrom } from 'xstate';
-import { actionNamesOf, stateNamesOf } from './names.ts';
+import { actionNamesOf } from './names.ts';
 import type { Run } from './run.ts';
 import type { Effect, Step } from './step.ts';
 
@@ -126,26 +126,19 @@ export function subjectOf<M extends AnyStateMachine>(machine: M, given: ModelOpt
   }
   for (const name of Object.keys(options.laws ?? {}))
     if (Object.hasOwn(options.invariants ?? {}, name)) refuse(`"${name}" is in both \`laws\` and \`invariants\``);
-  const unknown = findUnknownName({ machine, options });
+  const unknown = findUnknownAction({ machine, options });
   if (unknown !== null) refuse(unknown);
   return { machine, options };
 }
 
-/** Actors and events are not checked here: a run can spawn or send any name, so the report notes the unused ones. */
-function findUnknownName({ machine, options }: Subject): string | null {
-  const { leaves, parents } = stateNamesOf(machine);
-  for (const option of ['rests', 'ends'] as const)
-    for (const name of listOf(options[option]))
-      if (!leaves.includes(name) && !parents.includes(name)) return sayUnknown('state', name, option, leaves);
+/** An action that is not executed can make an invariant pass. Other unused names cannot, so the report only notes them. */
+function findUnknownAction({ machine, options }: Subject): string | null {
   const selected = listOf(options.runActions);
-  const actions = selected.length === 0 ? null : actionNamesOf(machine);
-  if (actions !== null) for (const name of selected) if (!actions.includes(name)) return sayUnknown('action', name, 'runActions', actions);
-  return null;
-}
-
-function sayUnknown(kind: string, name: string, option: string, known: readonly string[]): string {
+  const known = selected.length === 0 ? null : actionNamesOf(machine);
+  const unknown = selected.find((name) => known?.includes(name) === false);
+  if (known === null || unknown === undefined) return null;
   const hint = known.length === 0 ? 'the machine has none' : `use one of ${known.toSorted().join(', ')}`;
-  return `unknown ${kind} "${name}" in \`${option}\`; ${hint}`;
+  return `unknown action "${unknown}" in \`runActions\`; ${hint}`;
 }
 
 /** The names in an option. Untyped callers may pass a single name instead of a list. */
