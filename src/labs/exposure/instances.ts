@@ -163,14 +163,14 @@ export const exposureMutants: readonly LabMutant<null>[] = [
   gateway(
     'trust-from-answer',
     'A gateway times its lease from the response instead of the request.',
-    'Confirmed Closure',
+    'Let Go',
     { follow: (state, input, nowMs) => follow(input.type === 'lease.kept' ? { ...state, askedMs: nowMs } : state, input, nowMs) },
     { epochs: 2, lost: 0, leases: 1 },
   ),
   gateway(
     'read-before-report',
     'A gateway reads the route before etcd has stored its report.',
-    'Confirmed Closure',
+    'Let Go',
     {
       follow: (state, input, nowMs) => {
         const { state: next, commands } = follow(state, input, nowMs);
@@ -183,14 +183,14 @@ export const exposureMutants: readonly LabMutant<null>[] = [
   gateway(
     'lease-unwatched',
     'A gateway resumes from a freeze and forwards before checking its lease.',
-    'Confirmed Closure',
+    'Let Go',
     { isOverdue: () => false },
     { epochs: 2, lost: 0, leases: 1 },
   ),
   gateway(
     'unconfirmed',
     'A daemon proceeds before the gateways have disconnected.',
-    'Confirmed Closure',
+    'Let Go',
     { isLetGo: () => true },
     { epochs: 2, lost: 0, leases: 1 },
   ),
@@ -201,7 +201,7 @@ export const exposureMutants: readonly LabMutant<null>[] = [
     admitsConnection: (_route, proof) => proof !== null,
   }),
   failsafe('unfenced', 'A daemon starts Jupyter before the old serving lease has expired.', { fencingSteps: 0 }),
-  daemons('deposed-writes', 'The infra etcd accepts writes from a deposed daemon.', 'Current Route', { mayWrite: () => true }, 2, {
+  daemons('deposed-writes', 'The infra etcd accepts writes from a deposed daemon.', 'Known Exposure', { mayWrite: () => true }, 2, {
     epochs: 3,
     lost: 0,
     leases: 1,
@@ -214,7 +214,7 @@ export const exposureMutants: readonly LabMutant<null>[] = [
   daemons(
     'doubt-only-read',
     'After a write times out, a daemon only reads the route, so the write may still be applied later.',
-    'Current Route',
+    'Known Exposure',
     { isSettledByReading: false },
     1,
     { epochs: 2, lost: 1, leases: 1 },

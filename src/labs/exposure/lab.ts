@@ -95,7 +95,7 @@ export function exposureLab({
   const gatewayMoves = remembered(movesOfGateway);
   const properties: readonly Property<null>[] = [
     {
-      name: 'Confirmed Closure',
+      name: 'Let Go',
       broken(_before, after) {
         for (const { epoch, container } of servedIn(after)) {
           const told = officesIn(after).find((office) => office.isFollowed && office.exposure.epoch > epoch);
@@ -123,7 +123,7 @@ export function exposureLab({
       },
     },
     {
-      name: 'Epoch Order',
+      name: 'One After Another',
       broken(before, after) {
         const [was, is] = [storeOf(before).exposure, storeOf(after).exposure];
         if (was === is) return null;
@@ -133,7 +133,7 @@ export function exposureLab({
       },
     },
     {
-      name: 'Current Route',
+      name: 'Known Exposure',
       broken(_before, after) {
         const { exposure: standing, inCharge } = storeOf(after);
         const wrong = officesIn(after).find(
