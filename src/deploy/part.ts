@@ -79,6 +79,9 @@ export interface Resources {
   readonly units?: readonly Unit[];
 }
 
+/** The hooks that the workstation calls by name. */
+export type Hook = 'changeMembers' | 'configure' | 'followMembers';
+
 /** Every hook may be interrupted and runs again on each deploy, so it observes before it acts. */
 export interface Part {
   readonly name: string;
@@ -96,6 +99,8 @@ export interface Part {
   readonly prepare?: (context: HookContext) => Promise<void>;
   /** On one established host, once the units have started on all hosts. Retried until it succeeds or time runs out. */
   readonly configure?: (context: HookContext) => Promise<void>;
+  /** On each established host after `configure`, and only while the cluster changes its hosts. */
+  readonly followMembers?: (context: HookContext) => Promise<void>;
   /** One probe on each host: `null` if healthy. Healthy includes that another host may now be stopped. */
   readonly health?: (context: HookContext) => Promise<Obstacle | null>;
   /** On a remaining host, before `leaving` is removed, which may be dead: `null` if no data or quorum is lost. */

@@ -10,7 +10,7 @@ import type { NotebookPackages } from '../../provision/image/image.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
 import { syncFolder, writeDurably } from '../durable-file.ts';
 import { reportedBy, type Obstacle } from '../obstacle.ts';
-import type { HookContext, Part } from '../part.ts';
+import type { Hook, HookContext, Part } from '../part.ts';
 import { glusterLayout } from '../parts/gluster/layout.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import type { HostRecord } from '../record.ts';
@@ -75,7 +75,7 @@ export class Agent {
   }
 
   /** Returns the changes. */
-  async runHook(name: string, hook: 'changeMembers' | 'configure'): Promise<readonly string[]> {
+  async runHook(name: string, hook: Hook): Promise<readonly string[]> {
     const changes: string[] = [];
     await this.#activePart(name)?.[hook]?.(this.#context(changes));
     return changes;

@@ -11,7 +11,7 @@ import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
 import { networkUnits } from './certificates.ts';
 import { brickProblem } from './gluster/brick.ts';
-import { clientProblem, restartOutdatedClient, volfileServers } from './gluster/client.ts';
+import { clientProblem, volfileServers } from './gluster/client.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { dropLegacyOption } from './gluster/versions.ts';
 import { highPriority, script, seeLog, succeeds } from './support.ts';
@@ -78,10 +78,7 @@ export const share: Part = {
     return { files: [{ path: servers, content: `SERVERS="${addresses.join(' ')}"\n` }], units: [{ name: unitName(name, 'share'), text }] };
   },
 
-  async prepare(context) {
-    await dropLegacyOption(context);
-    if (usesGluster(context.deployment) && isMounted(glusterLayout(context.paths).share)) await restartOutdatedClient(context);
-  },
+  prepare: dropLegacyOption,
 
   async configure(context) {
     const problem = mountProblem(context);

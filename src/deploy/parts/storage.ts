@@ -8,6 +8,7 @@ import { unitName } from '../paths.ts';
 import { serviceFile } from '../unit-file.ts';
 import { networkUnits, tlsFiles } from './certificates.ts';
 import { brickProblem, makeBrickSynchronous, problemWithout } from './gluster/brick.ts';
+import { restartOutdatedClient } from './gluster/client.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { pinProtocolVersion } from './gluster/versions.ts';
 import { configureVolume, refuseOrphanedBrick, resetEmptiedBrick } from './gluster/volume.ts';
@@ -117,6 +118,8 @@ export const storage: Part = {
     await resetEmptiedBrick(context);
   },
   configure: configureVolume,
+  // What an outdated client writes misses the new brick, so the healing might never end.
+  followMembers: restartOutdatedClient,
   health: async (context) => (isControlHost(context.host) ? brickProblem(context) : null),
   canLose: async (context, leaving) => (isControlHost(context.host) && isControlHost(leaving) ? problemWithout(context, leaving) : null),
   remove: async ({ paths }) => rmSync(glusterLayout(paths).run, { recursive: true, force: true }),

@@ -3,6 +3,7 @@ import { hasCode } from '../../api/errors.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { ApplyMode } from '../host/agent.ts';
+import type { Hook } from '../part.ts';
 import { inParallel } from '../server.ts';
 import { loadBackup } from './restore.ts';
 import type { Session } from './session.ts';
@@ -55,6 +56,7 @@ export async function restartHost(session: Session, part: string | null, index: 
 export async function finishPass(session: Session, part: string | null): Promise<void> {
   if (part === null) return;
   await runHook(session, part, 'configure');
+  if (isChangingMembers(session)) await runHook(session, part, 'followMembers');
   await awaitHealth(session, session.hosts, part);
 }
 
@@ -66,13 +68,17 @@ async function apply(session: Session, host: Host, part: string, mode: ApplyMode
   return !isDeferred;
 }
 
-async function runHook(session: Session, name: string, hook: 'changeMembers' | 'configure'): Promise<void> {
+async function runHook(session: Session, name: string, hook: Hook): Promise<void> {
   const { established, record, environment } = session;
   const part = environment.parts.find((each) => each.name === name);
-  const host = [...controlHosts({ hosts: established }), ...established].find((each) =>
-    part?.runsOn({ deployment: record.deployment, host: each, paths: environment.paths }),
+  if (part?.[hook] === undefined) return;
+  const hosts = [...new Set([...controlHosts({ hosts: established }), ...established])].filter((host) =>
+    part.runsOn({ deployment: record.deployment, host, paths: environment.paths }),
   );
-  if (part?.[hook] === undefined || host === undefined) return;
+  await inParallel(hook === 'followMembers' ? hosts : hosts.slice(0, 1), (host) => runHookOn(session, host, name, hook));
+}
+
+async function runHookOn(session: Session, host: Host, name: string, hook: Hook): Promise<void> {
   const attempt = async (): Promise<string | null> => {
     try {
       const changes = await session.serverOf(host).call('runHook', name, hook);

@@ -55,14 +55,18 @@ export const replaceHost: Scenario = {
       await cluster.redundant();
     }
     const servers = join(hostPaths(cluster.name).config, 'share.env');
-    await stranded.host.sh(`echo SERVERS=${await meshAddressOf(cluster, site.server(2))} >${servers}`);
+    await stranded.host.sh(`mv ${servers} /run/servers; echo SERVERS=${await meshAddressOf(cluster, site.server(2))} >${servers}`);
     await cluster.systemctl(stranded, 'restart', 'share');
+    await stranded.host.sh(`mv /run/servers ${servers}`);
     await cluster.redundant();
+    const file = join(hostPaths(cluster.name).storage, 'share/training.log');
+    await stranded.host.sh(`systemd-run --unit=writer sh -c 'while sleep 0.2; do date >>${file}; done'`);
     const invocation = (): Promise<string> =>
       wandering.host.sh(`systemctl show --value --property=InvocationID ${unitName(cluster.name, 'share')}`);
     const before = await invocation();
     const { host } = await site.add(2);
     await cluster.deploy();
+    await stranded.host.sh('systemctl stop writer');
     assert.equal(await invocation(), before, 'the share of host3 was remounted');
     log(`host2 was replaced, and runs Debian ${(await host.sh('cat /etc/debian_version')).trim()}`);
     assert.equal(await host.sh(`find ${hostPaths(cluster.name).data} -xdev -name before-replacement.txt -exec cat {} +`), 'healed');
