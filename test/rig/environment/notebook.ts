@@ -74,8 +74,10 @@ try: import changing.bad
 except ZeroDivisionError as error: assert len(traceback.extract_tb(error.__traceback__)) == 2
 write("loose.py", "value = 1 is 1")
 with warnings.catch_warnings(action="error"): import changing.loose
-assert not os.path.exists("${folder}/__pycache__")
-assert {"bad", "inner", "loose", "old"} == {found.name for found in pkgutil.iter_modules(changing.__path__)}
+with warnings.catch_warnings(record=True, action="default") as seen:
+    for k in (1, 2): warnings.warn("once"); write(f"new{k}.py", ""); importlib.import_module(f"changing.new{k}")
+assert len(seen) == 1 and not os.path.exists("${folder}/__pycache__")
+assert {"bad", "inner", "loose", "new1", "new2", "old"} == {found.name for found in pkgutil.iter_modules(changing.__path__)}
 os.remove("${folder}/bad.py"); assert importlib.util.find_spec("changing.bad") is None
 assert not [entry for entry in os.scandir("/proc/self/fd") if "/share" in os.readlink(entry)]
 shutil.rmtree("${folder}"); print(type(changing.__loader__).__module__)`;

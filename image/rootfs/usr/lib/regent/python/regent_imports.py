@@ -17,6 +17,7 @@ from importlib.util import spec_from_file_location
 from types import CodeType, ModuleType
 
 CACHE = "/home/regent/.cache/regent-bytecode"
+_IGNORE_SYNTAX_WARNINGS = ("ignore", None, SyntaxWarning, None, 0)
 
 
 class _Folders(_local):
@@ -105,9 +106,14 @@ class _Loader(machinery.SourceFileLoader):
                 text = open_folders.read(self.path)
         except OSError:
             return super().get_code(fullname)
-        # Elsewhere pip compiles a package when it installs it, and hides these warnings.
-        with warnings.catch_warnings(action="ignore", category=SyntaxWarning):
+        # Elsewhere pip compiles a package, and hides its warnings. catch_warnings() would undo what other threads do to the filters.
+        filters: list[object] = warnings.filters  # pyright: ignore[reportAssignmentType]
+        filters.insert(0, _IGNORE_SYNTAX_WARNINGS)
+        try:
             code = self.source_to_code(text, self.path)
+        finally:
+            if _IGNORE_SYNTAX_WARNINGS in filters:
+                filters.remove(_IGNORE_SYNTAX_WARNINGS)
         _store(cached, version + marshal.dumps(code))
         return code
 
