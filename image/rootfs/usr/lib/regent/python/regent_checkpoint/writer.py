@@ -74,9 +74,7 @@ class Writer:
             threading.Thread(target=self._watch, args=(kernel_pid, reserve), daemon=True).start()
             self._store.sync_head()
             if self._job.is_deferred:
-                time.sleep(IDLE_DELAY_S)
-                if not self._job.is_kernel_idle():
-                    time.sleep(BUSY_DELAY_S - IDLE_DELAY_S)
+                self._defer(reserve)
             with self._store.local_path("lock").open("w") as lock:
                 # A killed predecessor may still be in a system call on the share.
                 fcntl.flock(lock, fcntl.LOCK_EX)
@@ -85,6 +83,14 @@ class Writer:
             self._report("failed", describe(error))
         finally:
             os._exit(0)
+
+    def _defer(self, reserve_bytes: int) -> None:
+        """A cell that is using up the memory would soon end this process, so the snapshot does not wait for it."""
+        deadline = time.monotonic() + BUSY_DELAY_S
+        enough_bytes = (memory.available_bytes() + reserve_bytes) // 2
+        time.sleep(IDLE_DELAY_S)
+        while not self._job.is_kernel_idle() and time.monotonic() < deadline and memory.available_bytes() > enough_bytes:
+            time.sleep(0.1)
 
     def _detach(self) -> None:
         """Keeps this process from running the kernel's finalizers, moving its file offsets and holding its pipes, sockets and locks."""
