@@ -16,6 +16,7 @@ from queue import SimpleQueue
 
 STAGING = "/shared/.jupyter/staging"
 UPLOAD_PREFIX = "upload-"
+MAX_LINKS = 40
 UPLOAD_EXPIRY_S = 24 * 3600
 # The first sweep leaves the share to the requests that waited for a failover.
 FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
@@ -63,7 +64,7 @@ def replacing(path: str, mode: int | None = None) -> Generator[str]:
 
 def writable_target(path: str) -> str:
     """Resolves a symbolic link. Raises OSError if the file may not be written, which a rename would not check."""
-    target = os.path.realpath(path) if os.path.islink(path) else path
+    target = _follow_links(path)
     try:
         if stat.S_ISDIR(os.stat(target).st_mode):
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
@@ -74,6 +75,18 @@ def writable_target(path: str) -> str:
         code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
         raise OSError(code, os.strerror(code), path)
     return target
+
+
+def _follow_links(path: str) -> str:
+    """os.path.realpath() would take a failure of the share to mean that the path is no link."""
+    for _ in range(MAX_LINKS):
+        try:
+            path = os.path.join(os.path.dirname(path), os.readlink(path))
+        except OSError as error:
+            if error.errno not in (errno.EINVAL, errno.ENOENT):
+                raise
+            return path
+    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
 
 
 def commit(staged: str, target: str, mode: int | None = None) -> None:

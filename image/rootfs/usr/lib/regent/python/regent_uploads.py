@@ -40,7 +40,7 @@ class Upload:
         if chunk == FIRST:
             self._reset()
             start = 0
-        elif progress is not None and os.path.exists(self._data):
+        elif progress is not None and self._is_staged():
             if chunk not in (progress.chunk, progress.chunk + 1, LAST):
                 raise OutOfOrderError(f"chunk {chunk} does not follow chunk {progress.chunk}")
             start = progress.start if chunk == progress.chunk else progress.end
@@ -61,7 +61,7 @@ class Upload:
 
     def finish(self) -> None:
         """Replaces the target. The record stays until it expires, to recognize a repeated last chunk."""
-        if not os.path.exists(self._data):
+        if not self._is_staged():
             return
         if staging_folder(self._target) == STAGING:
             commit(self._data, self._target)
@@ -69,6 +69,14 @@ class Upload:
             with replacing(self._target) as staged:
                 shutil.copyfile(self._data, staged)
             os.unlink(self._data)
+
+    def _is_staged(self) -> bool:
+        """os.path.exists() would also be false if the share failed."""
+        try:
+            os.stat(self._data)
+        except FileNotFoundError:
+            return False
+        return True
 
     def _progress(self) -> Progress | None:
         try:

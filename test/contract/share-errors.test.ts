@@ -1,0 +1,87 @@
+/** A share that is reconnecting fails one call and serves the next. strace injects such an error at each lookup in turn. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { tryCommand } from '../../src/local/command.ts';
+import { noNode, NodeRoot } from './ports/real-node.ts';
+
+describe('one failed lookup on the share', { skip: noNode }, () => {
+  let node: NodeRoot;
+  const root = (): string => join(node.folder, 'root');
+  const onShare = (path: string): string => join(root(), 'mnt/regent/share', path);
+  const read = (path: string): string => readFileSync(onShare(path), 'utf8');
+  before(() => {
+    node = new NodeRoot();
+    execFileSync('sh', ['-c', 'rm -f dev/null; install -m 666 /dev/null dev/null'], { cwd: root() });
+  });
+  after(() => node.remove());
+
+  function fillShare(script: string): void {
+    execFileSync('sh', ['-ec', `rm -rf share; mkdir share; cd share; ${script}; chown -hR 1000:1000 .`], { cwd: onShare('..') });
+  }
+
+  /** Runs the command in the image, once for each lookup of these paths and also without an error. */
+  async function failEachLookup(setup: string, paths: string[], command: string[], check: (exitCode: number | null) => void) {
+    const trace = join(node.folder, 'trace');
+    const environment = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'PYTHONPATH=/usr/lib/regent/python'];
+    let injected = 0;
+    // strace counts the calls of each process and kind separately.
+    for (const call of ['%%stat', 'readlink', '/access'])
+      for (let k = 1; ; k += 1, injected += 1) {
+        fillShare(setup);
+        const fault = [`--trace=${call}`, `--inject=${call}:error=ENOTCONN:when=${k}`, ...paths.map((path) => `-P/shared/${path}`)];
+        const { exitCode, stderr } = await tryCommand('strace', ['-fo', trace, ...fault, 'chroot', root(), ...environment, ...command]);
+        check(exitCode);
+        if (readFileSync(trace, 'utf8').includes('INJECTED')) continue;
+        assert.equal(exitCode, 0, stderr);
+        break;
+      }
+    assert.ok(injected > 0, 'no error was injected');
+  }
+
+  const makeFolder = ['/usr/lib/regent/users-folder', '755', '/shared/notebooks'];
+  const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-BSc', program];
+
+  test('does not move the notebooks aside, nor a link to them', async () => {
+    for (const setup of ['mkdir notebooks', 'mkdir data; ln -s data notebooks'])
+      await failEachLookup(`${setup}; echo work > notebooks/a`, ['notebooks'], makeFolder, () => {
+        assert.deepEqual([read('notebooks/a'), existsSync(onShare('notebooks.former'))], ['work\n', false]);
+      });
+  });
+
+  test('is told apart from a file or an unusable link, which is moved aside', () => {
+    for (const setup of [
+      'echo x > notebooks',
+      ...['nowhere', 'notebooks', '/etc/shadow', '/root/x'].map((to) => `ln -s ${to} notebooks`),
+    ]) {
+      fillShare(setup);
+      execFileSync('chroot', [root(), ...makeFolder]);
+      assert.deepEqual([lstatSync(onShare('notebooks')).isDirectory(), readdirSync(onShare('')).length], [true, 2], setup);
+    }
+  });
+
+  test("does not overwrite the user's settings", async () => {
+    const files = ['.bashrc', '.profile', '.ssh/config', 'python/pip.conf', 'python/pyvenv.cfg', 'python/bin/pip'].map((f) => `home/${f}`);
+    const setup = `mkdir -p home/.ssh home/python/bin; echo mine | tee ${files.join(' ')}`;
+    await failEachLookup(setup, files, ['chpst', '-u', 'regent:regent', '/usr/lib/regent/prepare-home'], () => {
+      for (const file of files) assert.equal(read(file), 'mine\n', file);
+    });
+  });
+
+  test('does not make a save replace a link', async () => {
+    const save = 'from regent_atomic import replacing\nwith replacing("/shared/link") as path, open(path, "w") as file: file.write("new")';
+    await failEachLookup('printf old > file; ln -s file link', ['link'], python(save), (exitCode) => {
+      assert.deepEqual([read('file'), lstatSync(onShare('link')).isSymbolicLink()], [exitCode === 0 ? 'new' : 'old', true]);
+    });
+  });
+
+  test('does not make an upload succeed without its file', async () => {
+    const staged = `.jupyter/staging/upload-${execFileSync('sha256sum', { input: '/shared/file', encoding: 'utf8' }).slice(0, 64)}`;
+    const upload = 'from regent_uploads import Upload; u = Upload("/shared/file"); u.add(1, b"ne"); u.add(-1, b"w"); u.finish()';
+    await failEachLookup('printf old > file', [staged], python(upload), (exitCode) => {
+      assert.equal(read('file'), exitCode === 0 ? 'new' : 'old');
+    });
+  });
+});
