@@ -1,15 +1,18 @@
 import { statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
 import { nodeImage } from '../../provision/image/image.ts';
+import type { Options } from '../cluster-selection.ts';
 import type { Output } from '../output.ts';
 
-/** What the launcher built or renewed before this. */
-export function image(output: Output): Promise<number> {
-  const { tag, path, basePath, exists } = nodeImage();
+/** The launcher has built or renewed the default image before this. */
+export async function image(options: Options, output: Output): Promise<number> {
+  const { config } = options;
+  const { tag, path, basePath, exists } =
+    typeof config === 'string' ? await (await import('../deploy/image.ts')).buildImageFor(config) : nodeImage();
   if (!exists) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
   const made = statSync(basePath).mtime;
   output.out(output.json ? `${JSON.stringify({ tag, path, made })}\n` : `${tag}, ${sayAge(made)}\n${path}\n`);
-  return Promise.resolve(0);
+  return 0;
 }
 
 /** Debian repairs something every week; what is older than this lacks much. */

@@ -62,6 +62,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
   common(program.command('image'))
     .description('show the node image and its build date')
     .option('--renew', "rebuild it with Debian's updates; `upgrade` then rolls it out")
+    .option('--config <FILE>', "build the image with this cluster file's packages, for servers that cannot build it")
     .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent upgrade')
-    .action(act(async (_, _options, output) => (await import('../commands/image.ts')).image(output)));
+    .action(act(async (_, options, output) => (await import('../commands/image.ts')).image(options, output)));
 }

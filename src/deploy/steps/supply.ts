@@ -1,5 +1,6 @@
 /** Gives every host its packages and artifacts. Nothing here affects a running service. */
-import { MachineError } from '../../domain/errors.ts';
+import { hasCode } from '../../api/errors.ts';
+import { MachineError, wordsOf } from '../../domain/errors.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
 import type { Target } from '../plan/target.ts';
@@ -71,6 +72,14 @@ async function build(session: Session, builder: Server, unbuilt: readonly Artifa
 async function buildOnHost(builder: Server, packages: Target['packages']): Promise<string | null> {
   const missing = await builder.findMissing(buildTools.map(({ provides }) => provides));
   const tools = buildTools.filter(({ provides }) => missing.includes(provides)).map(({ name }) => name);
-  if (tools.length > 0) await builder.installPackages(tools);
-  return builder.call('build', packages);
+  try {
+    if (tools.length > 0) await builder.installPackages(tools);
+    return await builder.call('build', packages);
+  } catch (cause) {
+    if (hasCode(cause, 'REGENT_HOST_LOST') || hasCode(cause, 'REGENT_USAGE')) throw cause;
+    throw new MachineError(`cannot build the node image: ${wordsOf(cause)}`, {
+      cause,
+      next: 'If the servers cannot reach Debian and PyPI, run `./regent image --config FILE` as root here, then deploy again.',
+    });
+  }
 }

@@ -1,7 +1,8 @@
-/** What a notebook on servers can reach. The web server runs on the workstation. */
+/** What a notebook on servers has and can reach. The web server runs on the workstation. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { command } from '../../../src/local/command.ts';
 import { closeInput } from '../../hosts/site/namespace.ts';
 import { siteAddress } from '../../hosts/site/network.ts';
 import { until } from '../../patience.ts';
@@ -39,5 +40,17 @@ except OSError as error: print(error, end="")`);
     } finally {
       await closeInput(server);
     }
+  },
+};
+
+export const debianPackages: Scenario = {
+  async run({ cluster }) {
+    cluster.configure({ 'debian-packages': 'tree' });
+    const refused = await cluster.attempt('deploy', '--yes');
+    assert.match(refused.stderr, /regent image --config/);
+    // Outside the workstation's namespace, which has neither root nor the internet.
+    await command(cluster.launcher, ['image', '--config', cluster.configFile], { timeoutMs: 900_000 });
+    await cluster.deploy();
+    for (const k of [0, 1, 2]) assert.match(await cluster.run('ssh', `${cluster.name}-${k}`, 'tree --version'), /^tree v\d/);
   },
 };

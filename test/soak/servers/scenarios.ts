@@ -1,6 +1,6 @@
 import { describeExperience } from '../../hosts/site/user.ts';
 import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceHost, upgrade } from './changes.ts';
-import { egress } from './environment.ts';
+import { debianPackages, egress } from './environment.ts';
 import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrites } from './infrastructure.ts';
 import { mixedFaults } from './mixed-faults.ts';
 import { allHosts, delayed, eachHost, partition } from './outages.ts';
@@ -23,6 +23,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['gateway', gatewayFaults],
   ['load-balancer', loadBalancer],
   ['egress', egress],
+  ['packages', debianPackages],
   ['mixed', mixedFaults],
 ]);
 

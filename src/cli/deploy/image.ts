@@ -1,0 +1,13 @@
+import { packagesOf, type NodeImage } from '../../provision/image/image.ts';
+import { readRequirements } from '../../provision/image/requirements-file.ts';
+import { bringImage } from '../rig-settings.ts';
+import { readClusterFile, refuse } from './cluster-file.ts';
+
+/** Builds a cluster file's image into this workstation's cache, where `deploy` finds it. */
+export function buildImageFor(path: string): Promise<NodeImage> {
+  const file = readClusterFile(path);
+  if (file.settings.image !== undefined) refuse(file, 'image', 'names a finished image', '`./regent deploy` uploads it as it is.');
+  const requirements = file.values['requirements'];
+  const packages = packagesOf(file.settings, requirements === undefined ? '' : readRequirements(requirements, file.place('requirements')));
+  return bringImage(undefined, packages, (_, work) => work());
+}
