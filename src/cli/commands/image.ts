@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
 import { nodeImage } from '../../provision/image/image.ts';
 import type { Options } from '../cluster-selection.ts';
@@ -7,9 +7,9 @@ import type { Output } from '../output.ts';
 /** The launcher has built or renewed the default image before this. */
 export async function image(options: Options, output: Output): Promise<number> {
   const { config } = options;
-  const { tag, path, basePath, exists } =
+  const { tag, path, basePath } =
     typeof config === 'string' ? await (await import('../deploy/image.ts')).buildImageFor(config) : nodeImage();
-  if (!exists) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
+  if (!existsSync(path)) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
   const made = statSync(basePath).mtime;
   output.out(output.json ? `${JSON.stringify({ tag, path, made })}\n` : `${tag}, ${sayAge(made)}\n${path}\n`);
   return 0;

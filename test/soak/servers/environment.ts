@@ -1,6 +1,6 @@
 /** What a notebook on servers has and can reach. The web server runs on the workstation. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { command } from '../../../src/local/command.ts';
 import { closeInput } from '../../hosts/site/namespace.ts';
@@ -49,8 +49,8 @@ export const debianPackages: Scenario = {
     const refused = await cluster.attempt('deploy', '--yes');
     assert.match(refused.stderr, /regent image --config/);
     // Outside the workstation's namespace, which has neither root nor the internet.
-    await command(cluster.launcher, ['image', '--config', cluster.configFile], { timeoutMs: 900_000 });
-    await cluster.deploy();
+    const built = await command(cluster.launcher, ['image', '--json', '--config', cluster.configFile], { timeoutMs: 900_000 });
+    await cluster.deploy().finally(() => rmSync((JSON.parse(built) as { path: string }).path));
     for (const k of [0, 1, 2]) assert.match(await cluster.run('ssh', `${cluster.name}-${k}`, 'tree --version'), /^tree v\d/);
   },
 };
