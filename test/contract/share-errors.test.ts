@@ -42,7 +42,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   }
 
   const makeFolder = ['/usr/lib/regent/users-folder', '755', '/shared/notebooks'];
-  const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-BSc', program];
+  const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-Bc', program];
 
   test('does not move the notebooks aside, nor a link to them', async () => {
     for (const setup of ['mkdir notebooks', 'mkdir data; ln -s data notebooks'])
@@ -83,5 +83,13 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
     await failEachLookup('printf old > file', [staged], python(upload), (exitCode) => {
       assert.equal(read('file'), exitCode === 0 ? 'new' : 'old');
     });
+  });
+
+  test('does not make a new file, a copy, a rename or a checkpoint replace an existing file', () => {
+    fillShare('mkdir .ipynb_checkpoints; echo work | tee a.txt b.txt a-Copy1.txt untitled.txt .ipynb_checkpoints/a-checkpoint.txt');
+    // Jupyter starts too slowly for a process per lookup.
+    const program = readFileSync(join(import.meta.dirname, 'failing_lookups.py'), 'utf8');
+    const output = execFileSync('chroot', [root(), 'env', '-i', 'PYTHONPATH=/usr/lib/regent/python', ...python(program)]);
+    assert.deepEqual(JSON.parse(String(output)), []);
   });
 });

@@ -172,6 +172,21 @@ def test_a_full_share_gives_a_warning_and_no_outdated_value():
     equal(kernel.save(), {})
 
 
+def test_an_outage_of_the_share_during_a_save_keeps_the_saved_values():
+    kernel = Kernel(LOAD, "import os, errno; data = [os.urandom(1 << 20)]")
+    kernel.save()
+    outage = """
+def listdir(path, real=os.listdir):
+    if str(path).endswith(".data"): raise OSError(errno.ENOTCONN, "outage")
+    return real(path)
+setattr(os, "listdir", listdir)
+"""
+    kernel.run(outage)
+    kernel.wait_for_background_save()
+    assert "data" not in listed(kernel.fail_over())
+    equal(kernel.value("len(data[0])"), 1 << 20)
+
+
 def test_corrupt_files_are_reported():
     kernel = Kernel(LOAD, "kept = [1]; answer = 42; data = bytearray(1 << 20)")
     kernel.save()

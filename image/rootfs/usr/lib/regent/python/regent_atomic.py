@@ -101,10 +101,13 @@ def commit(staged: str, target: str, mode: int | None = None) -> None:
         if status.st_gid != os.getegid():
             with suppress(PermissionError):
                 os.chown(staged, -1, status.st_gid)
-        with suppress(OSError):
+        try:
             for name in os.listxattr(target):
                 if name.startswith(("user.", "system.posix_acl")):
                     os.setxattr(staged, name, os.getxattr(target, name))
+        except OSError as error:
+            if error.errno == errno.ENOTCONN:
+                raise
     with open(staged, "rb") as file:
         if mode is not None:
             os.fchmod(file.fileno(), stat.S_IMODE(mode))

@@ -6,8 +6,10 @@ Renames run on the event loop, so that none falls between the stat and the open 
 
 import asyncio
 import base64
+import errno
 import os
 import shutil
+import stat
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
@@ -20,6 +22,7 @@ from tornado.web import HTTPError
 from traitlets import default
 
 from regent_atomic import replacing, staged_path
+from regent_kernels.share import is_outage
 from regent_listing import describe_file, list_folder
 from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
 
@@ -31,6 +34,10 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
         """Creates a checkpoint, which is as private as its file and stays replaceable."""
         with self.perm_to_403(dest), replacing(dest, os.stat(src).st_mode | 0o200) as staged:
             await asyncio.to_thread(shutil.copy2, src, staged)
+
+    async def list_checkpoints(self, path: str) -> list[Model]:
+        os_path = self.checkpoint_path("checkpoint", path.strip("/"))
+        return [await self.checkpoint_model("checkpoint", os_path)] if stat.S_ISREG(_mode_of(os_path)) else []
 
     async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
         target = contents_mgr._get_os_path(path)
@@ -44,6 +51,29 @@ class AtomicContentsManager(AsyncFileContentsManager):
     @default("checkpoints_class")
     def _checkpoints_class_default(self) -> type[AtomicCheckpoints]:
         return AtomicCheckpoints
+
+    def exists(self, path: str) -> bool:
+        return _mode_of(self._get_os_path(path.strip("/")), follow_symlinks=False) != 0
+
+    async def file_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return stat.S_ISREG(_mode_of(self._get_os_path(path.strip("/"))))
+
+    async def dir_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return stat.S_ISDIR(_mode_of(self._get_os_path(path.strip("/"))))
+
+    async def rename_file(self, old_path: str, new_path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        source, target = (self._get_os_path(path.strip("/")) for path in (old_path, new_path))
+        if source == target:
+            return
+        if not self.allow_hidden and (is_hidden(source, self.root_dir) or is_hidden(target, self.root_dir)):
+            raise HTTPError(400, "Cannot rename a hidden file or folder")
+        try:
+            if _mode_of(target) and not os.path.samefile(source, target):
+                raise HTTPError(409, f"File already exists: {new_path.strip('/')}")
+            with self.perm_to_403():
+                await asyncio.to_thread(_move, source, target)
+        except OSError as error:
+            raise HTTPError(404 if error.errno == errno.ENOENT else 500, f"Cannot rename: {error.strerror}") from error
 
     @contextmanager
     def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
@@ -132,6 +162,26 @@ class AtomicContentsManager(AsyncFileContentsManager):
         except OSError as error:
             raise HTTPError(400, f"Cannot copy {from_path} to {to_path}: {error.strerror or error}") from error
         return await self.get(to_path, content=False)
+
+
+def _mode_of(os_path: str, follow_symlinks: bool = True) -> int:
+    """0 if there is no such file. Jupyter would take a failure of the share for that too, and overwrite the file."""
+    try:
+        return os.stat(os_path, follow_symlinks=follow_symlinks).st_mode
+    except (OSError, ValueError) as error:
+        if is_outage(error):
+            raise HTTPError(500, "The shared storage is unavailable") from error
+        return 0
+
+
+def _move(source: str, target: str) -> None:
+    """shutil.move() alone would copy and delete after any error."""
+    try:
+        os.rename(source, target)
+    except OSError as error:
+        if error.errno != errno.EXDEV:
+            raise
+        shutil.move(source, target)
 
 
 def _remove(top: str) -> None:

@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import time
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(__file__))
@@ -27,6 +28,8 @@ SURVIVOR = Path("/var/lib/etcd-survivor/data")
 SURVIVOR_REVISION = Path("/run/regent/survivor-revision")
 REPORT = Path("/run/regent/etcd-seed.json")
 SHARE_TIMEOUT_S = 12
+# Only an I/O error that lasts this long means that a snapshot is damaged.
+READ_RETRY_S = 2
 
 # 2026-01-01. The resulting revisions stay exact in a double for over 2,000 years.
 EPOCH_MS = 1_767_225_600_000
@@ -70,7 +73,7 @@ def from_snapshot(key: bytes, now_ms: int) -> Json:
     for snapshot in regent_snapshot.kept(folder, ""):
         database = SCRATCH / "snapshot"
         try:
-            is_intact = regent_snapshot.fetch(folder, key, snapshot["file"], database)
+            is_intact = retry(partial(regent_snapshot.fetch, folder, key, snapshot["file"], database), READ_RETRY_S)
         except OSError as error:
             if error.errno != errno.EIO:
                 raise

@@ -25,12 +25,13 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 import regent
+from regent_kernels.share import is_outage
 
 from .records import Chunk, Head, Snapshot
 
 FORMAT = 2
 EXPIRY_S = 30 * 24 * 3600
-READ_RETRY_S = 5
+RETRY_S = 5
 HEAD_BLOCK_BYTES = 16 << 10
 # Chunks leave a tenth of the share free for notebooks, up to this size.
 RESERVE_BYTES = 1 << 30
@@ -89,7 +90,7 @@ class Store:
         return _decode(self._data / name) or Snapshot()
 
     def write_snapshot(self, snapshot: Snapshot, name: str = "snapshot") -> None:
-        self._replace(name, _encode(snapshot))
+        _outlasting_outage(lambda: self._replace(name, _encode(snapshot)))
         # This commits the rename. GlusterFS ignores the sync of a directory.
         with suppress(OSError):
             _sync(self._data / name)
@@ -106,7 +107,11 @@ class Store:
 
     def write_chunks(self, parts: list[memoryview]) -> list[str]:
         digests = [hashlib.sha256(part).hexdigest() for part in parts]
-        missing = {digest: part for digest, part in zip(digests, parts, strict=True) if digest not in self._files}
+        _outlasting_outage(lambda: self._write_missing(dict(zip(digests, parts, strict=True))))
+        return digests
+
+    def _write_missing(self, chunks: dict[str, memoryview]) -> None:
+        missing = {digest: part for digest, part in chunks.items() if digest not in self._files}
         if missing:
             total, _, free = shutil.disk_usage(self.head_path.parent)
             if sum(map(len, missing.values())) > free - min(total // 10, RESERVE_BYTES):
@@ -114,7 +119,6 @@ class Store:
         for digest, part in missing.items():
             self._replace(digest, part)
             self._files.add(digest)
-        return digests
 
     def delete_unused(self, snapshot: Snapshot) -> None:
         unused = self._files - {"snapshot", "withheld", *_chunks(snapshot)}
@@ -146,6 +150,17 @@ class Store:
         except OSError:
             temporary.unlink(missing_ok=True)
             raise
+
+
+def _outlasting_outage(write: Callable[[], None]) -> None:
+    deadline = time.monotonic() + RETRY_S
+    while True:
+        try:
+            return write()
+        except OSError as error:
+            if not is_outage(error) or time.monotonic() > deadline:
+                raise
+            time.sleep(0.2)
 
 
 def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
@@ -184,7 +199,7 @@ def _decode(path: Path) -> Any:
 
 def _read(path: Path, parse: Callable[[BinaryIO], Any]) -> Any:
     """None if the file is missing or corrupt. Raises OSError if the share keeps failing, because the file may be intact."""
-    deadline = time.monotonic() + READ_RETRY_S
+    deadline = time.monotonic() + RETRY_S
     while True:
         try:
             with path.open("rb") as file:

@@ -23,6 +23,8 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import NoReturn
 
+from regent_kernels.share import is_outage
+
 from . import memory
 from .pickling import DEFINITIONS, Loader, Saver
 from .records import Head, Snapshot, describe
@@ -147,7 +149,15 @@ class Writer:
         if before <= LARGE_BYTES < self._bytes:
             self._report("large", None)
             os.nice(19)
-        digests = self._store.write_chunks(parts)
+        try:
+            digests = self._store.write_chunks(parts)
+        except OSError as error:
+            if not is_outage(error):
+                raise
+            # A snapshot without this variable would replace one that has it.
+            self._report("variable", None)
+            self._report("failed", describe(error))
+            os._exit(0)
         signal.alarm(STALL_S)
         return digests
 
