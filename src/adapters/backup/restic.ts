@@ -117,7 +117,10 @@ function failure({ location, variables }: RepositoryAccess, stderr: string): Reg
   const secrets = Object.entries(variables).filter(([name, value]) => /KEY|TOKEN|PROXY/.test(name) && value !== '');
   const reason = secrets.reduce((text, [name, value]) => text.replaceAll(value, name), summarize(stderr));
   return new RegentError('REGENT_BACKUP_REPOSITORY', `restic failed on ${location}: ${reason.slice(0, 600)}`, {
-    next: "Check the repository's address, credentials and free space.",
+    // restic often exits before it has passed on ssh's reason.
+    next: stderr.includes('unable to start the sftp session')
+      ? "Check the address, that the server's host key is known (SSH_KNOWN_HOSTS_FILE) and that it accepts your key (SSH_IDENTITY_FILE)."
+      : "Check the repository's address, credentials and free space.",
   });
 }
 

@@ -40,16 +40,18 @@ async function startServer(root: string, port: number): Promise<void> {
   assert.equal(sshd.child.exitCode, null, sshd.output());
 }
 
-test('a backup over SFTP reads back unchanged, and an unknown host key fails without a prompt', async () => {
+test('a backup over SFTP reads back unchanged, and an unknown host key or client key fails with its fix', async () => {
   const [root, port] = [newFolder(), await freePort()];
   await startServer(root, port);
   const variables = { SSH_IDENTITY_FILE: join(root, 'client'), SSH_KNOWN_HOSTS_FILE: join(root, 'known_hosts') };
-  const repository = new BackupRepository(
-    checkAccess({ location: `sftp://root@127.0.0.1:${port}//backups`, password: 'secret', variables }),
-  );
-  await assert.rejects(repository.list(), { code: 'REGENT_BACKUP_REPOSITORY' });
+  const access = { location: `sftp://root@127.0.0.1:${port}//backups`, password: 'secret', variables };
+  const repository = new BackupRepository(checkAccess(access));
+  await assert.rejects(repository.list(), { code: 'REGENT_BACKUP_REPOSITORY', next: /SSH_KNOWN_HOSTS_FILE/ });
 
   writeFileSync(variables.SSH_KNOWN_HOSTS_FILE, `[127.0.0.1]:${port} ${readFileSync(join(root, 'host.pub'), 'utf8')}`);
+  const stranger = new BackupRepository(checkAccess({ ...access, variables: { ...variables, SSH_IDENTITY_FILE: join(root, 'host') } }));
+  await assert.rejects(stranger.list(), { code: 'REGENT_BACKUP_REPOSITORY', next: /SSH_IDENTITY_FILE/ });
+
   const bytes = randomBytes(1_000_000);
   const backup = await repository.save(cluster, () => [bytes], emptyState);
   assert.equal(readdirSync(join(root, 'backups/snapshots')).length, 2);
