@@ -1,11 +1,16 @@
 /** A share that is reconnecting fails one call and serves the next. strace injects such an error at each lookup in turn. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { createHmac } from 'node:crypto';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { tryCommand } from '../../src/local/command.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
+
+type Check = (exitCode: number | null, stdout: string) => void;
+const environment = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'PYTHONPATH=/usr/lib/regent/python'];
+const lookups = ['%%stat', 'readlink', '/access'];
 
 describe('one failed lookup on the share', { skip: noNode }, () => {
   let node: NodeRoot;
@@ -23,17 +28,24 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   }
 
   /** Runs the command in the image, once for each lookup of these paths and also without an error. */
-  async function failEachLookup(setup: string, paths: string[], command: string[], check: (exitCode: number | null) => void) {
+  async function failEachLookup(setup: string, paths: string[], command: string[], check: Check, { calls = lookups, follow = true } = {}) {
     const trace = join(node.folder, 'trace');
-    const environment = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'PYTHONPATH=/usr/lib/regent/python'];
     let injected = 0;
     // strace counts the calls of each process and kind separately.
-    for (const call of ['%%stat', 'readlink', '/access'])
+    for (const call of calls)
       for (let k = 1; ; k += 1, injected += 1) {
         fillShare(setup);
         const fault = [`--trace=${call}`, `--inject=${call}:error=ENOTCONN:when=${k}`, ...paths.map((path) => `-P/shared/${path}`)];
-        const { exitCode, stderr } = await tryCommand('strace', ['-fo', trace, ...fault, 'chroot', root(), ...environment, ...command]);
-        check(exitCode);
+        const { exitCode, stdout, stderr } = await tryCommand('strace', [
+          follow ? '-fo' : '-o',
+          trace,
+          ...fault,
+          'chroot',
+          root(),
+          ...environment,
+          ...command,
+        ]);
+        check(exitCode, stdout);
         if (readFileSync(trace, 'utf8').includes('INJECTED')) continue;
         assert.equal(exitCode, 0, stderr);
         break;
@@ -42,7 +54,11 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   }
 
   const makeFolder = ['/usr/lib/regent/users-folder', '755', '/shared/notebooks'];
+  const asUser = ['chpst', '-u', 'regent:regent'];
+  const prepareHome = [...asUser, '/usr/lib/regent/prepare-home'];
   const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-Bc', program];
+  const save = (name: string): string[] =>
+    python(`from regent_atomic import replacing\nwith replacing("/shared/${name}") as path, open(path, "w") as file: file.write("new")`);
 
   test('does not move the notebooks aside, nor a link to them', async () => {
     for (const setup of ['mkdir notebooks', 'mkdir data; ln -s data notebooks'])
@@ -65,14 +81,53 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   test("does not overwrite the user's settings", async () => {
     const files = ['.bashrc', '.profile', '.ssh/config', 'python/pip.conf', 'python/pyvenv.cfg', 'python/bin/pip'].map((f) => `home/${f}`);
     const setup = `mkdir -p home/.ssh home/python/bin; echo mine | tee ${files.join(' ')}`;
-    await failEachLookup(setup, files, ['chpst', '-u', 'regent:regent', '/usr/lib/regent/prepare-home'], () => {
+    await failEachLookup(setup, files, prepareHome, () => {
       for (const file of files) assert.equal(read(file), 'mine\n', file);
     });
   });
 
+  test("does not replace the user's Python", async () => {
+    const setup = 'mkdir -p home/python/bin; ln -s /bin/sh home/python/bin/python';
+    const check = (): void => assert.equal(readlinkSync(onShare('home/python/bin/python')), '/bin/sh');
+    await failEachLookup(setup, ['home/python/bin/python'], prepareHome, check, { follow: false });
+  });
+
+  test("does not give a login on the share the container's home", async () => {
+    const login = [...asUser, 'bash', '-c', 'cd /shared/home && . /etc/profile.d/regent.sh && echo $HOME'];
+    await failEachLookup('mkdir home', ['home'], login, (exitCode, stdout) =>
+      assert.equal(stdout.trim(), exitCode === 0 ? '/shared/home' : ''),
+    );
+  });
+
+  test("does not make a save drop the file's attributes", async () => {
+    const readTag = ['-c', 'import os; print(os.getxattr("file", "user.tag"))'];
+    const setup = `printf old > file; python3 -c 'import os; os.setxattr("file", "user.tag", b"kept")'`;
+    const check = (): void => {
+      assert.equal(String(execFileSync('python3', readTag, { cwd: onShare('') })), "b'kept'\n");
+    };
+    await failEachLookup(setup, ['file'], save('file'), check, { calls: ['listxattr', 'getxattr'] });
+  });
+
+  test('does not make a new etcd cluster skip an intact snapshot', () => {
+    const code = createHmac('sha256', 'key').update('keys').digest('hex').slice(0, 32);
+    const name = `20260101T000000Z-r5-ab-${code}.db`;
+    fillShare(`mkdir -p .regent/snapshots; printf keys > .regent/snapshots/${name}`);
+    execFileSync('chown', ['-R', '0:0', onShare('.regent')]);
+    const seed = [
+      'import regent_etcd_seed as seed',
+      'seed.SCRATCH.mkdir()',
+      'seed.install = lambda database, *_: print(database.read_text())',
+      'print(seed.from_snapshot(b"key", 0)["skipped"])',
+    ];
+    const trace = join(node.folder, 'trace');
+    const fault = ['--trace=read', '--inject=read:error=EIO:when=1', `-P${onShare(`.regent/snapshots/${name}`)}`];
+    const command = ['chroot', root(), ...environment, 'ETCD_INITIAL_CLUSTER=', ...python(seed.join('\n'))];
+    assert.equal(String(execFileSync('strace', ['-fo', trace, ...fault, ...command])), 'keys\n[]\n');
+    assert.match(readFileSync(trace, 'utf8'), /INJECTED/);
+  });
+
   test('does not make a save replace a link', async () => {
-    const save = 'from regent_atomic import replacing\nwith replacing("/shared/link") as path, open(path, "w") as file: file.write("new")';
-    await failEachLookup('printf old > file; ln -s file link', ['link'], python(save), (exitCode) => {
+    await failEachLookup('printf old > file; ln -s file link', ['link'], save('link'), (exitCode) => {
       assert.deepEqual([read('file'), lstatSync(onShare('link')).isSymbolicLink()], [exitCode === 0 ? 'new' : 'old', true]);
     });
   });

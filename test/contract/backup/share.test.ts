@@ -44,6 +44,8 @@ test('a restore resumes after any step, and the share is not backed up until it 
   await restore(share);
   await restore(share);
   assert.throws(() => archiveOf(share), /only partly restored/);
+  const failLookup = 'strace -o /dev/null --inject=%%stat:error=ENOTCONN:when=1 -P.regent/restore';
+  assert.throws(() => archiveOf(share, { wrapper: failLookup }), /not connected/);
   await finishShareRestore(share);
   assert.equal(sampleFiles('list', share), sampleFiles('list', original));
   assert.ok(archiveOf(share).includes('dangling-link'));

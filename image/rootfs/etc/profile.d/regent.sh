@@ -1,7 +1,7 @@
 # What belongs to the user is in the share, the same in every container; sshd keeps its keys in the container.
 if [ "$(id -un)" = regent ]; then
   PATH=/opt/jupyter/bin:$PATH
-  if [ -z "${REGENT_WITHOUT_SHARE:-}" ] && [ -d /shared/home ]; then
+  if [ -z "${REGENT_WITHOUT_SHARE:-}" ] && { [ "$PWD" = /shared/home ] || [ -d /shared/home ]; }; then
     HOME=/shared/home
     PATH=/shared/home/python/bin:$PATH
   fi

@@ -1,5 +1,6 @@
 """Archives the share with GNU tar, which opens each entry relative to its folder and follows no symbolic link."""
 
+import errno
 import os
 import re
 import subprocess
@@ -38,6 +39,17 @@ def unescape(name: str) -> bytes:
     return plain_colons.encode().decode("unicode_escape").encode("latin-1")
 
 
+def exists(path: str | bytes) -> bool:
+    """os.path.lexists() would also be false if the share failed."""
+    try:
+        os.lstat(path)
+    except OSError as error:
+        if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG):
+            return False
+        raise
+    return True
+
+
 def mount_id(path: str) -> list[str]:
     descriptor = os.open(path, os.O_PATH)
     try:
@@ -51,7 +63,7 @@ def enter_share(path: str) -> None:
     os.chdir(path)
     if mount_id(".") == mount_id(".."):
         sys.exit("the shared storage is not mounted")
-    if os.path.lexists(RESTORE_FOLDER) and os.lstat(".regent").st_uid == 0:
+    if exists(RESTORE_FOLDER) and os.lstat(".regent").st_uid == 0:
         sys.exit("the shared storage is only partly restored")
 
 
@@ -74,7 +86,7 @@ def write_archive(scratch: str) -> list[str]:
                 if unescape(changed[1]) == unescape(latest):
                     warnings.append(f"{latest[2:200]} changed while it was read, so its copy may be inconsistent")
             elif removed := REMOVED.fullmatch(line):
-                if os.path.lexists(unescape(removed[1])):
+                if exists(unescape(removed[1])):
                     warnings.append(f"{removed[1][2:200]} was deleted and created again meanwhile, so it is not in the backup")
             else:
                 error = line.removeprefix("tar: ")
