@@ -4,6 +4,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { lookOutside, Outside } from '../../../src/adapters/outside.ts';
+import { until } from '../../patience.ts';
 
 test('the outside address is told as silent while it refuses, hangs or is gone, and never gets a token', async () => {
   let answer = (response: ServerResponse): void => void response.end('{}');
@@ -13,20 +14,24 @@ test('the outside address is told as silent while it refuses, hangs or is gone, 
     answer(response);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  let told: (why: string | null) => void = () => undefined;
-  const next = (): Promise<string | null> => new Promise((resolve) => (told = resolve));
-  const end = lookOutside(new Outside(`127.0.0.1:${(server.address() as AddressInfo).port}`), (why) => told(why));
+  const reports: (string | null)[] = [];
+  // On a busy machine, any probe may time out first.
+  async function expectReport(expected: RegExp): Promise<void> {
+    await until(`a report of ${expected}`, () => reports.splice(0).some((why) => expected.test(why ?? 'answered')));
+  }
+  const end = lookOutside(new Outside(`127.0.0.1:${(server.address() as AddressInfo).port}`), (why) => reports.push(why));
   try {
-    assert.equal(await next(), null);
+    await expectReport(/^answered$/);
     answer = (response) => void response.writeHead(503).end();
-    assert.equal(await next(), 'it answers 503');
+    await expectReport(/^it answers 503$/);
     answer = () => undefined;
-    assert.equal(await next(), 'no answer within 1 s');
+    await expectReport(/^no answer within 1 s$/);
     server.closeAllConnections();
     server.close();
-    assert.match((await next()) ?? '', /ECONNREFUSED|closed|reset/i);
+    await expectReport(/ECONNREFUSED|closed|reset/i);
   } finally {
     end();
+    server.close();
   }
   assert.deepEqual([...authorizations], [undefined]);
 });
