@@ -54,12 +54,12 @@ export function createFencedWrites(
     const isBack = await etcd
       .transaction([asItStands(key.daemon, standing ?? null)], [{ put: key.daemon, value: held.holder, lease: held.lease }])
       .catch(unreachable);
+    if (isBack !== null) lock.onRestored([key.daemon]);
     // Another write of this daemon may have been quicker: what counts is whose key stands now.
     const now = await etcd.get(key.daemon).catch(unreachable);
     if (lock.charge !== held) return lock.charge === null ? null : keys;
     if (now?.value !== held.holder) return null;
     lock.charge = { ...held, createRevision: now.createRevision };
-    if (isBack !== null) lock.onRestored([key.daemon]);
     return keys;
   }
 

@@ -68,6 +68,14 @@ describe('fenced writes', { skip: lacksEtcd }, () => {
     }
   });
 
+  test('a restored lock key is reported even if a concurrent check sees it first', async (t) => {
+    const { writes, other, key, told, before } = await active(t);
+    await other.delete(key.daemon);
+    before('get', () => writes.standingInCharge());
+    assert.notEqual(await writes.standingInCharge(), null);
+    assert.deepEqual(told, { deposed: [], restored: [key.daemon] });
+  });
+
   test('a write succeeds if its lock key was deleted, or has come back under another revision', async (t) => {
     for (const isBack of [false, true]) {
       const { writes, other, key, lock, valueOf } = await active(t);
