@@ -97,7 +97,8 @@ with SSHCluster(${JSON.stringify(hosts)}, scheduler_options={"dashboard": False}
     client.wait_for_workers(3)
     tasks = [client.submit(socket.gethostname, workers=[worker], pure=False) for worker in client.nthreads()]
     print(len(set(client.gather(tasks))), "hosts")`;
-    t.after(() => login(world(), 0, 'pip uninstall --quiet --yes distributed dask asyncssh'));
+    // The dependencies too: later kernels would map msgpack from the share, and so not survive a remount.
+    t.after(() => login(world(), 0, 'pip uninstall --quiet --yes $(pip freeze --path ~/python/lib/*/site-packages)'));
     assert.match(await login(world(), 0, `python -c ${shellQuote(job)}`), /^3 hosts$/m);
     assert.equal(await login(world(), 0, 'find ~/python/lib/*/site-packages/distributed -name __pycache__'), '');
   });
