@@ -8,3 +8,8 @@ export function slotOf(taskId: string): number | null {
   const slot = /-s(\d+)-g\d+-i\d+$/.exec(taskId)?.[1];
   return slot === undefined ? null : Number(slot);
 }
+
+/** A container's own hostname is its task id. Any other form proves nothing, because a containerizer may have replaced it. */
+export function isOtherTask(hostname: string, taskId: string): boolean {
+  return slotOf(hostname) !== null && hostname !== taskId;
+}

@@ -69,7 +69,7 @@ export interface NodeShell {
   /**
    * First contact: waits until sshd answers, pins the host key (or checks it against `expectedFingerprint`), then signs host
    * and user keys with the cluster's authority and installs what SSH by name needs; makes shared directories ready. Ends a
-   * Jupyter that runs, unless `keepsJupyter`.
+   * Jupyter that runs, unless `keepsJupyter`. Refuses a container that has another task's hostname.
    */
   provision(node: Node, options: ProvisionOptions, signal: AbortSignal): Promise<Provisioned>;
   /** Renews the container's certificates if they are due, and changes nothing else. Needs no `provision` by this daemon. */

@@ -5,6 +5,7 @@ import type { Kernel } from '../domain/kernels.ts';
 import type { LeaseProof } from '../domain/lease-proof.ts';
 import { askRightEveryMs, rightMs, servesUntilMs } from '../domain/right-to-serve.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
+import { isOtherTask } from '../domain/task-id.ts';
 import type { Node, NodeEvent, NodeShell } from '../ports/node-shell.ts';
 import type { Log, SimEtcd } from './etcd.ts';
 import { defectOf } from './images.ts';
@@ -298,6 +299,8 @@ export class SimContainers {
             // The adapter checks Jupyter's mode first, so a cancelled attempt does not stop one that began to serve meanwhile.
             const wasServing = this.#byAddress.get(node.address)?.jupyter === 'up';
             const hostKeyFingerprint = await run(node, signal, [50, 200], (container) => {
+              if (isOtherTask(container.taskId, node.taskId))
+                throw new RegentError('REGENT_HOST_KEY_CHANGED', `another container answers at ${node.address}`);
               container.trusted = true;
               if (!keepsJupyter && (wasServing || container.jupyter !== 'up')) this.#endStray(container);
               return container.hostKey;

@@ -137,3 +137,26 @@ for (const { what, world, strikes } of found) {
     assert.equal(history.why, null, tellStory(history));
   });
 }
+
+test('a container that died before its first contact is not confused with the successor at its address', async () => {
+  const first = [
+    { atMs: 21048, fault: 'remove-framework', seed: 1623004710 },
+    { atMs: 22420, fault: 'split', seed: 1512087348 },
+    { atMs: 29504, fault: 'loss', seed: 160199519 },
+  ];
+  const second = [
+    { atMs: 301874, fault: 'refusing-store', seed: 309266617 },
+    { atMs: 309680, fault: 'kill-leader', seed: 1227975120 },
+    { atMs: 317451, fault: 'break-agent', seed: 126525213 },
+    { atMs: 329632, fault: 'kill-majority', seed: 2032466373 },
+    { atMs: 334147, fault: 'lose-agent', seed: 1330417830 },
+    { atMs: 336524, fault: 'kill-all', seed: 1017265069 },
+    { atMs: 337200, fault: 'kill-daemon', seed: 129547379 },
+  ];
+  const rounds = [
+    { strikes: first, overMs: 115_000, endMs: 300_000 },
+    { strikes: second, overMs: 415_000, endMs: 600_000 },
+  ];
+  const history = await executeSchedule({ seed: 798264997, size: 3, agents: 3, gateways: 1, standbys: 2, rounds, last: [] });
+  assert.equal(history.why, null, tellStory(history));
+});

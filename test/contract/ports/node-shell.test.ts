@@ -28,8 +28,7 @@ interface World {
   readonly address: string;
   /** The port as a new daemon has it. */
   daemon(): NodeShell;
-  /** A container, new with each call. */
-  start(): void;
+  start(taskId: string): void;
   end(): Promise<void>;
   hosts(): string;
   etcdRuns(): boolean;
@@ -108,7 +107,7 @@ function cases(makeWorld: () => Promise<World>): void {
   once('first contact waits until sshd answers, and pins its host key', async () => {
     const waiting = shell.provision(node(), first, never);
     await world.pass(100);
-    world.start();
+    world.start(taskId);
     fingerprint = (await world.until(waiting)).hostKeyFingerprint;
     assert.match(fingerprint, /^SHA256:/);
     assert.deepEqual(await world.until(shell.provision(node(), { ...first, expectedFingerprint: fingerprint }, never)), {
@@ -306,8 +305,9 @@ function cases(makeWorld: () => Promise<World>): void {
     watching?.stop();
   });
 
-  once('another container at the same address is not taken for the one before until that is forgotten', async () => {
-    world.start();
+  once('a successor at the same address is not taken for the dead container, with or without a pinned key', async () => {
+    const successor = { taskId: 'contract-s0-g1-i2', address: world.address };
+    world.start(successor.taskId);
     let refused: unknown = null;
     await soon('sshd answers', () =>
       world.until(shell.writeHosts(node(), 'x', never)).then(
@@ -317,9 +317,11 @@ function cases(makeWorld: () => Promise<World>): void {
     );
     assert.ok(code('REGENT_HOST_KEY_CHANGED')(refused), String(refused));
     shell.forget(node());
-    const { hostKeyFingerprint } = await world.until(shell.provision(node(), first, never));
+    await assert.rejects(world.until(shell.provision(node(), first, never)), code('REGENT_HOST_KEY_CHANGED'));
+    assert.equal(world.trusts(), false);
+    const { hostKeyFingerprint } = await world.until(shell.provision(successor, first, never));
     assert.notEqual(hostKeyFingerprint, fingerprint);
-    await world.until(shell.writeHosts(node(), '', never));
+    assert.equal(world.trusts(), true);
   });
 }
 
@@ -341,15 +343,12 @@ async function simulated(): Promise<World> {
   });
   containers.share.addAgent('agent1');
   let daemons = 0;
-  let started = 0;
   let place = '';
   return {
     address: '10.60.0.1',
     daemon: () => containers.shell(`daemon-${++daemons}`),
-    // Each is a task of its own; the shell is asked by address.
-    start: () => {
-      place = started === 0 ? taskId : `${taskId}-${started}`;
-      started += 1;
+    start: (id) => {
+      place = id;
       assert.equal(containers.run(place, 'agent1').address, '10.60.0.1');
     },
     end: async () => void containers.kill(place),
@@ -408,7 +407,7 @@ async function real(): Promise<World> {
       shells.push(shell);
       return shell;
     },
-    start: () => (running = root.start(authority.daemonKeys[0]?.publicKey ?? '')),
+    start: (id) => (running = root.start(authority.daemonKeys[0]?.publicKey ?? '', id)),
     end: async () => running?.end(),
     hosts: () => inside('cat /etc/hosts'),
     hangEtcd: () => void inside('sv pause etcd'),
