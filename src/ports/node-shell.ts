@@ -63,13 +63,14 @@ export interface Tended {
 /**
  * Everything the daemon does inside containers, over SSH. Each function may be called again with the same arguments.
  * Failures: `REGENT_NODE_UNREACHABLE` (no connection, also when it breaks midway), `REGENT_NODE_FAILED` (the command said no,
- * with its last words), `REGENT_HOST_KEY_CHANGED` (another host answers at that address).
+ * with its last words), `REGENT_HOST_KEY_CHANGED` (another host answers at that address: it has another key or, if
+ * none is pinned, another task's hostname).
  */
 export interface NodeShell {
   /**
    * First contact: waits until sshd answers, pins the host key (or checks it against `expectedFingerprint`), then signs host
    * and user keys with the cluster's authority and installs what SSH by name needs; makes shared directories ready. Ends a
-   * Jupyter that runs, unless `keepsJupyter`. Refuses a container that has another task's hostname.
+   * Jupyter that runs, unless `keepsJupyter`.
    */
   provision(node: Node, options: ProvisionOptions, signal: AbortSignal): Promise<Provisioned>;
   /** Renews the container's certificates if they are due, and changes nothing else. Needs no `provision` by this daemon. */

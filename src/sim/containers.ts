@@ -275,7 +275,7 @@ export class SimContainers {
           if (target.frozen) await new Promise<never>(() => undefined);
           if (!target.sshdRuns) throw unreachable(node);
           const expected = pinned.get(keyOf(node));
-          if (expected !== undefined && expected !== target.hostKey)
+          if (expected === undefined ? isOtherTask(target.taskId, node.taskId) : expected !== target.hostKey)
             throw new RegentError('REGENT_HOST_KEY_CHANGED', `another host answers at ${node.address}`);
           await this.#wait(this.#random.int(from_, to));
           if (!target.alive) await new Promise<never>(() => undefined);
@@ -299,8 +299,6 @@ export class SimContainers {
             // The adapter checks Jupyter's mode first, so a cancelled attempt does not stop one that began to serve meanwhile.
             const wasServing = this.#byAddress.get(node.address)?.jupyter === 'up';
             const hostKeyFingerprint = await run(node, signal, [50, 200], (container) => {
-              if (isOtherTask(container.taskId, node.taskId))
-                throw new RegentError('REGENT_HOST_KEY_CHANGED', `another container answers at ${node.address}`);
               container.trusted = true;
               if (!keepsJupyter && (wasServing || container.jupyter !== 'up')) this.#endStray(container);
               return container.hostKey;

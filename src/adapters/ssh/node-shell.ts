@@ -1,6 +1,4 @@
 /** Assembles the SSH implementation of `NodeShell`. */
-import { RegentError } from '../../domain/errors.ts';
-import { isOtherTask } from '../../domain/task-id.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { egressFiles, type EgressOptions } from './egress-files.ts';
@@ -43,7 +41,6 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
 
     async provision(node, { expectedFingerprint, keepsJupyter }, signal) {
       const hostKeyFingerprint = await pool.pin(node, expectedFingerprint, signal);
-      if (expectedFingerprint === null) await confirmIdentity(pool, node, signal);
       const isKept = keepsJupyter || (await jupyterMode(pool, node, signal)) === 'warm';
       await credentials.install(node, signal, script('first-contact', isKept ? 'keep' : 'stop'));
       return { hostKeyFingerprint };
@@ -77,12 +74,4 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
 
     close: () => Promise.resolve(pool.close()),
   };
-}
-
-/** A container may die before its first contact, and its address may go to another one before Mesos reports the death. */
-async function confirmIdentity(pool: ConnectionPool, node: Node, signal: AbortSignal): Promise<void> {
-  const hostname = (await pool.run(node, 'reading the hostname', 'echo "$HOSTNAME"', signal)).trim();
-  if (!isOtherTask(hostname, node.taskId)) return;
-  pool.forget(node);
-  throw new RegentError('REGENT_HOST_KEY_CHANGED', `another container answers at ${node.address}`);
 }

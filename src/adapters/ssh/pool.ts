@@ -1,12 +1,14 @@
 /** One shared SSH connection per container, with a pinned host key. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
+import { isOtherTask } from '../../domain/task-id.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Authority } from './authority.ts';
 import { connect, type SshConnection } from './connection.ts';
 import { lastLine } from './output.ts';
 
 const connectEveryMs = 40;
+const identifyMs = 5_000;
 
 export const nodeKey = ({ taskId, address }: Node): string => `${taskId} ${address}`;
 
@@ -66,13 +68,14 @@ export class ConnectionPool {
 
   #open(node: Node): Promise<SshConnection> {
     const key = nodeKey(node);
+    const fingerprint = this.#fingerprints.get(key) ?? null;
     const opened = connect({
       host: node.address,
       port: this.#port,
       username: 'root',
       privateKeys: this.#authority.daemonKeys.map(({ privateKey }) => privateKey),
-      fingerprint: this.#fingerprints.get(key) ?? null,
-    });
+      fingerprint,
+    }).then((connection) => (fingerprint === null ? identified(connection, node) : connection));
     this.#connections.set(key, opened);
     const drop = (): void => {
       if (this.#connections.get(key) === opened) this.#connections.delete(key);
@@ -99,5 +102,18 @@ export class ConnectionPool {
       () => undefined,
     );
     this.#connections.delete(key);
+  }
+}
+
+/** A dead container's address may go to another one before Mesos reports the death. Without a pinned key, only the hostname shows that. */
+async function identified(connection: SshConnection, { taskId, address }: Node): Promise<SshConnection> {
+  try {
+    const { exitCode, stdout } = await connection.run('echo "$HOSTNAME"', { signal: AbortSignal.timeout(identifyMs) });
+    if (exitCode !== 0) throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot read the hostname at ${address}`);
+    if (isOtherTask(stdout.trim(), taskId)) throw new RegentError('REGENT_HOST_KEY_CHANGED', `another container answers at ${address}`);
+    return connection;
+  } catch (error) {
+    connection.close();
+    throw error;
   }
 }

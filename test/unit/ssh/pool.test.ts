@@ -83,6 +83,19 @@ test('the first host key is pinned, so a reconnection to another host is refused
   await assert.rejects(pool.connection(node, signal), changed);
 });
 
+test("without a pinned key, no command runs in another task's container", async (t) => {
+  const { server, pool, signal } = await pooled(t);
+  const dead = { ...node, taskId: 'c-s0-g1-i1' };
+  const successor = { ...node, taskId: 'c-s0-g1-i2' };
+  server.hostname = successor.taskId;
+  server.handle = (channel) => exit(channel, 0, 'ran');
+  await assert.rejects(pool.run(dead, 'stopping', 'x', signal), changed);
+  await assert.rejects(pool.pin(dead, null, signal), changed);
+  await until('the connections are closed', () => server.sockets.every(({ destroyed }) => destroyed));
+  assert.equal(server.channels.length, 0);
+  assert.equal(await pool.run(successor, 'stopping', 'x', signal), 'ran');
+});
+
 test('pinning pauses between two attempts', async (t) => {
   const { server, pool, controller, signal } = await pooled(t);
   server.refusesConnections = true;

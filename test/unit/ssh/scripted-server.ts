@@ -13,6 +13,7 @@ export class ScriptedServer {
   readonly sockets: Socket[] = [];
   readonly channels: ServerChannel[] = [];
   hostKey = keyPair.privateKey;
+  hostname = 'host';
   refusesConnections = false;
   /** Disconnects in an orderly way instead of accepting a login. */
   endsLogins = false;
@@ -45,6 +46,7 @@ export class ScriptedServer {
   }
 
   #open(open: () => ServerChannel, refuse: () => void, request: string): void {
+    if (request === 'echo "$HOSTNAME"') return exit(open(), 0, `${this.hostname}\n`);
     if (this.handle === null) return refuse();
     const channel = open();
     this.channels.push(channel);
