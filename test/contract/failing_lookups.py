@@ -5,11 +5,11 @@ import errno
 import itertools
 import json
 import os
-from contextlib import suppress
 from pathlib import Path
 from unittest.mock import patch
 
 from regent_contents import AtomicContentsManager
+from tornado.web import HTTPError
 
 manager = AtomicContentsManager(root_dir="/shared")
 
@@ -42,8 +42,13 @@ def run_failing(operation, victim, k):
 
         return call
 
-    with patch("os.stat", failing(os.stat)), patch("os.lstat", failing(os.lstat)), suppress(Exception):
-        asyncio.run(operation())
+    with patch("os.stat", failing(os.stat)), patch("os.lstat", failing(os.lstat)):
+        try:
+            asyncio.run(operation())
+        except Exception as error:
+            is_conflict = isinstance(error, HTTPError) and error.status_code == 409 and victim == "/shared/b.txt"
+            if len(lookups) < k and not is_conflict:
+                raise
     assert lookups, victim
     return len(lookups) >= k
 

@@ -28,14 +28,20 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   }
 
   /** Runs the command in the image, once for each lookup of these paths and also without an error. */
-  async function failEachLookup(setup: string, paths: string[], command: string[], check: Check, { calls = lookups, follow = true } = {}) {
+  async function failEachLookup(
+    setup: string,
+    paths: string[],
+    command: string[],
+    check: Check,
+    { calls = lookups, follow = true, error = 'ENOTCONN' } = {},
+  ) {
     const trace = join(node.folder, 'trace');
     let injected = 0;
     // strace counts the calls of each process and kind separately.
     for (const call of calls)
       for (let k = 1; ; k += 1, injected += 1) {
         fillShare(setup);
-        const fault = [`--trace=${call}`, `--inject=${call}:error=ENOTCONN:when=${k}`, ...paths.map((path) => `-P/shared/${path}`)];
+        const fault = [`--trace=${call}`, `--inject=${call}:error=${error}:when=${k}`, ...paths.map((path) => `-P/shared/${path}`)];
         const { exitCode, stdout, stderr } = await tryCommand('strace', [
           follow ? '-fo' : '-o',
           trace,
@@ -105,7 +111,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
     const check = (): void => {
       assert.equal(String(execFileSync('python3', readTag, { cwd: onShare('') })), "b'kept'\n");
     };
-    await failEachLookup(setup, ['file'], save('file'), check, { calls: ['listxattr', 'getxattr'] });
+    await failEachLookup(setup, ['file'], save('file'), check, { calls: ['listxattr', 'getxattr'], error: 'ESTALE' });
   });
 
   test('does not make a new etcd cluster skip an intact snapshot', () => {

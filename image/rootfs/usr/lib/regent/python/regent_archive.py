@@ -1,6 +1,5 @@
 """Archives the share with GNU tar, which opens each entry relative to its folder and follows no symbolic link."""
 
-import errno
 import os
 import re
 import subprocess
@@ -39,14 +38,14 @@ def unescape(name: str) -> bytes:
     return plain_colons.encode().decode("unicode_escape").encode("latin-1")
 
 
-def exists(path: str | bytes) -> bool:
+def is_being_restored() -> bool:
     """os.path.lexists() would also be false if the share failed."""
     try:
-        os.lstat(path)
-    except OSError as error:
-        if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG):
+        if os.lstat(".regent").st_uid != 0:
             return False
-        raise
+        os.lstat(RESTORE_FOLDER)
+    except (FileNotFoundError, NotADirectoryError):
+        return False
     return True
 
 
@@ -63,7 +62,7 @@ def enter_share(path: str) -> None:
     os.chdir(path)
     if mount_id(".") == mount_id(".."):
         sys.exit("the shared storage is not mounted")
-    if exists(RESTORE_FOLDER) and os.lstat(".regent").st_uid == 0:
+    if is_being_restored():
         sys.exit("the shared storage is only partly restored")
 
 
@@ -86,7 +85,7 @@ def write_archive(scratch: str) -> list[str]:
                 if unescape(changed[1]) == unescape(latest):
                     warnings.append(f"{latest[2:200]} changed while it was read, so its copy may be inconsistent")
             elif removed := REMOVED.fullmatch(line):
-                if exists(unescape(removed[1])):
+                if os.path.lexists(unescape(removed[1])):
                     warnings.append(f"{removed[1][2:200]} was deleted and created again meanwhile, so it is not in the backup")
             else:
                 error = line.removeprefix("tar: ")

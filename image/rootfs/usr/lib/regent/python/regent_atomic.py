@@ -14,6 +14,8 @@ from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 
+from regent_kernels.share import is_outage
+
 STAGING = "/shared/.jupyter/staging"
 UPLOAD_PREFIX = "upload-"
 MAX_LINKS = 40
@@ -106,7 +108,7 @@ def commit(staged: str, target: str, mode: int | None = None) -> None:
                 if name.startswith(("user.", "system.posix_acl")):
                     os.setxattr(staged, name, os.getxattr(target, name))
         except OSError as error:
-            if error.errno == errno.ENOTCONN:
+            if is_outage(error):
                 raise
     with open(staged, "rb") as file:
         if mode is not None:
