@@ -9,7 +9,10 @@ export function slotOf(taskId: string): number | null {
   return slot === undefined ? null : Number(slot);
 }
 
-/** A container's own hostname is its task id. Any other form proves nothing, because a containerizer may have replaced it. */
+/**
+ * A container's own hostname is its task id. Any other form proves nothing: a containerizer may have replaced the hostname, and `verify`
+ * names a container by its address.
+ */
 export function isOtherTask(hostname: string, taskId: string): boolean {
-  return slotOf(hostname) !== null && hostname !== taskId;
+  return slotOf(hostname) !== null && slotOf(taskId) !== null && hostname !== taskId;
 }

@@ -93,7 +93,7 @@ test("without a pinned key, no command runs in another task's container", async 
   await assert.rejects(pool.pin(dead, null, signal), changed);
   await until('the connections are closed', () => server.sockets.every(({ destroyed }) => destroyed));
   assert.equal(server.channels.length, 0);
-  assert.equal(await pool.run(successor, 'stopping', 'x', signal), 'ran');
+  for (const named of [successor, { ...node, taskId: node.address }]) assert.equal(await pool.run(named, 'stopping', 'x', signal), 'ran');
 });
 
 test('pinning pauses between two attempts', async (t) => {
