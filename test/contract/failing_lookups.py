@@ -8,8 +8,9 @@ import os
 from pathlib import Path
 from unittest.mock import patch
 
-from regent_contents import AtomicContentsManager
 from tornado.web import HTTPError
+
+from regent_contents import AtomicContentsManager
 
 manager = AtomicContentsManager(root_dir="/shared")
 

@@ -246,6 +246,9 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
       },
       8_000,
     );
+    // A refresh may fall between the changes, so the routes can come back later than the table.
+    const isRestored = (routes: string): boolean => routes.includes('10.60.7.0/26') && !routes.includes('10.60.99.0/26');
+    await until('the routes are back', () => isRestored(world.routes(2).join()), 8_000);
     assert.deepEqual(world.routes(2), [
       '10.60.7.0/26 via 10.50.0.13 dev eth0 proto 80 onlink',
       '10.60.103.64/26 via 10.50.0.11 dev eth0 proto 80 onlink',
