@@ -1,5 +1,5 @@
 /** `node bench/charts.ts`: how well each statechart can be read, with all that there is to say of it, and as the page opens it. */
-import { allMachines, layoutEngine } from '../src/cli/statecharts.ts';
+import { allMachines, layoutEngine } from '../tools/statecharts.ts';
 import { layoutChart } from '#inspector/chart/layout.ts';
 import { legibilityOf, type Legibility } from '#inspector/chart/measure.ts';
 import { openingOf, optionsOf } from '#inspector/chart/opening.ts';

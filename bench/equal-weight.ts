@@ -1,7 +1,7 @@
 /** A local cluster has the highest CPU weight. A baseline without it would lose on a busy machine for that reason alone. Needs root. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containersCgroup, favour, hierarchies, removeCgroups, rigCgroup } from '../src/local/cgroups.ts';
+import { containersCgroup, favour, hierarchies, removeCgroups, rigCgroup } from '../src/targets/local/cgroups.ts';
 import { endsHere } from './ends.ts';
 
 /** Gives this process and those that it starts the same weight, and returns the control group for a baseline's containers. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { nodeImage } from '../src/provision/image/image.ts';
-import { mountPointsUnder } from '../src/local/mounts.ts';
+import { mountPointsUnder } from '../src/targets/local/mounts.ts';
 import { endsHere } from './ends.ts';
 
 const script = join(import.meta.dirname, 'plain-cluster.sh');

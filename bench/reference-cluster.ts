@@ -1,10 +1,10 @@
 /** A local cluster on a test host of its own, with the same engines as a deployment on the test site. */
 import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
-import { socketPath } from '../src/cli/cluster-files.ts';
+import { socketPath } from '../src/targets/local/access/cluster-files.ts';
 import type { ClusterStatus } from '../src/domain/status.ts';
-import { command } from '../src/local/command.ts';
-import { shellLine } from '../src/local/mesos.ts';
+import { command } from '../src/targets/local/command.ts';
+import { shellLine } from '../src/targets/local/mesos.ts';
 import { daemonStatus } from '../test/hosts/daemon-status.ts';
 import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
 import { TestHost } from '../test/hosts/test-host.ts';

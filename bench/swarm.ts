@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chooseNet, formatAddress, parseRoutes } from '../src/local/addresses.ts';
-import { command, tryCommand } from '../src/local/command.ts';
+import { chooseNet, formatAddress, parseRoutes } from '../src/targets/local/addresses.ts';
+import { command, tryCommand } from '../src/targets/local/command.ts';
 import { nodeImage } from '../src/provision/image/image.ts';
-import { removeFolder } from '../src/local/mounts.ts';
-import { waitUntil } from '../src/local/services.ts';
+import { removeFolder } from '../src/targets/local/mounts.ts';
+import { waitUntil } from '../src/targets/local/services.ts';
 import { endsHere } from './ends.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { runCell } from '../src/acceptance/jupyter-probe.ts';
+import { runCell } from '../src/verify/jupyter-probe.ts';
 
 const askEveryMs = 10;
 const giveUpMs = 120_000;

@@ -97,7 +97,7 @@ function parse() {
 const checks = Object.entries({
   typecheck: 'tsc --noEmit',
   'typecheck of the page': 'tsc --noEmit -p src/inspector/web',
-  lint: 'oxlint --deny-warnings src packages test bench',
+  lint: 'oxlint --deny-warnings src tools packages test bench',
   'unused code': 'knip --no-progress',
   format: 'oxfmt --check',
 }).map(([name, line]): ScheduledStep => ({ name, args: `node_modules/.bin/${line}`.split(' '), mode: 'background' }));

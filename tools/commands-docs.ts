@@ -1,7 +1,7 @@
 /** Renders docs/commands.md from the command definitions. */
 import type { Command, Option } from 'commander';
-import { settingSpecs } from '../domain/settings.ts';
-import { pathOf, visibleCommands } from './command-tree.ts';
+import { settingSpecs } from '../src/domain/settings.ts';
+import { pathOf, visibleCommands } from '../src/cli/command-tree.ts';
 
 /** An option that this many commands define identically is described once. */
 const sharedFrom = 4;

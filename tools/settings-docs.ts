@@ -1,10 +1,10 @@
 /** Generates the settings reference, a JSON Schema for editors, and an example `regent.yaml`. */
 import { resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { environmentName, settingSpecs } from '../domain/settings.ts';
-import { configLimits } from './config/limits.ts';
+import { environmentName, settingSpecs } from '../src/domain/settings.ts';
+import { configLimits } from '../src/config/limits.ts';
 
-export const docsFolder = resolve(import.meta.dirname, '../../docs');
+export const docsFolder = resolve(import.meta.dirname, '../docs');
 const schemaFile = 'regent.schema.json';
 
 /** Content by file name in `docs/`. */

@@ -9,8 +9,8 @@ import { svgOf } from '#inspector/chart/svg.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition, StateDefinition } from '#inspector/feed-format.ts';
 
-const machinesFolder = resolve(import.meta.dirname, '../machines');
-export const statechartsFolder = resolve(import.meta.dirname, '../../statecharts');
+const machinesFolder = resolve(import.meta.dirname, '../src/machines');
+export const statechartsFolder = resolve(import.meta.dirname, '../statecharts');
 
 /** Content by file name, for every machine in `src/machines`. */
 export async function renderStatecharts(): Promise<Map<string, string>> {

@@ -1,11 +1,11 @@
 /** The command line. Each command is imported on demand, to keep start-up fast. */
 import { Command, CommanderError } from 'commander';
 import { UsageError } from '../domain/errors.ts';
-import { version, withCommandName } from '../installation.ts';
-import { bypassProxy } from '../program-environment.ts';
+import { version, withCommandName } from '../util/installation.ts';
+import { bypassProxy } from '../util/program-environment.ts';
 import { pathOf } from './command-tree.ts';
 import { leave } from './leave.ts';
-import { describeError, errorDocument, exitStatusOf, printable } from './output.ts';
+import { describeError, errorDocument, exitStatusOf, printable } from '../util/output.ts';
 import { createAct } from './program/action.ts';
 import { addDevelopmentCommands } from './program/development.ts';
 import { addLearningCommands } from './program/learning.ts';

@@ -1,9 +1,9 @@
 /** Makes every hint that a command prints name the cluster that the command acts on. */
 import { nameHints, nameHintsInJson, rewriteHintsInJson, selectInHints } from '../domain/hint.ts';
 import { isClusterName } from '../domain/settings.ts';
-import type { Environment, Options } from './cluster-selection.ts';
-import type { Output } from './output.ts';
-import { shellWord } from './shell-word.ts';
+import type { Environment, Options } from '../targets/selection.ts';
+import type { Output } from '../util/output.ts';
+import { shellWord } from '../util/shell-word.ts';
 
 /** Wraps an output. An invalid name or configuration file is left for the command to report. */
 export async function namedOutput(
@@ -36,7 +36,7 @@ export async function selectedOutput(output: Output, options: Options, environme
     err: (text) => output.err(select(text)),
   };
   // Commands such as `up` take only a name.
-  const name = await import('./cluster-selection.ts')
+  const name = await import('../targets/selection.ts')
     .then(({ selectCluster }) => selectCluster(options, environment).name)
     .catch(() => undefined);
   return namedOutput(selected, { name }, environment);
@@ -44,7 +44,7 @@ export async function selectedOutput(output: Output, options: Options, environme
 
 async function nameInFile(file: unknown): Promise<string | undefined> {
   if (typeof file !== 'string') return undefined;
-  const { fileSource } = await import('./settings-sources.ts');
+  const { fileSource } = await import('../config/sources.ts');
   try {
     return fileSource(file).values['name'];
   } catch {

@@ -1,8 +1,8 @@
 /** Parses the YAML of a configuration file into text per setting, with line numbers. */
 import { CST, isAlias, isMap, isScalar, isSeq, Lexer, parseAllDocuments, type Alias, type Document, type Scalar } from 'yaml';
-import { UsageError } from '../../domain/errors.ts';
-import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
-import { excerpt, suggestSetting } from '../../domain/settings/messages.ts';
+import { UsageError } from '../domain/errors.ts';
+import { settingSpecs, type SettingSpec } from '../domain/settings.ts';
+import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
 import { configLimits } from './limits.ts';
 
 export interface ConfigEntry {

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { UsageError } from '../../domain/errors.ts';
-import { excerpt } from '../../domain/settings/messages.ts';
+import { UsageError } from '../domain/errors.ts';
+import { excerpt } from '../domain/settings/messages.ts';
 
 export interface GivenPath {
   readonly flag: string;

@@ -2,8 +2,8 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { getSystemErrorMessage } from 'node:util';
-import { UsageError } from '../../domain/errors.ts';
-import { excerpt } from '../../domain/settings/messages.ts';
+import { UsageError } from '../domain/errors.ts';
+import { excerpt } from '../domain/settings/messages.ts';
 import { configLimits } from './limits.ts';
 
 const maxBytes = configLimits.fileKib * 1024;

@@ -10,11 +10,11 @@ import {
   type SettingSource,
   type SettingSpec,
 } from '../domain/settings.ts';
-import { configLimits } from './config/limits.ts';
-import { parseConfig, type ConfigEntry } from './config/parse.ts';
-import { expandHome, resolvePath } from './config/paths.ts';
-import { readConfigText } from './config/read-text.ts';
-import { printable } from './output.ts';
+import { configLimits } from './limits.ts';
+import { parseConfig, type ConfigEntry } from './parse.ts';
+import { expandHome, resolvePath } from './paths.ts';
+import { readConfigText } from './read-text.ts';
+import { printable } from '../util/output.ts';
 
 /** Values as the user typed them. */
 interface RawSource extends SettingSource {

@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../domain/status.ts';
 import type { Node } from '../ports/node-shell.ts';
-import type { Scrape } from '../serving/metrics-registry.ts';
+import type { Scrape } from '../util/metrics-registry.ts';
 import type { Adapters } from './adapters.ts';
 import type { ApiServer } from './api-server.ts';
 import type { ClusterActor } from './cluster-logic.ts';

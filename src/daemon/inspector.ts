@@ -13,7 +13,7 @@ import { createClusterFacts } from '../inspector/cluster-facts.ts';
 import type { ClusterFacts } from '../inspector/facts.ts';
 import { createGateways } from '../inspector/gateways.ts';
 import { eventSchemas } from '../machines/event-schemas.ts';
-import { TlsFiles } from '../serving/tls-files.ts';
+import { TlsFiles } from '../util/tls-files.ts';
 import type { Adapters } from './adapters.ts';
 import type { ClusterActor } from './cluster-logic.ts';
 import type { DaemonSettings } from './settings.ts';

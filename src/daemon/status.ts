@@ -4,7 +4,7 @@ import { electionTimes } from '../domain/election-times.ts';
 import { starvationMessage } from '../domain/starvation.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { waitsOf } from '../inspector/waits.ts';
-import { version } from '../installation.ts';
+import { version } from '../util/installation.ts';
 import { kernelWaitMs } from '../machines/cluster/maintenance.actions.ts';
 import type { DaemonContext } from './context.ts';
 import { labUrl } from './lab-url.ts';

@@ -15,7 +15,7 @@ import {
   type FollowerInput,
   type Following,
 } from '../domain/exposure-follower.ts';
-import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../adapters/clients/etcd-json.ts';
 import { readSigned } from '../protocols/signed-json.ts';
 import { wordsOf } from '../domain/errors.ts';
 import { requestLeaseProof } from './lease-proof.ts';

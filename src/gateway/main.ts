@@ -2,12 +2,12 @@
 import { randomUUID, type KeyObject } from 'node:crypto';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
-import { restartIfCompiled } from '../compile-cache.ts';
+import { restartIfCompiled } from '../util/compile-cache.ts';
 import { parseListen, whyTlsIsRequired } from '../domain/settings.ts';
-import { createLogger } from '../logger.ts';
+import { createLogger } from '../util/logger.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
-import { serveMetrics } from '../serving/metrics-server.ts';
-import { TlsFiles } from '../serving/tls-files.ts';
+import { serveMetrics } from '../util/metrics-server.ts';
+import { TlsFiles } from '../util/tls-files.ts';
 import { RouteFollower } from './exposure-follower.ts';
 import { listenForHandover, prepareRetirement } from './handover.ts';
 import { findLocalCluster } from './local-cluster.ts';

@@ -1,6 +1,6 @@
 /** The gateway's Prometheus metrics. */
-import { Scrape } from '../serving/metrics-registry.ts';
-import type { TlsFiles } from '../serving/tls-files.ts';
+import { Scrape } from '../util/metrics-registry.ts';
+import type { TlsFiles } from '../util/tls-files.ts';
 import type { RouteFollower } from './exposure-follower.ts';
 import type { Proxy } from './proxy.ts';
 

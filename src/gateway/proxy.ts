@@ -18,7 +18,7 @@ import { Transform, type Duplex } from 'node:stream';
 import type { Exposure, OpenRoute as Target } from '../domain/exposure.ts';
 import { isProofFor } from '../domain/lease-proof.ts';
 import { readinessPath, type Readiness } from '../domain/readiness.ts';
-import type { TlsFiles, TlsPair } from '../serving/tls-files.ts';
+import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { foreign, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
 import { Exchanges, type Exchange } from './exchanges.ts';

@@ -5,7 +5,7 @@
 import { get } from 'node:http';
 import type { Exposure } from '../domain/exposure.ts';
 import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/readiness.ts';
-import { sharedResult } from '../serving/shared-result.ts';
+import { sharedResult } from '../util/shared-result.ts';
 
 const maxAgeMs = 1_000;
 

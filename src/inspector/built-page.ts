@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { hint } from '../domain/hint.ts';
-import { withCommandName } from '../installation.ts';
+import { withCommandName } from '../util/installation.ts';
 
 /** The launcher and `npm run demo` build the page into this folder. */
 export const pageFolder: string = resolve(import.meta.dirname, '../../node_modules/.regent-page');

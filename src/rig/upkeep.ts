@@ -1,2 +1,2 @@
 /** A running cluster of an earlier release restarts its upkeep from this path. */
-import '../local/upkeep.ts';
+import '../targets/local/upkeep.ts';

@@ -6,9 +6,9 @@ import type { Infer } from '../api/schema.ts';
 import { labUrlOfConfig } from '../daemon/lab-url.ts';
 import { RegentError, UsageError } from '../domain/errors.ts';
 import type { NamedContainer } from '../domain/find-container.ts';
-import { readCluster } from './cluster-files.ts';
+import { readCluster } from './local/access/cluster-files.ts';
 import type { Cluster } from './find-cluster.ts';
-import type * as StoredAccess from './local-cluster/stored-access.ts';
+import type * as StoredAccess from './local/access/stored-access.ts';
 
 /** A frozen daemon must not delay the fallback for long. */
 const localTimeoutMs = 3_000;
@@ -75,6 +75,6 @@ async function withFallback<T>(
     return await fromApi({ timeoutMs: localTimeoutMs });
   } catch (error) {
     if (!hasCode(error, 'REGENT_NO_DAEMON') && !hasCode(error, 'REGENT_OLDER_CONTAINERS')) throw error;
-    return fromStore(await import('./local-cluster/stored-access.ts'));
+    return fromStore(await import('./local/access/stored-access.ts'));
   }
 }

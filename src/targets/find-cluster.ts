@@ -2,13 +2,13 @@
 import { ApiClient } from '../api/client.ts';
 import { describeAddress } from '../api/transport.ts';
 import { UsageError } from '../domain/errors.ts';
-import { readCluster, socketPath } from './cluster-files.ts';
-import { selectCluster, type Options } from './cluster-selection.ts';
+import { readCluster, socketPath } from './local/access/cluster-files.ts';
+import { selectCluster, type Options } from './selection.ts';
 import { readCredentials } from './credentials-file.ts';
-import { notForDeployment } from './deployed/selection.ts';
-import type { Servers } from './deployed/servers.ts';
-import { completeStatus, upgradeRequired } from './earlier-release.ts';
-import { printable } from './output.ts';
+import { notForDeployment } from './servers/access/selection.ts';
+import type { Servers } from './servers/access/servers.ts';
+import { completeStatus, upgradeRequired } from './local/access/earlier-release.ts';
+import { printable } from '../util/output.ts';
 
 export interface Cluster {
   readonly name: string;
@@ -31,7 +31,7 @@ export async function findCluster(options: Options, { prefersSocket = false } = 
     // Report the implicit choice, because the user may have meant a local cluster.
     if (selection.ssh !== null && (options['name'] ?? options['config']) === undefined)
       process.stderr.write(printable(`regent: using the deployment on ${selection.ssh.hosts.join(', ')}\n`));
-    return (await import('./deployed/cluster.ts')).deployedCluster(selection, prefersSocket);
+    return (await import('./servers/access/cluster.ts')).deployedCluster(selection, prefersSocket);
   }
   const address =
     selection.kind === 'socket'

@@ -4,9 +4,9 @@ import { basename, dirname } from 'node:path';
 import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
 import { environmentName, isClusterName, readSettings } from '../domain/settings.ts';
-import { configPath, keyPath, socketPath } from './cluster-files.ts';
-import { isDaemonConfig, selectByHosts, selectByName, type DeployedSelection } from './deployed/selection.ts';
-import { sourcesOf } from './settings-sources.ts';
+import { configPath, keyPath, socketPath } from './local/access/cluster-files.ts';
+import { isDaemonConfig, selectByHosts, selectByName, type DeployedSelection } from './servers/access/selection.ts';
+import { sourcesOf } from '../config/sources.ts';
 
 export type Options = Readonly<Record<string, unknown>>;
 export type Environment = Readonly<Record<string, string | undefined>>;

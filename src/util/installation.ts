@@ -1,13 +1,13 @@
 /** The copy of Regent that this process runs from. */
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join, resolve } from 'node:path';
 
-export const installationRoot: string = dirname(import.meta.dirname);
+export const installationRoot: string = resolve(import.meta.dirname, '../..');
 
 export const { version } = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
 
 /** The launcher writes this marker when it copies an npm package. A checkout has none. */
-const isInstalled: boolean = existsSync(join(import.meta.dirname, '.installed'));
+const isInstalled: boolean = existsSync(join(installationRoot, 'src/.installed'));
 
 /** What the user types to run Regent. */
 export const commandName: string = isInstalled ? 'regent' : './regent';

@@ -1,5 +1,5 @@
 import { RegentError, wordsOf } from '../domain/errors.ts';
-import { withCommandName } from '../installation.ts';
+import { withCommandName } from './installation.ts';
 
 /** A command's output streams, injected so that tests can read them. The text may contain untrusted content from containers. */
 export interface Output {

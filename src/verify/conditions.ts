@@ -1,5 +1,5 @@
 /** The acceptance conditions C1–C9. Each inspects the running cluster and counts its probes. */
-import { isWithin } from '../ipv4.ts';
+import { isWithin } from '../util/ipv4.ts';
 import { RegentError, wordsOf } from '../domain/errors.ts';
 import { settledLeader } from '../domain/leadership.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';

@@ -5,8 +5,8 @@ import type { ContainerEngine, ExecResult } from '../ports/container-engine.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { EtcdRegisters } from '../ports/etcd-registers.ts';
 import type { Outside } from '../adapters/outside.ts';
-import type { BlackHole, Cut } from '../local/cut-off.ts';
-import type { PartKind, PartState } from '../local/part-states.ts';
+import type { BlackHole, Cut } from '../targets/local/cut-off.ts';
+import type { PartKind, PartState } from '../targets/local/part-states.ts';
 import { wordsOf } from '../domain/errors.ts';
 
 /** A running container, as the container engine reports it. */

@@ -9,11 +9,11 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { createMesosContainers } from '../../src/adapters/mesos-containerizer/engine.ts';
-import { agentFolders } from '../../src/local/agent-mounts.ts';
-import { hierarchies } from '../../src/local/cgroups.ts';
-import { servicesFolder } from '../../src/local/description.ts';
-import { endGreediest } from '../../src/local/keep-disk.ts';
-import { makeStorage } from '../../src/local/storage.ts';
+import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
+import { hierarchies } from '../../src/targets/local/cgroups.ts';
+import { servicesFolder } from '../../src/targets/local/description.ts';
+import { endGreediest } from '../../src/targets/local/keep-disk.ts';
+import { makeStorage } from '../../src/targets/local/storage.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedRig, clusterName, engineId, follower, inside, leader, regent, status } from './rig.ts';
 

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { openRigWorld } from '../../src/cli/rig-world.ts';
-import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/clients/etcd-json.ts';
+import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
+import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/adapters/clients/etcd-json.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { tableOf } from '../../src/local/firewall.ts';
-import { controlListeners } from '../../src/local/listeners.ts';
-import { loginFile } from '../../src/local/infra-etcd-users.ts';
-import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
-import { withLock } from '../../src/local/lock.ts';
-import { quote } from '../../src/local/services.ts';
+import { tableOf } from '../../src/targets/local/firewall.ts';
+import { controlListeners } from '../../src/targets/local/listeners.ts';
+import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
+import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
+import { withLock } from '../../src/targets/local/lock.ts';
+import { quote } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedRig, clusterName, inside, leader, status, type Ran } from './rig.ts';
 

@@ -6,10 +6,10 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
-import { socketPath } from '../../src/cli/cluster-files.ts';
-import { readStatus } from '../../src/cli/daemon-client.ts';
+import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
+import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import { readRig, type RigDescription } from '../../src/local/description.ts';
+import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
 
 const root = join(import.meta.dirname, '../..');
 const variable = 'REGENT_ATTACKED';

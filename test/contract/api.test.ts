@@ -16,7 +16,7 @@ import { ApiClient } from '../../src/api/client.ts';
 import { maxBodyBytes } from '../../src/api/route.ts';
 import { issueCredentials, openSshTunnel, revokeCredentials } from '../../src/api/routes/access.ts';
 import { readLog } from '../../src/api/routes/diagnostics.ts';
-import { tryCommand } from '../../src/local/command.ts';
+import { tryCommand } from '../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { checkedRequest, descriptionText } from '../api/conformance.ts';
 import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../api/processes.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { registerHost, type CalicoHost } from '../../src/adapters/calico/hosts.ts';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { Replay } from './calico/replay.ts';
 
 const replay = new Replay();

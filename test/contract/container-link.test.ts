@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { command } from '../../src/local/command.ts';
+import { command } from '../../src/targets/local/command.ts';
 import { skipUnless } from '../prerequisites.ts';
 
 const dataplane = join(import.meta.dirname, '../../src/embedded/calico/cni/dataplane.ts');
-const configureMesh = join(import.meta.dirname, '../../src/deploy/parts/scripts/configure-mesh.sh');
+const configureMesh = join(import.meta.dirname, '../../src/targets/servers/parts/scripts/configure-mesh.sh');
 const skip = skipUnless(process.getuid?.() === 0, 'needs root');
 
 /** Runs in namespaces of its own, with a veth pair in the place of WireGuard. Resolves to what the agent read from the container. */

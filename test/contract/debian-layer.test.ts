@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempDisposableSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { command } from '../../src/local/command.ts';
+import { command } from '../../src/targets/local/command.ts';
 import { buildDebianLayer } from '../../src/provision/image/debian-layer.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { slowTest } from '../extent.ts';

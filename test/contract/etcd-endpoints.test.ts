@@ -4,7 +4,7 @@ import { createServer, request } from 'node:http';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { connect } from '../../src/adapters/store/connection.ts';
 import { createDaemonLock } from '../../src/adapters/store/daemon-lock.ts';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until, within } from '../patience.ts';
 import { lacksEtcd, listening } from './own.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { compileEtcd, installEtcd } from '../../src/provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { slowTest } from '../extent.ts';

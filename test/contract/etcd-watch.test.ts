@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer as createHttpServer, request, type IncomingMessage } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { FakeEtcd } from './gateway/fake-etcd.ts';
 import { freePort, lacksEtcd, listening } from './own.ts';
 import { until, within } from '../patience.ts';

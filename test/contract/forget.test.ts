@@ -7,8 +7,8 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { initialRoute, opening } from '../../src/domain/exposure.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import { forgetTheDead } from '../../src/local/forget.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
+import { forgetTheDead } from '../../src/targets/local/forget.ts';
 import { stopEtcdProcess, eventually, noEtcd, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
 describe('the containers that died with the machine', { skip: noEtcd }, () => {

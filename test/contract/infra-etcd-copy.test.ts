@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import { copyInfraEtcd, mendInfraEtcd } from '../../src/local/infra-etcd-copy.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
+import { copyInfraEtcd, mendInfraEtcd } from '../../src/targets/local/infra-etcd-copy.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { stopEtcdProcess, eventually, noEtcd, programs, spawnEtcd } from './ports/real-etcd.ts';
 

@@ -8,7 +8,7 @@ import { readMesosAccess } from '../../src/adapters/mesos/access.ts';
 import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
 import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { makeMesosCredentials } from '../../src/local/mesos-credentials.ts';
+import { makeMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { freePort, start, type Program } from './own.ts';
 import { until } from '../patience.ts';
 

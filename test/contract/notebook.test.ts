@@ -11,7 +11,7 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
-import { runCell } from '../../src/acceptance/jupyter-probe.ts';
+import { runCell } from '../../src/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until } from '../patience.ts';

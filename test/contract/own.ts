@@ -8,7 +8,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until } from '../patience.ts';
 import { skipUnless } from '../prerequisites.ts';
 

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { servicesFolder } from '../../src/local/description.ts';
-import { findProgram } from '../../src/local/preconditions.ts';
-import { endAll, processesWorkingIn } from '../../src/local/processes.ts';
-import { awaitReady, logTail } from '../../src/local/service-logs.ts';
-import { addService, endServices, startService, superviseServices } from '../../src/local/services.ts';
+import { servicesFolder } from '../../src/targets/local/description.ts';
+import { findProgram } from '../../src/targets/local/preconditions.ts';
+import { endAll, processesWorkingIn } from '../../src/targets/local/processes.ts';
+import { awaitReady, logTail } from '../../src/targets/local/service-logs.ts';
+import { addService, endServices, startService, superviseServices } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 import { skipUnless } from '../prerequisites.ts';
 

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/local/command.ts';
+import { command } from '../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 
 export const suites = { 12: 'bookworm', 13: 'trixie' } as const;

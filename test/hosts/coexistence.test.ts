@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { RigDescription } from '../../src/local/description.ts';
+import type { RigDescription } from '../../src/targets/local/description.ts';
 import { until } from '../patience.ts';
 import { TestHost, type Launcher } from './test-host.ts';
 

@@ -1,7 +1,7 @@
 /** Three servers, from bare to undeployed. The tests share one site and run in order. */
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
-import { hostPaths } from '../../src/deploy/paths.ts';
+import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { checkOperatorCommands, checkWithHostDown } from './operator-checks.ts';
 import { checkSecurity } from './security-checks.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';

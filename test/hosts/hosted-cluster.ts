@@ -1,8 +1,8 @@
 /** A local cluster on a test host, as its operator and its users see it. */
 import assert from 'node:assert/strict';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import type { CommandResult } from '../../src/local/command.ts';
-import { quote } from '../../src/local/services.ts';
+import type { CommandResult } from '../../src/targets/local/command.ts';
+import { quote } from '../../src/targets/local/services.ts';
 import type { TestHost } from './test-host.ts';
 
 export interface LocalStatus extends ClusterStatus {

@@ -1,5 +1,5 @@
 /** `list-zookeeper.ts SERVER PATH`: lists a node without credentials, and prints ZooKeeper's result code. */
-import { ZooKeeperSession } from '../../src/clients/zookeeper.ts';
+import { ZooKeeperSession } from '../../src/adapters/clients/zookeeper.ts';
 import { pathRequest } from '../../src/protocols/zookeeper/wire.ts';
 
 const [server = '', path = ''] = process.argv.slice(2);

@@ -50,7 +50,7 @@ start_nspawn() {
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$parent/tasks" ] && [ -e "$parent/$file" ]; then cat "$parent/$file" >"$parent/$name/$file"; fi
     done
-    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/local/cgroups.ts).
+    # A cluster's CPU weight counts only inside the host, so the host needs the same weight (see src/targets/local/cgroups.ts).
     if [ -e "$parent/$name/cpu.shares" ]; then echo 200000 >"$parent/$name/cpu.shares"; fi
     if [ -e "$parent/$name/cpu.weight" ]; then echo 10000 >"$parent/$name/cpu.weight"; fi
     echo 0 >"$parent/$name/cgroup.procs"

@@ -4,8 +4,8 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, linkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/local/command.ts';
-import { programEnvironment } from '../../src/program-environment.ts';
+import { command } from '../../src/targets/local/command.ts';
+import { programEnvironment } from '../../src/util/program-environment.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { thisCheckout } from './test-host.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { quote } from '../../src/local/services.ts';
+import { quote } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 import { tasksOf, type HostedCluster } from './hosted-cluster.ts';
 import { thisCheckout } from './test-host.ts';

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { installationRoot } from '../../src/installation.ts';
+import { installationRoot } from '../../src/util/installation.ts';
 import { runSteps } from '../runner/schedule.ts';
 import { linuxOnly, portableFiles, unitFiles } from './selection.ts';
 

@@ -1,7 +1,7 @@
 /** The test files of `npm test`. The selection is the same on every system, so a run on Linux covers what runs elsewhere. */
 import { globSync } from 'node:fs';
 import { sep } from 'node:path';
-import { installationRoot } from '../../src/installation.ts';
+import { installationRoot } from '../../src/util/installation.ts';
 
 /** Patterns under test/unit, by the reason why only `./regent test` runs them. */
 export const linuxOnly: Readonly<Record<string, readonly string[]>> = {

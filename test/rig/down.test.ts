@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { command, tryCommand, type CommandResult } from '../../src/local/command.ts';
-import { rigPaths, servicesFolder } from '../../src/local/description.ts';
-import { leftovers } from '../../src/local/down.ts';
-import { blockReplication } from '../../src/local/replication-block.ts';
-import { quote, stopService } from '../../src/local/services.ts';
+import { command, tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
+import { rigPaths, servicesFolder } from '../../src/targets/local/description.ts';
+import { leftovers } from '../../src/targets/local/down.ts';
+import { blockReplication } from '../../src/targets/local/replication-block.ts';
+import { quote, stopService } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 
 const name = `down${process.pid.toString(36)}`;

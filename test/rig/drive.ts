@@ -6,10 +6,10 @@
  * Each phase writes a line to stderr as it begins and ends, so that a watching test or person can interrupt at any of them.
  */
 import { join } from 'node:path';
-import { downRig, leftovers } from '../../src/local/down.ts';
+import { downRig, leftovers } from '../../src/targets/local/down.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
-import type { RigSettings } from '../../src/local/settings.ts';
-import { upRig, type Phase } from '../../src/local/up.ts';
+import type { RigSettings } from '../../src/targets/local/settings.ts';
+import { upRig, type Phase } from '../../src/targets/local/up.ts';
 
 const root = join(import.meta.dirname, '../..');
 

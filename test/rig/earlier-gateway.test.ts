@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rigPaths } from '../../src/local/description.ts';
+import { rigPaths } from '../../src/targets/local/description.ts';
 import { ask, Upstream } from '../contract/gateway/rig.ts';
 import { freePort, OwnEtcd, start, type Program } from '../contract/own.ts';
 import { until, within } from '../patience.ts';

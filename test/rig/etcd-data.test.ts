@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { openRigWorld } from '../../src/cli/rig-world.ts';
-import { readStatusOf } from '../../src/cli/until-status.ts';
+import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
+import { readStatusOf } from '../../src/targets/local/access/until-status.ts';
 import { isOperational, type ContainerStatus } from '../../src/domain/status.ts';
-import { tryCommand } from '../../src/local/command.ts';
-import { readRig } from '../../src/local/description.ts';
+import { tryCommand } from '../../src/targets/local/command.ts';
+import { readRig } from '../../src/targets/local/description.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { losePower } from './losses.ts';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { setTheScene } from '../../src/acceptance/chaos/faults.ts';
-import { verifyWorld } from '../../src/acceptance/conditions.ts';
-import { runCell } from '../../src/acceptance/jupyter-probe.ts';
-import { holds, isQuicklyWhole } from '../../src/acceptance/quickly-whole.ts';
-import { inside, type SeenContainer, type World } from '../../src/acceptance/world.ts';
+import { setTheScene } from '../../src/verify/chaos/faults.ts';
+import { verifyWorld } from '../../src/verify/conditions.ts';
+import { runCell } from '../../src/verify/jupyter-probe.ts';
+import { holds, isQuicklyWhole } from '../../src/verify/quickly-whole.ts';
+import { inside, type SeenContainer, type World } from '../../src/verify/world.ts';
 import { patiently, until } from '../patience.ts';
 
 export const name = `files${process.pid.toString(36)}`;

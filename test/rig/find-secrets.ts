@@ -7,14 +7,14 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
-import { keyPath, readCluster, socketPath } from '../../src/cli/cluster-files.ts';
+import { keyPath, readCluster, socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import { inspectorUrl } from '../../src/cli/commands/inspect.ts';
-import { readStatus } from '../../src/cli/daemon-client.ts';
+import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { createEtcdJsonClient } from '../../src/clients/etcd-json.ts';
-import type { RigDescription } from '../../src/local/description.ts';
+import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
+import type { RigDescription } from '../../src/targets/local/description.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
-import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
+import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
 
 async function secretsOf(name: string, rig: RigDescription): Promise<Readonly<Record<string, string>>> {

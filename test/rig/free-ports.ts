@@ -1,4 +1,4 @@
-import { isPortFree } from '../../src/local/preconditions.ts';
+import { isPortFree } from '../../src/targets/local/preconditions.ts';
 
 /** Consecutive ports below the ephemeral range, so that no client socket takes one. */
 export async function freePorts(count: number): Promise<readonly number[]> {

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { membersOf, removeCgroups, rigCgroup } from '../../src/local/cgroups.ts';
-import { tryCommand } from '../../src/local/command.ts';
-import { readRig, rigPaths } from '../../src/local/description.ts';
-import { linksOf, namespacesOf } from '../../src/local/leftovers.ts';
-import { mesosCredentials } from '../../src/local/mesos-credentials.ts';
-import { removeFolder, unmountUnder } from '../../src/local/mounts.ts';
+import { membersOf, removeCgroups, rigCgroup } from '../../src/targets/local/cgroups.ts';
+import { tryCommand } from '../../src/targets/local/command.ts';
+import { readRig, rigPaths } from '../../src/targets/local/description.ts';
+import { linksOf, namespacesOf } from '../../src/targets/local/leftovers.ts';
+import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
+import { removeFolder, unmountUnder } from '../../src/targets/local/mounts.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { leadingMaster } from './leading-master.ts';

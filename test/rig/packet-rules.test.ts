@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
-import { packetRules } from '../../src/local/packet-rules.ts';
+import { packetRules } from '../../src/targets/local/packet-rules.ts';
 import { sh, World, type Container } from './felix/agents.ts';
 
 const port = 5_050;

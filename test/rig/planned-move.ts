@@ -1,7 +1,7 @@
 /** Saves during a planned move, on a cluster that another test file has started. */
 import assert from 'node:assert/strict';
-import { faults, setTheScene } from '../../src/acceptance/chaos/faults.ts';
-import type { World } from '../../src/acceptance/world.ts';
+import { faults, setTheScene } from '../../src/verify/chaos/faults.ts';
+import type { World } from '../../src/verify/world.ts';
 import { Deadline, until } from '../patience.ts';
 
 /**

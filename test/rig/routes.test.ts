@@ -8,15 +8,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { assign, emptyBlock, stringifyExact, type Block } from '../../src/protocols/calico/ipam.ts';
-import { rigPaths, writeRig, type RigDescription } from '../../src/local/description.ts';
+import { rigPaths, writeRig, type RigDescription } from '../../src/targets/local/description.ts';
 import { MachineError } from '../../src/domain/errors.ts';
-import { letThroughFirewall, removeNftRules, tableOf } from '../../src/local/firewall.ts';
-import { journalOf } from '../../src/local/journal.ts';
-import { withLock } from '../../src/local/lock.ts';
-import { putBack } from '../../src/local/keep-made.ts';
-import { isMountPoint } from '../../src/local/mounts.ts';
-import { makeNetwork } from '../../src/local/network.ts';
-import { linkName } from '../../src/local/settings.ts';
+import { letThroughFirewall, removeNftRules, tableOf } from '../../src/targets/local/firewall.ts';
+import { journalOf } from '../../src/targets/local/journal.ts';
+import { withLock } from '../../src/targets/local/lock.ts';
+import { putBack } from '../../src/targets/local/keep-made.ts';
+import { isMountPoint } from '../../src/targets/local/mounts.ts';
+import { makeNetwork } from '../../src/targets/local/network.ts';
+import { linkName } from '../../src/targets/local/settings.ts';
 import { isFullRun } from '../extent.ts';
 import { Deadline, until } from '../patience.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
@@ -118,7 +118,9 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     };
     await until('etcd takes the blocks', () => put(borrowed) && put(emptyBlock('10.251.64.64/26', 'agent2', 1n)), 10_000);
     children.push(
-      spawn(process.execPath, [join(import.meta.dirname, '../../src/local/upkeep.ts'), name], { stdio: ['ignore', 'pipe', 'inherit'] }),
+      spawn(process.execPath, [join(import.meta.dirname, '../../src/targets/local/upkeep.ts'), name], {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      }),
     );
     children.at(-1)?.stdout?.on('data', (chunk) =>
       told.push(

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 test('a program begins anew where its files were compiled, also where they have only changed since the last time', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-cache-'));
   const program = join(folder, 'program.ts');
-  const source = join(import.meta.dirname, '../../src/compile-cache.ts');
+  const source = join(import.meta.dirname, '../../src/util/compile-cache.ts');
   const write = (version: number): void =>
     writeFileSync(
       program,

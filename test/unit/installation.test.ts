@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { installationRoot, version, withCommandName } from '../../src/installation.ts';
+import { installationRoot, version, withCommandName } from '../../src/util/installation.ts';
 
 const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');
 const manifest = (folder: string): Record<string, object> => JSON.parse(read(`${folder}/package.json`)) as Record<string, object>;

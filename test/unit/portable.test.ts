@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { installationRoot } from '../../src/installation.ts';
+import { installationRoot } from '../../src/util/installation.ts';
 import { linuxOnly, portableFiles, unitFiles } from '../portable/selection.ts';
 
 const read = (file: string): string => readFileSync(join(installationRoot, file), 'utf8');

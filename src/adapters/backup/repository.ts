@@ -10,7 +10,7 @@ import { expiredBackups, isSameCluster, newestFirst, type Backup, type ClusterId
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { formats } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
-import { version } from '../../installation.ts';
+import { version } from '../../util/installation.ts';
 import type { RepositoryAccess } from './access.ts';
 import { damagedBackup, parseManifest, type ClusterState, type Manifest } from './manifest.ts';
 import { restic, type ResticOptions } from './restic.ts';

@@ -1,5 +1,5 @@
 /** Copies a cluster's secrets out of the infra etcd and back. */
-import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { storeFailure } from '../store/failure.ts';
 import { readKeyFile } from '../store/key-file.ts';

@@ -9,7 +9,7 @@
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { addressOf, parseBlock, release, stringifyExact, type Block } from '../../protocols/calico/ipam.ts';
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
-import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { wordsOf } from '../../domain/errors.ts';
 
 export interface CollectorOptions {

@@ -1,5 +1,5 @@
 /** Matches containers to their workload endpoints, and adds the task labels that an executor did not pass to the CNI plugin. */
-import type { EtcdJsonClient } from '../../clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 
 export interface AttachedContainer {

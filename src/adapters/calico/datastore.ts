@@ -11,7 +11,7 @@ import {
   type Resource,
   type Rule,
 } from '../../protocols/calico/resources.ts';
-import { createEtcdJsonClient, endpointsOf, type EtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, endpointsOf, type EtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { blockPrefix, groupByContainer, parsedBlock } from './collector.ts';
 import { newResource } from './new-resource.ts';
 import { storePolicy } from './policies.ts';
@@ -45,7 +45,7 @@ export interface CalicoEndpoint {
   readonly addresses: readonly string[];
 }
 
-export { accessOf, endpointsOf, type EtcdAccess, type EtcdServers } from '../../clients/etcd-json.ts';
+export { accessOf, endpointsOf, type EtcdAccess, type EtcdServers } from '../clients/etcd-json.ts';
 
 export interface CalicoDatastore {
   answers(): Promise<boolean>;

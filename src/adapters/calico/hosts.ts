@@ -1,7 +1,7 @@
 /** Calico's records of a cluster's hosts. Each host has a Node and an IP pool of its own. */
 import { isDeepStrictEqual } from 'node:util';
-import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
-import { isWithin } from '../../ipv4.ts';
+import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
+import { isWithin } from '../../util/ipv4.ts';
 import { assign, blockOf, emptyBlock, stringifyExact } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourceKey, resourcesOf, type PolicySpec, type Resource } from '../../protocols/calico/resources.ts';
 import { blockPrefix } from './collector.ts';

@@ -1,5 +1,5 @@
 /** Reads the pools and endpoints of a Calico installation that other workloads may share. */
-import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import type { EndpointOwner } from '../../domain/leaked-endpoints.ts';
 import { resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 

@@ -2,7 +2,7 @@
  * Isolates a cluster's containers with a Calico policy, outside local clusters. Notebooks run untrusted code, and Mesos and etcd may accept
  * any request that reaches them. Reports the control plane services that remain reachable.
  */
-import { createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { createEvent, eventKey, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { allowedBy, type Policies } from '../../protocols/calico/egress.ts';
 import { resourcesOf, type PolicySpec, type Resource, type Rule } from '../../protocols/calico/resources.ts';

@@ -2,7 +2,7 @@
  * Stores policies of the default tier. Calico 3.31 prefixes a policy's key with `default.`, while 3.32 uses the name as it is. Both find a
  * policy whose name includes the prefix, and `calicoctl datastore migrate-policy-names` leaves it alone.
  */
-import type { EtcdJsonClient } from '../../clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { resourceKey, type PolicySpec, type Resource } from '../../protocols/calico/resources.ts';
 import { newResource } from './new-resource.ts';
 

@@ -6,7 +6,7 @@
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { isWithin } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
-import { createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { wordsOf } from '../../domain/errors.ts';
 
 export interface RepairOptions {

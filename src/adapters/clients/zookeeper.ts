@@ -11,7 +11,7 @@ import {
   xids,
   ZooKeeperWireError,
   type SessionKey,
-} from '../protocols/zookeeper/wire.ts';
+} from '../../protocols/zookeeper/wire.ts';
 
 const reconnectDelayMs = 250;
 /** Time for the close request of an abandoned session to be sent. */

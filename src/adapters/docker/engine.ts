@@ -1,6 +1,6 @@
 /** Lists the containers of a Docker engine, and runs commands in them. */
 import type { Readable } from 'node:stream';
-import { DockerClient, type DockerRequest } from '../../clients/docker/client.ts';
+import { DockerClient, type DockerRequest } from '../clients/docker/client.ts';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import type { ContainerEngine, ExecResult, RunningContainer } from '../../ports/container-engine.ts';
 import { readFrames } from '../../protocols/docker/frames.ts';

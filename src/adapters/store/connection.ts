@@ -1,5 +1,5 @@
 /** What the parts of the cluster store share: the client, the key layout and the last known values. */
-import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { storeFailure } from './failure.ts';
 import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
 import { Mirror } from './mirror.ts';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { formats } from '../../domain/formats.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';

@@ -1,5 +1,5 @@
 /** Manages the users of an etcd and their key permissions (etcd documentation, "Role-based access control"). */
-import { createEtcdJsonClient, EtcdError, rangeOf, type EtcdServers } from '../../clients/etcd-json.ts';
+import { createEtcdJsonClient, EtcdError, rangeOf, type EtcdServers } from '../clients/etcd-json.ts';
 
 export interface EtcdUser {
   readonly name: string;

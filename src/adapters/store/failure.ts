@@ -1,5 +1,5 @@
 import { RegentError } from '../../domain/errors.ts';
-import { endpointsOf, EtcdError, type EtcdServers } from '../../clients/etcd-json.ts';
+import { endpointsOf, EtcdError, type EtcdServers } from '../clients/etcd-json.ts';
 
 /** Wraps an error of the infra etcd as `REGENT_STORE_UNREACHABLE`. A `RegentError` is returned unchanged. */
 export function storeFailure(servers: EtcdServers, error: unknown): RegentError {

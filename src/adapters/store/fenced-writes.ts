@@ -1,5 +1,5 @@
 /** Writes that succeed only while this daemon holds the lock, and the repair of keys that another client changed. */
-import type { KeyValue, Operation } from '../../clients/etcd-json.ts';
+import type { KeyValue, Operation } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';

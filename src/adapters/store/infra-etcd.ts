@@ -1,6 +1,6 @@
 import { UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import type { EtcdServers } from '../../clients/etcd-json.ts';
+import type { EtcdServers } from '../clients/etcd-json.ts';
 import { readSecretFile, readSettingFile } from '../setting-files.ts';
 
 /**

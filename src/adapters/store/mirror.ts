@@ -2,7 +2,7 @@
  * A copy of the keys that the active daemon wrote, or read when it took over. No other daemon writes them, so a missing key was deleted by
  * another client and must be restored. A lost route would restart the epochs, and a lost intent or framework id would orphan tasks.
  */
-import type { Operation } from '../../clients/etcd-json.ts';
+import type { Operation } from '../clients/etcd-json.ts';
 
 export class Mirror {
   readonly #values = new Map<string, string>();

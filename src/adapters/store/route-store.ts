@@ -1,5 +1,5 @@
 /** Jupyter's route in the infra etcd. Its epoch only grows, whatever other clients or delayed writes do to the key. */
-import type { Compare, KeyValue } from '../../clients/etcd-json.ts';
+import type { Compare, KeyValue } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { closing, isSameRoute, mayReplace, initialRoute, parseGatewayReport, type Exposure } from '../../domain/exposure.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';

@@ -1,5 +1,5 @@
 /** Watches ZooKeeper for the leading Mesos master. */
-import { ZooKeeperSession, type ResponseHandler } from '../../clients/zookeeper.ts';
+import { ZooKeeperSession, type ResponseHandler } from '../clients/zookeeper.ts';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import { masterNodes } from '../../protocols/mesos/leading-master.ts';
 import { errors, handshakeTimeoutFor, pathRequest, ZooKeeperWireError } from '../../protocols/zookeeper/wire.ts';

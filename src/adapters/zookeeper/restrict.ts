@@ -1,4 +1,4 @@
-import { ZooKeeperSession, type ZooKeeperLocation } from '../../clients/zookeeper.ts';
+import { ZooKeeperSession, type ZooKeeperLocation } from '../clients/zookeeper.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { createRequest, errors, restrictRequest } from '../../protocols/zookeeper/wire.ts';
 

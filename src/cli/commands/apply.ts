@@ -2,14 +2,14 @@ import { unsupportedByDaemon } from '../../api/errors.ts';
 import { abortRollout, applyChange } from '../../api/routes/rollout.ts';
 import { differences } from '../../domain/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { deploymentRequest, type ChangeRequest } from '../change-request.ts';
-import type { Options } from '../cluster-selection.ts';
-import { deployedRequest } from '../deployed/change-request.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import { kernelWaitOf } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
-import { describePlan, followRollout, rollOut } from '../rollout.ts';
+import { deploymentRequest, type ChangeRequest } from '../../targets/operations/change-request.ts';
+import type { Options } from '../../targets/selection.ts';
+import { deployedRequest } from '../../targets/servers/access/change-request.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
+import type { Output } from '../../util/output.ts';
+import { describePlan, followRollout, rollOut } from '../../targets/operations/rollout.ts';
 
 export async function apply(options: Options, output: Output): Promise<number> {
   const wait = kernelWaitOf(options);
@@ -31,7 +31,7 @@ export async function apply(options: Options, output: Output): Promise<number> {
 }
 
 async function requestFor(cluster: Cluster, options: Options, output: Output): Promise<ChangeRequest> {
-  if (cluster.isLocal) return (await import('../local-cluster/change-request.ts')).localRequest(cluster, options, output);
+  if (cluster.isLocal) return (await import('../../targets/local/access/change-request.ts')).localRequest(cluster, options, output);
   const { isLocal, host } = await cluster.api.status();
   if (isLocal === true)
     throw new UsageError('the images and saved settings of a local cluster are on its host', { next: 'Run apply there, with --name.' });

@@ -3,11 +3,11 @@ import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { createBackup, listBackups } from '../../api/routes/backups.ts';
 import type { Backup } from '../../domain/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { describeBackup, formatSize, formatTime } from '../backup/format.ts';
-import { configuredRepository, givenRepository } from '../backup/repository-options.ts';
-import { selectCluster } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import { Progress, table, type Output } from '../output.ts';
+import { describeBackup, formatSize, formatTime } from '../../targets/backup/format.ts';
+import { configuredRepository, givenRepository } from '../../targets/backup/repository-options.ts';
+import { selectCluster } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { Progress, table, type Output } from '../../util/output.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
 import { UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
-import { playMix } from '../../acceptance/chaos/mix.ts';
-import type { Round } from '../../acceptance/chaos/round.ts';
-import { withLock } from '../../local/lock.ts';
-import { openRigWorld } from '../rig-world.ts';
-import type { Output } from '../output.ts';
-import { generator, openRounds } from '../rounds.ts';
+import { playMix } from '../../verify/chaos/mix.ts';
+import type { Round } from '../../verify/chaos/round.ts';
+import { withLock } from '../../targets/local/lock.ts';
+import { openRigWorld } from '../../targets/local/chaos/world.ts';
+import type { Output } from '../../util/output.ts';
+import { generator, openRounds } from '../../targets/local/chaos/rounds.ts';
 
 export async function chaos(name: string, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const known = faultNames.find((each) => each === name);

@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
 import { UsageError } from '../../domain/errors.ts';
-import { readContainers } from '../cluster-access.ts';
-import type { Options } from '../cluster-selection.ts';
-import { loginTo } from '../container-login.ts';
-import { planCopy } from '../copy-plan.ts';
-import { findCluster } from '../find-cluster.ts';
-import { withLogin } from '../ssh-login.ts';
+import { readContainers } from '../../targets/cluster-access.ts';
+import type { Options } from '../../targets/selection.ts';
+import { loginTo } from '../../targets/ssh/container-login.ts';
+import { planCopy } from '../../targets/ssh/copy-plan.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { withLogin } from '../../targets/ssh/login.ts';
 
 export async function cp(args: readonly string[], options: Options): Promise<number> {
   const transfers = planCopy(args, (path) => {

@@ -1,11 +1,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
-import { controlHosts } from '../../deploy/deployment.ts';
+import { controlHosts } from '../../targets/servers/deployment.ts';
 import { UsageError, wordsOf } from '../../domain/errors.ts';
-import type { Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
-import { shellWord } from '../shell-word.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
+import { shellWord } from '../../util/shell-word.ts';
 
 export function credentials(file: string | undefined, options: Options, output: Output): Promise<number> {
   if ((file === undefined) !== (options['revokeAll'] === true))

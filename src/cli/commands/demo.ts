@@ -4,10 +4,10 @@ import { MachineError, UsageError } from '../../domain/errors.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { startInspector } from '#inspector/server.ts';
 import { builtPage } from '../../inspector/built-page.ts';
-import { commandName } from '../../installation.ts';
+import { commandName } from '../../util/installation.ts';
 import { faults } from '../../sim/faults.ts';
 import { LiveWorld } from '../demo/live-world.ts';
-import type { Output } from '../output.ts';
+import type { Output } from '../../util/output.ts';
 
 /** The faults whose buttons are visible before the user expands the list. */
 const shownFirst = ['kill-leader', 'kill-follower', 'move-leader', 'kill-jupyter', 'kill-daemon', 'lose-agent', 'kill-master'];

@@ -1,12 +1,12 @@
-import type { Plan } from '../../deploy/plan/plan.ts';
+import type { Plan } from '../../targets/servers/plan/plan.ts';
 import { UsageError } from '../../domain/errors.ts';
-import type { Options } from '../cluster-selection.ts';
+import type { Options } from '../../targets/selection.ts';
 import { confirm } from '../confirm.ts';
-import { readClusterFile } from '../deploy/cluster-file.ts';
-import { converge } from '../deploy/converge.ts';
-import { fileArgument } from '../deploy/file-argument.ts';
-import { planText, printDeployed } from '../deploy/report.ts';
-import type { Output } from '../output.ts';
+import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
+import { converge } from '../../targets/servers/workstation/converge.ts';
+import { fileArgument } from '../../targets/servers/workstation/file-argument.ts';
+import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
+import type { Output } from '../../util/output.ts';
 
 export async function deploy(args: readonly string[], options: Options, output: Output): Promise<number> {
   const file = readClusterFile(fileArgument(args, options));

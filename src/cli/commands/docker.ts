@@ -1,10 +1,10 @@
 import { MachineError } from '../../domain/errors.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { ignoredVariables } from '../../program-environment.ts';
-import { readCluster } from '../cluster-files.ts';
-import { enginePings } from '../engine-pings.ts';
+import type { RigDescription } from '../../targets/local/description.ts';
+import { ignoredVariables } from '../../util/program-environment.ts';
+import { readCluster } from '../../targets/local/access/cluster-files.ts';
+import { enginePings } from '../../targets/doctor/engine-pings.ts';
 import { hint } from '../../domain/hint.ts';
-import { runInteractively } from '../interactive.ts';
+import { runInteractively } from '../../util/interactive.ts';
 
 export async function docker(args: readonly string[], options: Readonly<Record<string, unknown>>): Promise<number> {
   return runDocker(readCluster(String(options['name'])).rig, args);

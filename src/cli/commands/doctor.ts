@@ -1,11 +1,11 @@
 import { readSetting, readSettings, settingSpecs, type SettingSource } from '../../domain/settings.ts';
-import { version } from '../../installation.ts';
-import { selectCluster } from '../cluster-selection.ts';
-import { failure, runChecks, warning, type Finding } from '../doctor/check.ts';
-import { deploymentChecks } from '../doctor/deployment.ts';
-import { examineLocalCluster } from '../doctor/local-cluster.ts';
-import { table, type Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import { version } from '../../util/installation.ts';
+import { selectCluster } from '../../targets/selection.ts';
+import { failure, runChecks, warning, type Finding } from '../../targets/doctor/check.ts';
+import { deploymentChecks } from '../../targets/external/doctor.ts';
+import { examineLocalCluster } from '../../targets/local/doctor/settings.ts';
+import { table, type Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -33,7 +33,8 @@ async function examine(options: Options, output: Output): Promise<readonly Findi
     const hasHosts = sources.some(({ values }) => values['hosts'] !== undefined);
     if (hasHosts && invalid.length > 0) return invalid;
     const selection = await Promise.try(selectCluster, options, process.env, false).catch(() => null);
-    if (selection?.kind === 'deployed') return await (await import('../deployed/doctor.ts')).examineDeployment(selection, options, output);
+    if (selection?.kind === 'deployed')
+      return await (await import('../../targets/servers/access/doctor.ts')).examineDeployment(selection, options, output);
     const isForRun = sources.some(({ values }) => ['infra-etcd', 'key-file', 'network'].some((flag) => values[flag] !== undefined));
     const findings = await (isForRun ? runChecks(deploymentChecks(settings, options)) : examineLocalCluster(settings, options, output));
     const hasRepository = findings.some(({ id }) => id === 'backup');

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
-import { isBootServiceInstalled } from '../../local/boot-service.ts';
-import { requireKnownState, rigPaths } from '../../local/description.ts';
-import { requireRoot } from '../cluster-files.ts';
+import { isBootServiceInstalled } from '../../targets/local/boot-service.ts';
+import { requireKnownState, rigPaths } from '../../targets/local/description.ts';
+import { requireRoot } from '../../targets/local/access/cluster-files.ts';
 import { confirm } from '../confirm.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import type { Output } from '../output.ts';
-import { stopCluster } from '../stop-cluster.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import type { Output } from '../../util/output.ts';
+import { stopCluster } from '../../targets/local/lifecycle/stop.ts';
 
 export async function down(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   requireRoot();

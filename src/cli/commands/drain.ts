@@ -1,11 +1,11 @@
 import { isOperational } from '../../domain/status.ts';
-import type { Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import { kernelWaitOf, untilMoved } from '../kernel-wait.ts';
-import { requireKnownAgent } from '../known-agent.ts';
-import type { Output } from '../output.ts';
-import { timeoutMsOf } from '../timeout-option.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
+import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
+import type { Output } from '../../util/output.ts';
+import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the agent is empty and the cluster is healthy. */
 export async function drain(agent: string, options: Options, output: Output): Promise<number> {

@@ -5,15 +5,15 @@ import { readPools } from '../../adapters/calico/inventory.ts';
 import { routeSigningKey } from '../../adapters/store/route-key.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
-import type { EtcdServers } from '../../clients/etcd-json.ts';
+import type { EtcdServers } from '../../adapters/clients/etcd-json.ts';
 import { MachineError, UsageError, wordsOf } from '../../domain/errors.ts';
 import { inspectorPath, parseListen, readSettings, requireSafeAddresses } from '../../domain/settings.ts';
-import { installationRoot } from '../../installation.ts';
+import { installationRoot } from '../../util/installation.ts';
 import { publicKeyText } from '../../protocols/signed-json.ts';
 import { gatewayProgram } from '../../provision/gateway.ts';
-import type { Options } from '../cluster-selection.ts';
-import type { Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import type { Options } from '../../targets/selection.ts';
+import type { Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 /** How long to wait for a daemon that starts at the same time to create the key file. */
 const keyFileTimeoutMs = 60_000;

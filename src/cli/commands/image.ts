@@ -1,14 +1,14 @@
 import { existsSync, statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
 import { nodeImage } from '../../provision/image/image.ts';
-import type { Options } from '../cluster-selection.ts';
-import type { Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import type { Output } from '../../util/output.ts';
 
 /** Prints the node image's tag and path. The launcher has already built or renewed the default image. */
 export async function image(options: Options, output: Output): Promise<number> {
   const { config } = options;
   const { tag, path, basePath } =
-    typeof config === 'string' ? await (await import('../deploy/image.ts')).buildImageFor(config) : nodeImage();
+    typeof config === 'string' ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config) : nodeImage();
   if (!existsSync(path)) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
   const made = statSync(basePath).mtime;
   output.out(output.json ? `${JSON.stringify({ tag, path, made })}\n` : `${tag}, ${describeAge(made)}\n${path}\n`);

@@ -5,10 +5,10 @@ import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
-import { readInspectorUrl } from '../cluster-access.ts';
-import { relayInspector } from '../deployed/inspector-relay.ts';
-import { findCluster, localCluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
+import { readInspectorUrl } from '../../targets/cluster-access.ts';
+import { relayInspector } from '../../targets/servers/access/inspector-relay.ts';
+import { findCluster, localCluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
 
 /** Prints the URL of a cluster's inspector. For a recording or other programs, it runs a standalone inspector until interrupted. */
 export async function inspect(file: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {

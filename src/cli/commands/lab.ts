@@ -8,7 +8,7 @@ import { play, type Scenario } from '../../labs/kernel/scenario.ts';
 import { search } from '../../labs/kernel/search.ts';
 import { protocols, type Protocol } from '../../labs/labs.ts';
 import { briefText, frameText, headText, screenText } from '../lab/render.ts';
-import type { Output } from '../output.ts';
+import type { Output } from '../../util/output.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -41,14 +41,17 @@ const flagOf = (option: string): string => `--${option.replace('compareEtcd', 'c
 
 /** Plays the scenario, then kills the leader of the running cluster for comparison. */
 async function compare({ name }: Protocol, scenario: Scenario, options: Options, output: Output): Promise<number> {
-  const { compareEtcd, comparisonText, killIn } = await import('../lab/compare-etcd.ts');
+  const { compareEtcd, comparisonText, killIn } = await import('../../targets/local/chaos/compare-etcd.ts');
   const kill = name === 'raft' ? killIn(scenario) : null;
   if (kill === null) {
     throw new UsageError(`${name} ${scenario.name} kills no leader, so there is nothing to compare`, {
       next: 'Run: ./regent lab raft --scenario election --compare-etcd',
     });
   }
-  const [{ openRigWorld }, { withLock }] = await Promise.all([import('../rig-world.ts'), import('../../local/lock.ts')]);
+  const [{ openRigWorld }, { withLock }] = await Promise.all([
+    import('../../targets/local/chaos/world.ts'),
+    import('../../targets/local/lock.ts'),
+  ]);
   const cluster = String(options['name']);
   // `chaos` takes the same lock, so that only one fault is injected at a time.
   const comparison = await withLock(`the faults of ${cluster}`, 0, async () => {

@@ -1,9 +1,9 @@
 import { readLog } from '../../api/routes/diagnostics.ts';
 import { UsageError } from '../../domain/errors.ts';
-import type { Options } from '../cluster-selection.ts';
-import { printLocalLogs } from '../local-cluster/logs.ts';
-import { findLocalNameOrCluster } from '../local-cluster/prefer-local.ts';
-import type { Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import { printLocalLogs } from '../../targets/local/access/logs.ts';
+import { findLocalNameOrCluster } from '../../targets/local/access/prefer-local.ts';
+import type { Output } from '../../util/output.ts';
 
 export async function logs(part: string | undefined, options: Options, output: Output): Promise<number> {
   const follow = options['follow'] === true;
@@ -11,7 +11,12 @@ export async function logs(part: string | undefined, options: Options, output: O
   const cluster = await findLocalNameOrCluster(options);
   if (typeof cluster === 'string') return printLocalLogs(cluster, part, { follow, lines }, output);
   if (cluster.servers !== undefined)
-    return (await import('../deployed/logs.ts')).printDeployedLogs(cluster.servers, part, { follow, lines: lines ?? 1_000 }, output);
+    return (await import('../../targets/servers/access/logs.ts')).printDeployedLogs(
+      cluster.servers,
+      part,
+      { follow, lines: lines ?? 1_000 },
+      output,
+    );
   if (part !== undefined && part !== 'daemon')
     throw new UsageError(`the API provides only the daemon's log, not that of "${part}"`, {
       next: 'Read the log of any other service on the host that runs it.',

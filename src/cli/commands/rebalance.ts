@@ -1,11 +1,11 @@
-import type { Options } from '../cluster-selection.ts';
-import { upgradeRequired } from '../earlier-release.ts';
-import { findCluster } from '../find-cluster.ts';
-import { kernelWaitOf, untilMoved } from '../kernel-wait.ts';
-import { isFirstRelease } from '../local-cluster/format.ts';
-import type { Output } from '../output.ts';
-import { spread } from '../spread.ts';
-import { timeoutMsOf } from '../timeout-option.ts';
+import type { Options } from '../../targets/selection.ts';
+import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
+import { isFirstRelease } from '../../targets/local/access/format.ts';
+import type { Output } from '../../util/output.ts';
+import { spread } from '../../targets/operations/spread.ts';
+import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when no agent with capacity has two containers fewer than another. */
 export async function rebalance(options: Options, output: Output): Promise<number> {

@@ -2,13 +2,13 @@ import { UsageError } from '../../domain/errors.ts';
 import { findContainer } from '../../domain/find-container.ts';
 import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
-import type { Options } from '../cluster-selection.ts';
-import { upgradeRequired } from '../earlier-release.ts';
-import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../etcd-operations.ts';
-import { findCluster } from '../find-cluster.ts';
-import { isFirstRelease } from '../local-cluster/format.ts';
-import type { Output } from '../output.ts';
-import { startCountdown } from '../timeout-option.ts';
+import type { Options } from '../../targets/selection.ts';
+import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
+import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../targets/operations/etcd-operations.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { isFirstRelease } from '../../targets/local/access/format.ts';
+import type { Output } from '../../util/output.ts';
+import { startCountdown } from '../../targets/operations/deadline.ts';
 
 /** Forces a new etcd cluster if the quorum is lost, then restores a snapshot if one is given. */
 export async function recover(options: Options, output: Output): Promise<number> {

@@ -2,16 +2,16 @@ import { configuredAccess } from '../../adapters/backup/access.ts';
 import { BackupRepository } from '../../adapters/backup/repository.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
-import { chooseBackup } from '../backup/choose-backup.ts';
-import { absolutePath, givenRepository } from '../backup/repository-options.ts';
-import { restoreForRun } from '../backup/restore-for-run.ts';
-import { restoreLocally } from '../backup/restore-locally.ts';
-import { readRestoreRecord } from '../backup/restore-record.ts';
-import { requireRoot } from '../cluster-files.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
+import { chooseBackup } from '../../targets/backup/choose-backup.ts';
+import { absolutePath, givenRepository } from '../../targets/backup/repository-options.ts';
+import { restoreForRun } from '../../targets/external/restore.ts';
+import { restoreLocally } from '../../targets/local/restore/restore.ts';
+import { readRestoreRecord } from '../../targets/local/restore/record.ts';
+import { requireRoot } from '../../targets/local/access/cluster-files.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { namedOutput } from '../named-output.ts';
-import type { Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import type { Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 export async function restore([wanted]: readonly string[], options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
   const { from, share, configDir, config } = options as Readonly<Record<string, string | undefined>>;
@@ -39,7 +39,7 @@ export async function restore([wanted]: readonly string[], options: Readonly<Rec
   const job = { name, access, repository, backup, manifest: await repository.readManifest(backup) };
 
   if (isForServers) {
-    await (await import('../deploy/restore.ts')).restoreToServers(config, job, options, output);
+    await (await import('../../targets/servers/workstation/restore.ts')).restoreToServers(config, job, options, output);
     return 0;
   }
   sayWhenInterrupted(output.err, 'Repeat the command to continue.');

@@ -1,6 +1,6 @@
-import type { Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
 
 export async function resume(options: Options, output: Output): Promise<number> {
   const { name, api } = await findCluster(options);

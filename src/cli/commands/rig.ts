@@ -1,12 +1,12 @@
 /** `rig up` and `rig down`: a local cluster without a daemon or the embedded Mesos, to which users attach their own Mesos. */
 import { UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { agentCommand, masterCommand, shellLine } from '../../local/mesos.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { upRig } from '../../local/up.ts';
-import { phasesOf, type Output } from '../output.ts';
-import { rigSettings } from '../rig-settings.ts';
-import { planStart, savePlan } from '../start-plan.ts';
+import { agentCommand, masterCommand, shellLine } from '../../targets/local/mesos.ts';
+import type { RigDescription } from '../../targets/local/description.ts';
+import { upRig } from '../../targets/local/up.ts';
+import { phasesOf, type Output } from '../../util/output.ts';
+import { rigSettings } from '../../targets/local/lifecycle/start-settings.ts';
+import { planStart, savePlan } from '../../targets/local/lifecycle/start-plan.ts';
 import { down } from './down.ts';
 
 export async function rigUp(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {

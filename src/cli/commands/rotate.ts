@@ -1,8 +1,8 @@
 import { rotateKeys, rotateTokens } from '../../api/routes/keys.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import type { Output } from '../output.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import type { Output } from '../../util/output.ts';
 
 /** Longer than the daemon waits for Jupyter. */
 const tokenTimeoutMs = 90_000;

@@ -1,12 +1,12 @@
 import { statSync } from 'node:fs';
-import { restartIfCompiled } from '../../compile-cache.ts';
+import { restartIfCompiled } from '../../util/compile-cache.ts';
 import type { Feature } from '../../daemon/context.ts';
-import { configPath } from '../cluster-files.ts';
-import type { Options } from '../cluster-selection.ts';
-import { isDaemonConfig } from '../deployed/selection.ts';
-import { savedSize } from '../run-features/saved-size.ts';
-import { verification } from '../run-features/verification.ts';
-import { settingsToRun, sourcesOf } from '../settings-sources.ts';
+import { configPath } from '../../targets/local/access/cluster-files.ts';
+import type { Options } from '../../targets/selection.ts';
+import { isDaemonConfig } from '../../targets/servers/access/selection.ts';
+import { savedSize } from '../../targets/local/saved-size.ts';
+import { verification } from '../../daemon/features/verification.ts';
+import { settingsToRun, sourcesOf } from '../../config/sources.ts';
 
 export async function run(options: Options): Promise<number> {
   const sources = sourcesOf(options, process.env);
@@ -20,11 +20,11 @@ export async function run(options: Options): Promise<number> {
   const isDirect = !isLocal && !isDeployed && sources.every(({ values }) => values['egress'] === undefined);
   const features: readonly Feature[] = [
     (daemon) => daemon.extendStatus(() => ({ isLocal })),
-    isDeployed ? (await import('../run-features/deployed-hosts.ts')).deployedHosts : verification,
-    egress(async (each) => (await import('../run-features/closed-networks.ts')).closedNetworks(each, isDeployed)),
+    isDeployed ? (await import('../../targets/servers/hosts-feature.ts')).deployedHosts : verification,
+    egress(async (each) => (await import('../../daemon/features/closed-networks.ts')).closedNetworks(each, isDeployed)),
     ...(isLocal ? [savedSize] : await upkeepFeatures()),
   ];
-  if (isDeployed) await (await import('../run-features/await-infra-etcd.ts')).awaitInfraEtcd(settings.infraEtcd);
+  if (isDeployed) await (await import('../../daemon/features/await-infra-etcd.ts')).awaitInfraEtcd(settings.infraEtcd);
   // The restarted process could not read a pipe again.
   if (typeof options['config'] !== 'string' || !isPipe(options['config'])) restartIfCompiled();
   // Connections to removed containers may linger, and would keep the process alive.
@@ -37,8 +37,8 @@ const isPipe = (path: string): boolean => /^\/(dev|proc)\//.test(path) || statSy
  * The features for other than local clusters. A local cluster's upkeep service does these jobs, since it can inspect its agents directly.
  */
 async function upkeepFeatures(): Promise<readonly Feature[]> {
-  const { networkPolicy } = await import('../run-features/network-policy.ts');
-  const { addressCollection } = await import('../run-features/address-collection.ts');
-  const { diskGuard } = await import('../run-features/disk-guard.ts');
+  const { networkPolicy } = await import('../../daemon/features/network-policy.ts');
+  const { addressCollection } = await import('../../daemon/features/address-collection.ts');
+  const { diskGuard } = await import('../../daemon/features/disk-guard.ts');
   return [networkPolicy, addressCollection, diskGuard];
 }

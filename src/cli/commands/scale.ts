@@ -1,13 +1,13 @@
 import { UsageError } from '../../domain/errors.ts';
 import { isSize, sizes } from '../../domain/orders.ts';
 import { isOperational } from '../../domain/status.ts';
-import { noteSize } from '../cluster-files.ts';
-import type { Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import { kernelWaitOf, untilMoved } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
-import { timeoutMsOf } from '../timeout-option.ts';
+import { noteSize } from '../../targets/local/access/cluster-files.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
+import type { Output } from '../../util/output.ts';
+import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the cluster is healthy at the new size. */
 export async function scale(containers: string, options: Options, output: Output): Promise<number> {

@@ -8,16 +8,16 @@ import {
   requireSystemd,
   uninstallBootService,
   unitName,
-} from '../../local/boot-service.ts';
-import { readFormerRig, readRig, requireKnownState, rigPaths, servicesFolder } from '../../local/description.ts';
-import { isRunning } from '../../local/services.ts';
-import { addCommandVersion, commandVersion, runningVersion } from '../../local/versions/running.ts';
-import { versions } from '../../local/versions/store.ts';
-import { requireRoot } from '../cluster-files.ts';
-import { selectCluster } from '../cluster-selection.ts';
-import { notForDeployment } from '../deployed/selection.ts';
-import { upgradeRequired } from '../earlier-release.ts';
-import type { Output } from '../output.ts';
+} from '../../targets/local/boot-service.ts';
+import { readFormerRig, readRig, requireKnownState, rigPaths, servicesFolder } from '../../targets/local/description.ts';
+import { isRunning } from '../../targets/local/services.ts';
+import { addCommandVersion, commandVersion, runningVersion } from '../../targets/local/versions/running.ts';
+import { versions } from '../../targets/local/versions/store.ts';
+import { requireRoot } from '../../targets/local/access/cluster-files.ts';
+import { selectCluster } from '../../targets/selection.ts';
+import { notForDeployment } from '../../targets/servers/access/selection.ts';
+import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
+import type { Output } from '../../util/output.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -87,7 +87,8 @@ export async function start(options: Options, output: Output): Promise<number> {
   if (readFormerRig(name) === null) throw notCreated(name);
   const isStarted = runningVersion(name) !== null && (await isRunning(servicesFolder({ runDir: rigPaths(name).run }), 'gateway'));
   try {
-    if (!isStarted) await (await import('../start-cluster.ts')).startCluster({ name }, output, { isInitSystem: isInUnit() });
+    if (!isStarted)
+      await (await import('../../targets/local/lifecycle/start.ts')).startCluster({ name }, output, { isInitSystem: isInUnit() });
   } catch (error) {
     // The daemon keeps repairing the cluster, and a failed unit would not be stopped at shutdown.
     if (!(error instanceof RegentError && error.code === 'REGENT_NOT_WHOLE')) throw error;
@@ -99,7 +100,8 @@ export async function start(options: Options, output: Output): Promise<number> {
 
 export async function stop(options: Options, output: Output): Promise<number> {
   const name = clusterName(options);
-  if (readRig(name) !== null) await (await import('../stop-cluster.ts')).stopCluster(name, { isShutdown: isInUnit() }, output);
+  if (readRig(name) !== null)
+    await (await import('../../targets/local/lifecycle/stop.ts')).stopCluster(name, { isShutdown: isInUnit() }, output);
   output.out(output.json ? `${JSON.stringify({ name, running: false })}\n` : `The cluster ${name} is stopped.\n`);
   return 0;
 }

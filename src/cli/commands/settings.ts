@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { renderCommands } from '../commands-docs.ts';
-import type { Output } from '../output.ts';
-import { docsFolder, renderSettings } from '../settings-docs.ts';
+import { renderCommands } from '../../../tools/commands-docs.ts';
+import type { Output } from '../../util/output.ts';
+import { docsFolder, renderSettings } from '../../../tools/settings-docs.ts';
 
 /** Writes the generated references in docs/. With --check, it lists the outdated ones and exits with 1 if there are any. */
 export async function settings(program: Command, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {

@@ -3,12 +3,12 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import ssh2 from 'ssh2';
 import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
-import { commandName, installationRoot } from '../../installation.ts';
-import { requestLogin } from '../cluster-access.ts';
-import { selectCluster, type Options } from '../cluster-selection.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import { keyFiles, sshConfigText } from '../ssh-config-text.ts';
-import { knownHostsOf } from '../ssh-login.ts';
+import { commandName, installationRoot } from '../../util/installation.ts';
+import { requestLogin } from '../../targets/cluster-access.ts';
+import { selectCluster, type Options } from '../../targets/selection.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { keyFiles, sshConfigText } from '../../targets/ssh/config-text.ts';
+import { knownHostsOf } from '../../targets/ssh/login.ts';
 
 export async function sshConfig(options: Options): Promise<number> {
   const cluster = await findCluster(options);

@@ -1,9 +1,9 @@
 import { UsageError } from '../../domain/errors.ts';
-import { readContainers } from '../cluster-access.ts';
-import type { Options } from '../cluster-selection.ts';
-import { loginTo } from '../container-login.ts';
-import { findCluster } from '../find-cluster.ts';
-import { logIn, relayStdio } from '../ssh-login.ts';
+import { readContainers } from '../../targets/cluster-access.ts';
+import type { Options } from '../../targets/selection.ts';
+import { loginTo } from '../../targets/ssh/container-login.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { logIn, relayStdio } from '../../targets/ssh/login.ts';
 
 export async function ssh([target = '', ...rest]: readonly string[], options: Options): Promise<number> {
   // This is far more likely a misplaced option than the name of a program.

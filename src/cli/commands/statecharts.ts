@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Output } from '../output.ts';
-import { renderStatecharts, statechartsFolder } from '../statecharts.ts';
+import type { Output } from '../../util/output.ts';
+import { renderStatecharts, statechartsFolder } from '../../../tools/statecharts.ts';
 
 /** Writes `statecharts/`. With --check, it lists the outdated files and exits with 1 if there are any. */
 export async function statecharts(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {

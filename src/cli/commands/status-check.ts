@@ -5,11 +5,11 @@ import { getReadiness } from '../../api/routes/monitoring.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readinessTimeoutMs, type Readiness } from '../../domain/readiness.ts';
 import { readSettings } from '../../domain/settings.ts';
-import { readCluster } from '../cluster-files.ts';
-import { selectCluster, type Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import { readCluster } from '../../targets/local/access/cluster-files.ts';
+import { selectCluster, type Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 const reasonsByCode: Readonly<Record<string, string>> = { REGENT_NOT_UP: 'cluster_stopped', REGENT_NO_DAEMON: 'daemon_unreachable' };
 
@@ -32,7 +32,7 @@ export async function statusCheck(options: Options, output: Output): Promise<num
 
 async function findReadiness(options: Options): Promise<Readiness> {
   const selection = selectCluster(options, process.env);
-  if (selection.kind === 'deployed') return (await import('../deployed/readiness.ts')).deployedReadiness(selection);
+  if (selection.kind === 'deployed') return (await import('../../targets/servers/access/readiness.ts')).deployedReadiness(selection);
   return askDaemon(options).catch((error: unknown) => {
     // Users can work without a daemon, and with one of an earlier release.
     const lacksDaemon = error instanceof RegentError && ['REGENT_NO_DAEMON', 'REGENT_OLDER_CONTAINERS'].includes(error.code);

@@ -2,12 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { getHosts } from '../../api/routes/hosts.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { deploymentProblems, isRedundant } from '../../domain/host-health.ts';
-import { sharedResult } from '../../serving/shared-result.ts';
-import type { StatusWithoutDaemon } from '../deployed/status.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
+import { sharedResult } from '../../util/shared-result.ts';
+import type { StatusWithoutDaemon } from '../../targets/servers/access/status.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
 import { statusText, type StatusReport } from '../status-text.ts';
-import { versionReport } from '../version-report.ts';
+import { versionReport } from '../../targets/version-report.ts';
 
 type Shown = StatusReport | StatusWithoutDaemon;
 
@@ -56,10 +56,10 @@ function readerOf(cluster: Cluster, verbose: boolean): () => Promise<Shown> {
   const { name, isLocal, api, servers } = cluster;
   const readHosts = sharedResult(() => api.call(getHosts, undefined), hostsMaxAgeMs);
   return async () => {
-    if (isLocal) return (await import('../local-cluster/host-status.ts')).localStatus(name);
+    if (isLocal) return (await import('../../targets/local/access/status.ts')).localStatus(name);
     const answer = await (servers === undefined
       ? api.status()
-      : (await import('../deployed/status.ts')).readDeployedStatus(cluster, servers, verbose));
+      : (await import('../../targets/servers/access/status.ts')).readDeployedStatus(cluster, servers, verbose));
     if ('text' in answer) return answer;
     const report = { status: answer, url: answer.url ?? 'unknown', processes: [], masters: [], zookeeper: [], imageMade: null };
     if (answer.host === undefined) return { ...report, problems: [] };

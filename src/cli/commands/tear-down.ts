@@ -2,10 +2,10 @@
 import { tearDown as tearDownRoute } from '../../api/routes/cluster.ts';
 import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
 import { isSubscribed } from '../../domain/status.ts';
-import type { Options } from '../cluster-selection.ts';
-import { saveKeys } from '../etcd-operations.ts';
-import { cannotStopDeployment, findClusterToStop } from '../local-cluster/prefer-local.ts';
-import { phasesOf, type Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import { saveKeys } from '../../targets/operations/etcd-operations.ts';
+import { cannotStopDeployment, findClusterToStop } from '../../targets/local/access/prefer-local.ts';
+import { phasesOf, type Output } from '../../util/output.ts';
 
 const stepDeadline = { timeoutMs: 180_000 };
 

@@ -1,9 +1,9 @@
-import { readJupyterUrl, readTokens } from '../cluster-access.ts';
-import type { Options } from '../cluster-selection.ts';
-import { askControlHost, statusIfActive } from '../deployed/cluster.ts';
-import { jupyterUrl } from '../deployed/jupyter-url.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
+import { readJupyterUrl, readTokens } from '../../targets/cluster-access.ts';
+import type { Options } from '../../targets/selection.ts';
+import { askControlHost, statusIfActive } from '../../targets/servers/access/cluster.ts';
+import { jupyterUrl } from '../../targets/servers/access/jupyter-url.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
 
 export async function token(options: Options, output: Output): Promise<number> {
   const cluster = await findCluster(options);

@@ -1,22 +1,22 @@
-import { parts } from '../../deploy/parts.ts';
-import { hostPaths } from '../../deploy/paths.ts';
-import type { Fleet } from '../../deploy/plan/fleet.ts';
-import { requireNone } from '../../deploy/plan/problems.ts';
-import { inParallel, type Server } from '../../deploy/server.ts';
-import { undeployFleet } from '../../deploy/undeploy.ts';
+import { parts } from '../../targets/servers/parts.ts';
+import { hostPaths } from '../../targets/servers/paths.ts';
+import type { Fleet } from '../../targets/servers/plan/fleet.ts';
+import { requireNone } from '../../targets/servers/plan/problems.ts';
+import { inParallel, type Server } from '../../targets/servers/server.ts';
+import { undeployFleet } from '../../targets/servers/undeploy.ts';
 import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
 import type { Snapshot } from '../../domain/snapshots.ts';
-import type { Options } from '../cluster-selection.ts';
+import type { Options } from '../../targets/selection.ts';
 import { confirm } from '../confirm.ts';
-import { AgentApi } from '../deploy/agent-api.ts';
-import { programArtifacts } from '../deploy/artifacts.ts';
-import { readClusterFile } from '../deploy/cluster-file.ts';
-import { withServers } from '../deploy/connect.ts';
-import { fileArgument } from '../deploy/file-argument.ts';
-import { forgetDeployment } from '../deployed/cache.ts';
-import { saveKeys } from '../etcd-operations.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import { phasesOf, type Output } from '../output.ts';
+import { AgentApi } from '../../targets/servers/workstation/agent-api.ts';
+import { programArtifacts } from '../../targets/servers/workstation/artifacts.ts';
+import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
+import { withServers } from '../../targets/servers/workstation/connect.ts';
+import { fileArgument } from '../../targets/servers/workstation/file-argument.ts';
+import { forgetDeployment } from '../../targets/servers/access/cache.ts';
+import { saveKeys } from '../../targets/operations/etcd-operations.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { phasesOf, type Output } from '../../util/output.ts';
 
 const tearDownMs = 60_000;
 

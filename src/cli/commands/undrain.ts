@@ -1,7 +1,7 @@
-import type { Options } from '../cluster-selection.ts';
-import { findCluster } from '../find-cluster.ts';
-import { requireKnownAgent } from '../known-agent.ts';
-import type { Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster } from '../../targets/find-cluster.ts';
+import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
+import type { Output } from '../../util/output.ts';
 
 export async function undrain(agent: string, options: Options, output: Output): Promise<number> {
   const cluster = await findCluster(options);

@@ -2,16 +2,16 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
-import { isFile } from '../../local/saved-settings.ts';
-import { readUpgradeRecord } from '../../local/upgrade/record.ts';
-import { launcherOf } from '../../local/versions/contents.ts';
-import { commandVersion, requireSameVersion, runningVersion } from '../../local/versions/running.ts';
-import { versions } from '../../local/versions/store.ts';
-import { labUrl } from '../addresses.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import type { Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
-import { authorityFileOf, startCluster, type StartedCluster } from '../start-cluster.ts';
+import { isFile } from '../../targets/local/saved-settings.ts';
+import { readUpgradeRecord } from '../../targets/local/upgrade/record.ts';
+import { launcherOf } from '../../targets/local/versions/contents.ts';
+import { commandVersion, requireSameVersion, runningVersion } from '../../targets/local/versions/running.ts';
+import { versions } from '../../targets/local/versions/store.ts';
+import { labUrl } from '../../targets/local/access/urls.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import type { Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
+import { authorityFileOf, startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
 import { inspectorUrl } from './inspect.ts';
 
 export async function up(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {

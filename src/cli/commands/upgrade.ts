@@ -1,15 +1,15 @@
-import { selectCluster, type Options } from '../cluster-selection.ts';
-import { sayWhenInterrupted } from '../interrupted.ts';
-import { kernelWaitOf } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
-import { fileSource } from '../settings-sources.ts';
-import { planText, type UpgradePlan } from '../upgrade/plan.ts';
+import { selectCluster, type Options } from '../../targets/selection.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
+import type { Output } from '../../util/output.ts';
+import { fileSource } from '../../config/sources.ts';
+import { planText, type UpgradePlan } from '../../targets/local/upgrade/plan.ts';
 
 export async function upgrade(options: Options, output: Output): Promise<number> {
   const { config } = options;
   const wait = kernelWaitOf(options);
   if (typeof config === 'string' && 'hosts' in fileSource(config).values) {
-    await (await import('../deploy/upgrade.ts')).upgradeServers(config, options, output);
+    await (await import('../../targets/servers/workstation/upgrade.ts')).upgradeServers(config, options, output);
     return 0;
   }
   const dryRun = options['dryRun'] === true;
@@ -24,7 +24,8 @@ export async function upgrade(options: Options, output: Output): Promise<number>
       output.out(dryRun ? 'Dry run: nothing was changed.\n' : `The cluster ${plan.name} now runs Regent ${plan.to}.\n`);
   };
   const selection = selectCluster(options, process.env);
-  if (selection.kind === 'local') await (await import('../upgrade/local.ts')).withLocalPlan(selection.name, wait, output, execute);
-  else await execute(await (await import('../upgrade/deployment.ts')).planDeployment(options, output));
+  if (selection.kind === 'local')
+    await (await import('../../targets/local/upgrade/upgrade.ts')).withLocalPlan(selection.name, wait, output, execute);
+  else await execute(await (await import('../../targets/external/upgrade.ts')).planDeployment(options, output));
   return 0;
 }

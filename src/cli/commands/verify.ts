@@ -1,7 +1,7 @@
 import { verifyCluster, type Verification } from '../../api/routes/diagnostics.ts';
-import type { Options } from '../cluster-selection.ts';
-import { findCluster, type Cluster } from '../find-cluster.ts';
-import type { Output } from '../output.ts';
+import type { Options } from '../../targets/selection.ts';
+import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import type { Output } from '../../util/output.ts';
 
 const timeoutMs = 180_000;
 
@@ -12,8 +12,9 @@ export async function verify(options: Options, output: Output): Promise<number> 
 }
 
 async function probe(cluster: Cluster): Promise<Verification> {
-  if (cluster.isLocal) return (await import('../local-cluster/verify.ts')).verifyLocal(cluster.name);
-  if (cluster.servers !== undefined) return (await import('../deployed/verify.ts')).verifyDeployed(cluster, cluster.servers, timeoutMs);
+  if (cluster.isLocal) return (await import('../../targets/local/access/verify.ts')).verifyLocal(cluster.name);
+  if (cluster.servers !== undefined)
+    return (await import('../../targets/servers/access/verify.ts')).verifyDeployed(cluster, cluster.servers, timeoutMs);
   return cluster.api.call(verifyCluster, undefined, { timeoutMs });
 }
 

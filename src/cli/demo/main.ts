@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pageFolder } from '../../inspector/built-page.ts';
-import { installationRoot } from '../../installation.ts';
+import { installationRoot } from '../../util/installation.ts';
 import { leave } from '../leave.ts';
 
 async function fail(message: string): Promise<never> {

@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { createActor, type AnyActorRef } from 'xstate';
 import { builtPage } from '../../inspector/built-page.ts';
 import type { LabFacts, Traffic } from '../../inspector/lab-facts.ts';
-import { commandName } from '../../installation.ts';
+import { commandName } from '../../util/installation.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { createFactsTeller, type FactsTeller } from '#inspector/facts-teller.ts';

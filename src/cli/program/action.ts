@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { environmentName, readSetting, settingSpecs } from '../../domain/settings.ts';
 import { namedOutput, selectedOutput } from '../named-output.ts';
-import { createOutput, describeError, errorDocument, exitStatusOf, type Output } from '../output.ts';
+import { createOutput, describeError, errorDocument, exitStatusOf, type Output } from '../../util/output.ts';
 
 type Options = Record<string, unknown>;
 

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { conditionTitles } from '../../acceptance/titles.ts';
+import { conditionTitles } from '../../verify/titles.ts';
 import { faultNames } from '../../domain/fault-names.ts';
-import type { Options } from '../cluster-selection.ts';
+import type { Options } from '../../targets/selection.ts';
 import { outputOf, type Act } from './action.ts';
 import { common, withCluster, withName } from './options.ts';
 
@@ -13,7 +13,7 @@ const conditionLines = (): string =>
 
 /** The options with the name of the local cluster that they select. */
 async function localOnly(options: Options, command: 'chaos' | 'docker'): Promise<Options> {
-  return { ...options, name: await (await import('../find-cluster.ts')).findLocalCluster(options, command) };
+  return { ...options, name: await (await import('../../targets/find-cluster.ts')).findLocalCluster(options, command) };
 }
 
 /** Docker's own `--config` names a folder, so a file there was meant for Regent. */

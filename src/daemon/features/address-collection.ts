@@ -5,7 +5,7 @@ import { isHostUp } from '../../adapters/host-probe.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { readInventory } from '../../adapters/mesos/inventory.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import type { DaemonContext, Feature } from '../../daemon/context.ts';
+import type { DaemonContext, Feature } from '../context.ts';
 import { isLeaked, isUnaccounted } from '../../domain/leaked-endpoints.ts';
 
 const intervalMs = 20_000;

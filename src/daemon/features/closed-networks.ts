@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import type { DaemonSettings } from '../../daemon/settings.ts';
+import type { DaemonSettings } from '../settings.ts';
 import { MachineError } from '../../domain/errors.ts';
 import { controlPlaneOf } from './network-policy.ts';
 
@@ -28,7 +28,7 @@ function localAddresses(): readonly string[] {
 }
 
 async function deployedNetworks(name: string): Promise<readonly string[]> {
-  const { readPlacement } = await import('../../deploy/operator/this-host.ts');
+  const { readPlacement } = await import('../../targets/servers/host-service/this-host.ts');
   const { hosts, floatingAddress, meshNetwork, pool } = readPlacement(name).deployment;
   return [meshNetwork, pool, ...hosts.map(({ address }) => address), ...(floatingAddress === null ? [] : [floatingAddress])];
 }

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { script } from '../../adapters/ssh/scripts.ts';
-import type { DaemonContext, Feature } from '../../daemon/context.ts';
+import type { DaemonContext, Feature } from '../context.ts';
 import { chooseEviction, defaultMinFreeMib, evictionEvent, type DiskUsage } from '../../domain/disk-guard.ts';
 import type { Node } from '../../ports/node-shell.ts';
 

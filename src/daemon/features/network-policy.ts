@@ -4,12 +4,12 @@ import type { AttachedContainer } from '../../adapters/calico/container-endpoint
 import { reconcileIsolation, type ControlPlane } from '../../adapters/calico/isolation.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import type { Feature } from '../../daemon/context.ts';
-import type { DaemonSettings } from '../../daemon/settings.ts';
+import type { Feature } from '../context.ts';
+import type { DaemonSettings } from '../settings.ts';
 import type { ContainerReports } from '../../domain/container-reports.ts';
 import { parseMasters } from '../../domain/masters.ts';
 import { mesosAgentPort } from '../../provision/mesos.ts';
-import { agentsOf } from '../join-mesos.ts';
+import { agentsOf } from '../../targets/local/lifecycle/join-mesos.ts';
 
 export const networkPolicy: Feature = ({ settings, actor, emit, onStop }) => {
   if (settings.networkPolicy === 'off') return;

@@ -1,5 +1,5 @@
 /** The addresses that Regent listens on. */
-import { isIpv4 } from '../../ipv4.ts';
+import { isIpv4 } from '../../util/ipv4.ts';
 
 interface ListenAddress {
   readonly address: string;

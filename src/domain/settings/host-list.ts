@@ -1,5 +1,5 @@
 /** The `hosts` setting. The canonical text of a host is `[USER@]HOST[:PORT][=ADDRESS]`. */
-import { isIpv4 } from '../../ipv4.ts';
+import { isIpv4 } from '../../util/ipv4.ts';
 import type { ValueKind } from './spec.ts';
 import { listOf } from './values.ts';
 

@@ -1,5 +1,5 @@
 /** Kinds of setting values that name hosts and addresses. */
-import { isIpv4 } from '../../ipv4.ts';
+import { isIpv4 } from '../../util/ipv4.ts';
 import { parseMasters } from '../masters.ts';
 import { parseInspect, parseListen } from './addresses.ts';
 import type { ValueKind } from './spec.ts';

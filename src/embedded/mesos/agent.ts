@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
-import { restartIfCompiled } from '../../compile-cache.ts';
+import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { parseResources } from '../../protocols/mesos/resources-text.ts';
 import { pongPath, readToAgent, registerPath, reportPath, type Registration, type Report, type ToAgent } from './agent-protocol.ts';
 import { createCni } from './agent/cni.ts';
@@ -13,7 +13,7 @@ import { readOwn } from './credentials.ts';
 import { Election } from './election.ts';
 import { readFlags } from './flags.ts';
 import { log, maxBodyBytes, sendEmpty, sendJson, sendText, serve } from './http.ts';
-import { parseZooKeeper } from '../../clients/zookeeper.ts';
+import { parseZooKeeper } from '../../adapters/clients/zookeeper.ts';
 
 restartIfCompiled();
 

@@ -2,7 +2,7 @@
 import type { Message } from '../../protocols/mesos/codec.ts';
 import { leadingNode, masterUrl } from '../../protocols/mesos/leading-master.ts';
 import { createRequest, errors, pathRequest, setDataRequest, type FrameReader } from '../../protocols/zookeeper/wire.ts';
-import { ZooKeeperSession, type ZooKeeperLocation } from '../../clients/zookeeper.ts';
+import { ZooKeeperSession, type ZooKeeperLocation } from '../../adapters/clients/zookeeper.ts';
 
 /** The node in which the leader stores state for its successor. Real masters list their replicated log's members there. */
 const stateNode = 'log_replicas';

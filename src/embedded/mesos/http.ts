@@ -1,6 +1,6 @@
 /** HTTP server helpers shared by the master and the agent. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { createLogger } from '../../logger.ts';
+import { createLogger } from '../../util/logger.ts';
 
 export const maxBodyBytes = 16 * 1024 * 1024;
 /** Time allowed for receiving a complete request. */

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
-import { restartIfCompiled } from '../../compile-cache.ts';
+import { restartIfCompiled } from '../../util/compile-cache.ts';
 import {
   pongPath,
   readPong,
@@ -25,7 +25,7 @@ import { mesosVersion } from './master/operator-view.ts';
 import { endpointOf } from './master/route.ts';
 import { answerScheduler } from './master/scheduler-api.ts';
 import { frameworks, metrics, roles, slaves, state, tasks } from './master/state-view.ts';
-import { parseZooKeeper } from '../../clients/zookeeper.ts';
+import { parseZooKeeper } from '../../adapters/clients/zookeeper.ts';
 
 restartIfCompiled();
 

@@ -2,7 +2,7 @@
  * Pure functions on Calico's IPAM blocks: allocating and releasing addresses, with values as Calico 3.31 writes them. An ordinal is an
  * address's offset in its block. Sequence numbers have 64 bits, so they are `bigint`.
  */
-import { formatAddress as toAddress, isWithin, toNumber } from '../../ipv4.ts';
+import { formatAddress as toAddress, isWithin, toNumber } from '../../util/ipv4.ts';
 
 export { isWithin, toAddress, toNumber };
 

@@ -6,7 +6,7 @@ import { createHash, sign, X509Certificate, type KeyObject } from 'node:crypto';
 import { createRequire } from 'node:module';
 import type * as Asn1 from '@peculiar/asn1-schema';
 import type * as X509 from '@peculiar/asn1-x509';
-import { isIpv4 } from '../../ipv4.ts';
+import { isIpv4 } from '../../util/ipv4.ts';
 
 export interface CertificateContent {
   /** The common name. Different CAs must not share one. */

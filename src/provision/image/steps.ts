@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { MachineError } from '../../domain/errors.ts';
-import { programEnvironment } from '../../program-environment.ts';
+import { programEnvironment } from '../../util/program-environment.ts';
 import { aptProxyVariables } from './apt-proxy.ts';
 import { imageSources } from './image.ts';
 

@@ -6,10 +6,10 @@ import { readSettingFile } from '../../adapters/setting-files.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { pathOrUrl } from '../../domain/settings/values.ts';
-import { rigPaths } from '../../local/description.ts';
-import { readSavedSettings } from '../../local/saved-settings.ts';
-import { selectCluster, type Options } from '../cluster-selection.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import { rigPaths } from '../local/description.ts';
+import { readSavedSettings } from '../local/saved-settings.ts';
+import { selectCluster, type Options } from '../selection.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 /** Also expands a leading tilde, which a shell does not do in `--option=~/path`. */
 export const absolutePath = (path: string): string => resolve(path.replace(/^~(?=\/|$)/, homedir));

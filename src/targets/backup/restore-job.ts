@@ -7,7 +7,7 @@ import type { Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
 import type { Backup } from '../../domain/backups.ts';
-import { Progress, type Output } from '../output.ts';
+import { Progress, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';
 
 export interface RestoreJob {

@@ -3,14 +3,14 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
-import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../clients/etcd-json.ts';
+import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../adapters/clients/etcd-json.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { existingParent } from '../../local/preconditions.ts';
+import { existingParent } from '../local/preconditions.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
-import { gatherSettings } from '../settings-sources.ts';
-import { error, ok, skipped, warning, type Checks, type Result } from './check.ts';
-import { addressChecks, checkKeyPair, sharedChecks } from './shared.ts';
+import { gatherSettings } from '../../config/sources.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from '../doctor/check.ts';
+import { addressChecks, checkKeyPair, sharedChecks } from '../doctor/shared.ts';
 
 export function deploymentChecks(settings: Settings, options: Readonly<Record<string, unknown>>): Checks {
   const { name, infraEtcd, keyFile, mesos, network, image, socket } = settings;

@@ -7,10 +7,10 @@ import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
-import type { Output } from '../output.ts';
-import { sourcesOf } from '../settings-sources.ts';
-import { describeBackup } from './format.ts';
-import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from './restore-job.ts';
+import type { Output } from '../../util/output.ts';
+import { sourcesOf } from '../../config/sources.ts';
+import { describeBackup } from '../backup/format.ts';
+import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from '../backup/restore-job.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,5 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
-import type { ObservedWorld } from '../../acceptance/world.ts';
+import type { ObservedWorld } from '../../verify/world.ts';
 import { readEndpoints } from '../../adapters/calico/inventory.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { frameworkTasks } from '../../adapters/mesos/operator.ts';
@@ -7,8 +7,8 @@ import type { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonSettings } from '../../daemon/settings.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
-import { shellWord } from '../shell-word.ts';
-import { controlPlaneOf } from './network-policy.ts';
+import { shellWord } from '../../util/shell-word.ts';
+import { controlPlaneOf } from '../../daemon/features/network-policy.ts';
 
 const commandTimeoutMs = 16_000;
 

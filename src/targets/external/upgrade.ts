@@ -1,14 +1,14 @@
 /** Upgrades a deployment with `run`. The operator manages its processes, so Regent can replace only the containers. */
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
-import { version } from '../../installation.ts';
-import type { Options } from '../cluster-selection.ts';
+import { version } from '../../util/installation.ts';
+import type { Options } from '../selection.ts';
 import { findCluster } from '../find-cluster.ts';
-import { kernelWaitOf } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
-import { describePlan, planRollout, rollOut } from '../rollout.ts';
-import { sourcesOf } from '../settings-sources.ts';
-import type { UpgradePlan } from './plan.ts';
+import { kernelWaitOf } from '../operations/kernel-wait.ts';
+import type { Output } from '../../util/output.ts';
+import { describePlan, planRollout, rollOut } from '../operations/rollout.ts';
+import { sourcesOf } from '../../config/sources.ts';
+import type { UpgradePlan } from '../local/upgrade/plan.ts';
 
 const imageStep = "make this version's node image available on every agent, and set it as `image` in the configuration file";
 

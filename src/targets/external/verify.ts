@@ -1,9 +1,9 @@
 /** Probes the acceptance conditions without access to the agents. */
-import { verifyWorld } from '../../acceptance/conditions.ts';
-import { staleProcessesIn } from '../../acceptance/stale-processes.ts';
-import { starvedIn } from '../../acceptance/starvation.ts';
-import { conditionTitles } from '../../acceptance/titles.ts';
-import { patient } from '../../acceptance/patience.ts';
+import { verifyWorld } from '../../verify/conditions.ts';
+import { staleProcessesIn } from '../../verify/stale-processes.ts';
+import { starvedIn } from '../../verify/starvation.ts';
+import { conditionTitles } from '../../verify/titles.ts';
+import { patient } from '../../verify/patience.ts';
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { Outside } from '../../adapters/outside.ts';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';

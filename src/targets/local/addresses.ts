@@ -1,6 +1,6 @@
 /** Chooses an IPv4 network that nothing else uses. */
-import { UsageError } from '../domain/errors.ts';
-import { formatAddress, overlaps, parseNetwork, type Network as Net } from '../ipv4.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { formatAddress, overlaps, parseNetwork, type Network as Net } from '../../util/ipv4.ts';
 
 export { formatAddress, overlaps };
 

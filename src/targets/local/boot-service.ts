@@ -1,6 +1,6 @@
 /** The systemd unit that starts a local cluster at boot and stops it at shutdown. */
 import { existsSync, rmSync } from 'node:fs';
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';
 import { replaceFile } from './files.ts';

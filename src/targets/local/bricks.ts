@@ -1,6 +1,6 @@
 /** The bricks (replicas) of the shared storage: where they are and whether they are online. */
 import { join } from 'node:path';
-import { accepts, brickProcess } from '../provision/bricks.ts';
+import { accepts, brickProcess } from '../../provision/bricks.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 

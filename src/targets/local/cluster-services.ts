@@ -1,9 +1,9 @@
 /** The gateway and the daemons of a local cluster. */
 import { join } from 'node:path';
-import { inspectorPath, parseInspect, type Settings } from '../domain/settings.ts';
-import { daemonProgram } from '../provision/daemon.ts';
-import { gatewayProgram, type Gateway } from '../provision/gateway.ts';
-import type { Runtime } from '../provision/program.ts';
+import { inspectorPath, parseInspect, type Settings } from '../../domain/settings.ts';
+import { daemonProgram } from '../../provision/daemon.ts';
+import { gatewayProgram, type Gateway } from '../../provision/gateway.ts';
+import type { Runtime } from '../../provision/program.ts';
 import { rigPaths } from './description.ts';
 import type { Service } from './services.ts';
 import { daemonNames } from './settings.ts';

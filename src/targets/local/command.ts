@@ -1,6 +1,6 @@
 import { execFile, type ExecFileOptions } from 'node:child_process';
-import { MachineError } from '../domain/errors.ts';
-import { programEnvironment } from '../program-environment.ts';
+import { MachineError } from '../../domain/errors.ts';
+import { programEnvironment } from '../../util/program-environment.ts';
 
 export interface CommandResult {
   readonly exitCode: number;

@@ -1,11 +1,11 @@
 /** The local cluster's infra etcd, Calico and Mesos. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { createCalicoDatastore, type CalicoService } from '../adapters/calico/datastore.ts';
-import { cniConfig, felixHealthPort, felixProgram, isEmbeddedCalico, type CalicoNode } from '../provision/calico.ts';
-import { infraEtcdProgram, infraPeerUrl } from '../provision/infra-etcd.ts';
-import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../provision/mesos.ts';
-import { lowMemoryFlags, regentProgram, type Program } from '../provision/program.ts';
+import { createCalicoDatastore, type CalicoService } from '../../adapters/calico/datastore.ts';
+import { cniConfig, felixHealthPort, felixProgram, isEmbeddedCalico, type CalicoNode } from '../../provision/calico.ts';
+import { infraEtcdProgram, infraPeerUrl } from '../../provision/infra-etcd.ts';
+import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../../provision/mesos.ts';
+import { lowMemoryFlags, regentProgram, type Program } from '../../provision/program.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 import { writeIfDifferent } from './files.ts';

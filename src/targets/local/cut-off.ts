@@ -1,7 +1,7 @@
 /** Injects network faults into an agent of a local cluster. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import type { RigDescription } from './description.ts';
 
 /** The packets to drop, as iptables(8) match expressions. */

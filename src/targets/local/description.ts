@@ -1,10 +1,10 @@
-/** The description of a local cluster (rig.json). Code outside `src/local` learns the cluster's layout only from it. */
+/** The description of a local cluster (rig.json). Code outside `src/targets/local` learns the cluster's layout only from it. */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { EtcdServers } from '../adapters/calico/datastore.ts';
-import { RegentError } from '../domain/errors.ts';
-import { formats, requireKnownFormat } from '../domain/formats.ts';
-import { isClusterName } from '../domain/settings.ts';
+import type { EtcdServers } from '../../adapters/calico/datastore.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { formats, requireKnownFormat } from '../../domain/formats.ts';
+import { isClusterName } from '../../domain/settings.ts';
 import { replaceFile } from './files.ts';
 
 export const stateRoot = '/var/lib/regent';

@@ -1,9 +1,9 @@
 /** The local cluster's private containerd and Docker engine, and its node image. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { createDockerEngine } from '../adapters/docker/engine.ts';
-import { wordsOf } from '../domain/errors.ts';
-import { containerdProgram, containerdSocket, dockerdCommand, dockerFiles, dockerPidFile } from '../provision/docker.ts';
+import { createDockerEngine } from '../../adapters/docker/engine.ts';
+import { wordsOf } from '../../domain/errors.ts';
+import { containerdProgram, containerdSocket, dockerdCommand, dockerFiles, dockerPidFile } from '../../provision/docker.ts';
 import { formatAddress, parseNet } from './addresses.ts';
 import { containersCgroup } from './cgroups.ts';
 import { command, tryCommand } from './command.ts';

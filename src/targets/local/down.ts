@@ -1,7 +1,7 @@
 /** Removes a fully or partly created local cluster, and reports which data is kept. */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { RegentError } from '../domain/errors.ts';
+import { RegentError } from '../../domain/errors.ts';
 import { cgroupFolders, membersOf, removeCgroups, rigCgroup } from './cgroups.ts';
 import { tryCommand } from './command.ts';
 import { readFormerRig, readRig, rigPaths, servicesFolder, type RigDescription } from './description.ts';

@@ -5,7 +5,7 @@
  * control plane's ports, are inserted at the top of the blocking chains, and journaled so that `down` removes them. If that does not help,
  * the error names the chains.
  */
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { etcdPort, isBridgeOpen } from './bridge-probe.ts';
 import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';

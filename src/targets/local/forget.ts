@@ -1,7 +1,7 @@
 /** Deletes the infra etcd's records of containers that died with the cluster. After a power loss, no Mesos agent reports them. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { forgetContainers } from '../adapters/store/forget-containers.ts';
+import { forgetContainers } from '../../adapters/store/forget-containers.ts';
 import { rigPaths, type RigDescription } from './description.ts';
 
 const markerOf = (stateDir: string): string => join(stateDir, 'all-containers-dead');

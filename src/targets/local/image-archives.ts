@@ -2,7 +2,7 @@
 import { constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { copyFile, link } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { cacheDirectory } from '../provision/image/image.ts';
+import { cacheDirectory } from '../../provision/image/image.ts';
 import { command, tryCommand } from './command.ts';
 import { rigPaths, type RigDescription } from './description.ts';
 

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { endpointsOf, accessOf, type EtcdServers } from '../adapters/calico/datastore.ts';
-import { MachineError } from '../domain/errors.ts';
+import { endpointsOf, accessOf, type EtcdServers } from '../../adapters/calico/datastore.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from './command.ts';
 
 const copyEveryMs = 60_000;

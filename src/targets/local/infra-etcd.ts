@@ -1,9 +1,9 @@
 /** The local infra etcd requires client certificates. Together with the packet rules, this keeps out the host's other accounts. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { issueCertificate, makeTlsAuthority } from '../adapters/tls/authority.ts';
-import type { EtcdAccess } from '../adapters/calico/datastore.ts';
-import { infraClientUrl, type InfraEtcd, type InfraUser } from '../provision/infra-etcd.ts';
+import { issueCertificate, makeTlsAuthority } from '../../adapters/tls/authority.ts';
+import type { EtcdAccess } from '../../adapters/calico/datastore.ts';
+import { infraClientUrl, type InfraEtcd, type InfraUser } from '../../provision/infra-etcd.ts';
 import type { RigDescription } from './description.ts';
 import { loginFile } from './infra-etcd-users.ts';
 

@@ -4,9 +4,9 @@
  */
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { createDockerEngine } from '../adapters/docker/engine.ts';
-import { chooseEviction, defaultMinFreeMib, evictionEvent } from '../domain/disk-guard.ts';
-import type { RegentEvent, ReportEvent } from '../domain/events/catalog.ts';
+import { createDockerEngine } from '../../adapters/docker/engine.ts';
+import { chooseEviction, defaultMinFreeMib, evictionEvent } from '../../domain/disk-guard.ts';
+import type { RegentEvent, ReportEvent } from '../../domain/events/catalog.ts';
 import type { RigDescription } from './description.ts';
 
 const checkIntervalMs = 5_000;

@@ -5,9 +5,9 @@
  * A check is skipped unless the cluster's lock is free, so it never races with `up` or `down`.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { ipMonitor, monitorChanges, nftMonitor } from '../change-monitor.ts';
-import { RegentError } from '../domain/errors.ts';
-import { createEvent, type RegentEvent, type ReportEvent } from '../domain/events/catalog.ts';
+import { ipMonitor, monitorChanges, nftMonitor } from '../../util/change-monitor.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { createEvent, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { makeAgentFolders, missingMounts } from './agent-mounts.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { letThroughFirewall } from './firewall.ts';

@@ -4,7 +4,7 @@
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerizerFlags, launcherWithoutSysrq } from '../provision/apache-mesos.ts';
+import { containerizerFlags, launcherWithoutSysrq } from '../../provision/apache-mesos.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { rigCgroup } from './cgroups.ts';
 import type { RigAgent, RigDescription } from './description.ts';

@@ -4,7 +4,7 @@ import { brickStates, type BrickState } from './bricks.ts';
 import { masterName } from './control-plane.ts';
 import type { RigDescription } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
-import { zooKeeperMode } from '../provision/zookeeper.ts';
+import { zooKeeperMode } from '../../provision/zookeeper.ts';
 
 export type PartKind = 'master' | 'agent' | 'zookeeper' | 'brick';
 

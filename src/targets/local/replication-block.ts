@@ -4,7 +4,7 @@
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { membersOf } from './cgroups.ts';
 import { tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';

@@ -9,8 +9,8 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { createCalicoDatastore } from '../adapters/calico/datastore.ts';
-import { ipMonitor, monitorChanges } from '../change-monitor.ts';
+import { createCalicoDatastore } from '../../adapters/calico/datastore.ts';
+import { ipMonitor, monitorChanges } from '../../util/change-monitor.ts';
 import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';
 import { linkName } from './settings.ts';

@@ -2,8 +2,8 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { RegentError } from '../domain/errors.ts';
-import { settingSpecs, type SettingSpec } from '../domain/settings.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
 import type { RigDescription, RigPaths } from './description.ts';
 
 const format = 1;

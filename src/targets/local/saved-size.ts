@@ -1,5 +1,5 @@
 import type { Feature } from '../../daemon/context.ts';
-import { noteSize } from '../cluster-files.ts';
+import { noteSize } from './access/cluster-files.ts';
 
 /** Saves a local cluster's new size for `verify` and the next `up`. A remote client that scales it cannot write those files. */
 export const savedSize: Feature = ({ settings, onEvent, log }) => {

@@ -1,7 +1,7 @@
 /** Waits for a service, and explains from the logs why it did not become ready. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { supervisorLogFolder, waitUntil } from './services.ts';
 

@@ -21,8 +21,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { MachineError } from '../domain/errors.ts';
-import type { Program } from '../provision/program.ts';
+import { MachineError } from '../../domain/errors.ts';
+import type { Program } from '../../provision/program.ts';
 import { replaceFile } from './files.ts';
 import { endAll, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
 

@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { MachineError, RegentError, UsageError } from '../domain/errors.ts';
-import { isClusterName } from '../domain/settings.ts';
-import { isEmbeddedCalico } from '../provision/calico.ts';
+import { MachineError, RegentError, UsageError } from '../../domain/errors.ts';
+import { isClusterName } from '../../domain/settings.ts';
+import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatAddress, formatNet, overlaps, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
 import { readFormerRig, readRig, rigPaths, type RigDescription } from './description.ts';
-import { accessOf } from '../adapters/calico/datastore.ts';
+import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { zooKeeperServers } from './zookeeper.ts';
 

@@ -1,11 +1,11 @@
 /** Warnings about the shared storage, for `up`, `status` and `verify`. */
 import { readFileSync } from 'node:fs';
-import { hint } from '../domain/hint.ts';
+import { hint } from '../../domain/hint.ts';
 import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import type { PartState } from './part-states.ts';
 import { servicePid } from './services.ts';
-import { mountOptions } from '../provision/storage.ts';
+import { mountOptions } from '../../provision/storage.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
 export async function storageProblems(rig: RigDescription): Promise<readonly string[]> {

@@ -1,11 +1,11 @@
 /** The share: a GlusterFS volume with a brick on each of up to three agents, mounted on every agent for its containers. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, UsageError } from '../domain/errors.ts';
-import { hint } from '../domain/hint.ts';
-import { accepts, countOnlineBricks, glusterdPort, volume } from '../provision/bricks.ts';
-import { giveShare } from '../provision/give-folder.ts';
-import { mountOptions, volumeOptions } from '../provision/storage.ts';
+import { MachineError, UsageError } from '../../domain/errors.ts';
+import { hint } from '../../domain/hint.ts';
+import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
+import { giveShare } from '../../provision/give-folder.ts';
+import { mountOptions, volumeOptions } from '../../provision/storage.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
 import { tryCommand, type CommandResult } from './command.ts';
@@ -50,7 +50,7 @@ export function addStorageServices(rig: RigDescription, services: string): void 
   }
   // A copy, because storage services outlive the version that started them.
   const supervisorScript = join(rig.runDir, 'keep-bricks.sh');
-  replaceFile(supervisorScript, readFileSync(join(import.meta.dirname, '../provision/keep-bricks.sh'), 'utf8'), 0o644);
+  replaceFile(supervisorScript, readFileSync(join(import.meta.dirname, '../../provision/keep-bricks.sh'), 'utf8'), 0o644);
   for (const agent of bricks) {
     const { glusterRun, enterGluster } = agentFolders(rig, agent);
     addService(services, rig.logDir, {

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError } from '../domain/errors.ts';
+import { MachineError } from '../../domain/errors.ts';
 import { agentFolders, makeAgentFolders } from './agent-mounts.ts';
 import { isBridgeOpen } from './bridge-probe.ts';
 import { command, tryCommand } from './command.ts';

@@ -1,7 +1,7 @@
 /** Creates or completes a local cluster: namespaces, Docker engine, infra etcd, storage, Calico and Mesos. */
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeyFile } from '../adapters/store/key-file.ts';
+import { readKeyFile } from '../../adapters/store/key-file.ts';
 import { makeAgentFolders } from './agent-mounts.ts';
 import { favour, forbidSwap, leaveSomeCpu, makeLimitableCgroup, makeServicesCgroup, membersOf, rigCgroup } from './cgroups.ts';
 import { addControlPlaneServices, awaitControlPlane, mendStore, startCalico, startControlPlane } from './control-plane.ts';

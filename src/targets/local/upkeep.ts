@@ -1,10 +1,10 @@
 /** The upkeep service, which repairs a running local cluster's host resources, routes and Calico datastore. */
-import { collectCalico } from '../adapters/calico/collector.ts';
-import { endpointUse } from '../adapters/calico/endpoint-use.ts';
-import { startCalicoRepair } from '../adapters/calico/repair.ts';
-import { createDockerEngine } from '../adapters/docker/engine.ts';
-import { type RegentEvent } from '../domain/events/catalog.ts';
-import { restartIfCompiled } from '../compile-cache.ts';
+import { collectCalico } from '../../adapters/calico/collector.ts';
+import { endpointUse } from '../../adapters/calico/endpoint-use.ts';
+import { startCalicoRepair } from '../../adapters/calico/repair.ts';
+import { createDockerEngine } from '../../adapters/docker/engine.ts';
+import { type RegentEvent } from '../../domain/events/catalog.ts';
+import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { agentLinks } from './agent-links.ts';
 import { watchPendingChange } from './apply/watch.ts';
 import { completeCalico } from './control-plane.ts';

@@ -1,8 +1,8 @@
 /** The local cluster's ZooKeeper ensemble, from Debian's packages. Multiple Mesos masters use it for leader election. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError } from '../domain/errors.ts';
-import { java, zooKeeperConfig, zooKeeperJars, zooKeeperProgram } from '../provision/zookeeper.ts';
+import { MachineError } from '../../domain/errors.ts';
+import { java, zooKeeperConfig, zooKeeperJars, zooKeeperProgram } from '../../provision/zookeeper.ts';
 import type { RigDescription } from './description.ts';
 import { writeIfDifferent } from './files.ts';
 import type { Service } from './services.ts';

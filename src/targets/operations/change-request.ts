@@ -1,9 +1,9 @@
 /** The change that an `apply` command line requests. */
-import type { Change, ChangePlan } from '../domain/changes.ts';
-import { UsageError } from '../domain/errors.ts';
-import { readSettings, settingSpecs } from '../domain/settings.ts';
-import type { Options } from './cluster-selection.ts';
-import { sourcesOf } from './settings-sources.ts';
+import type { Change, ChangePlan } from '../../domain/changes.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { readSettings, settingSpecs } from '../../domain/settings.ts';
+import type { Options } from '../selection.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 export interface ChangeRequest {
   /** The tag of an image that is not built yet may be provisional. */

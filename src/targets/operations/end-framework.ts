@@ -1,5 +1,5 @@
 /** Tears down a cluster's Mesos framework through its daemon, and reports how far that got. */
-import { isSubscribed, type ClusterStatus } from '../domain/status.ts';
+import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
 import { waitUntil } from '../local/services.ts';
 
 export interface RunningDaemon {

@@ -1,13 +1,13 @@
 /** Starts operations on the containers' etcd, and follows them by their event codes. */
-import type { ApiClient } from '../api/client.ts';
-import { unknownOutcome } from '../api/errors.ts';
-import { eventsSince } from '../domain/decisions.ts';
-import { RegentError } from '../domain/errors.ts';
-import type { EventCode } from '../domain/events/catalog.ts';
-import type { Order } from '../domain/orders.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
-import type { ClusterStatus, Decision } from '../domain/status.ts';
-import type { Countdown } from './timeout-option.ts';
+import type { ApiClient } from '../../api/client.ts';
+import { unknownOutcome } from '../../api/errors.ts';
+import { eventsSince } from '../../domain/decisions.ts';
+import { RegentError } from '../../domain/errors.ts';
+import type { EventCode } from '../../domain/events/catalog.ts';
+import type { Order } from '../../domain/orders.ts';
+import type { Snapshot } from '../../domain/snapshots.ts';
+import type { ClusterStatus, Decision } from '../../domain/status.ts';
+import type { Countdown } from './deadline.ts';
 
 const finalSnapshotDeadline = { timeoutMs: 180_000 };
 const maxSnapshots = 3;

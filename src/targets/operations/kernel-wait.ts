@@ -1,11 +1,11 @@
 /** Follows an operation that removes containers, and reports what happens to their kernels. */
-import type { ApiClient } from '../api/client.ts';
-import type { EventCode } from '../domain/events/catalog.ts';
-import { maxKernelWaitMs } from '../domain/kernels.ts';
-import type { ClusterStatus } from '../domain/status.ts';
-import type { Options } from './cluster-selection.ts';
-import type { Output } from './output.ts';
-import { countdownOf, timeoutMsOf } from './timeout-option.ts';
+import type { ApiClient } from '../../api/client.ts';
+import type { EventCode } from '../../domain/events/catalog.ts';
+import { maxKernelWaitMs } from '../../domain/kernels.ts';
+import type { ClusterStatus } from '../../domain/status.ts';
+import type { Options } from '../selection.ts';
+import type { Output } from '../../util/output.ts';
+import { countdownOf, timeoutMsOf } from './deadline.ts';
 
 /** Part of a request. Without it, the daemon's default applies. */
 export interface KernelWaitRequest {

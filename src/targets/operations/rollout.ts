@@ -1,14 +1,14 @@
 /** Starts a rollout through the API and follows it. The daemon does the work, so an interrupted command stops nothing. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ApiClient } from '../api/client.ts';
-import { hasCode } from '../api/errors.ts';
-import { applyChange } from '../api/routes/rollout.ts';
-import { differences, type Change, type ChangePlan, type RolloutStatus } from '../domain/changes.ts';
-import { RegentError } from '../domain/errors.ts';
-import { isActive } from '../domain/rollout.ts';
-import { isOperational, type ClusterStatus } from '../domain/status.ts';
+import type { ApiClient } from '../../api/client.ts';
+import { hasCode } from '../../api/errors.ts';
+import { applyChange } from '../../api/routes/rollout.ts';
+import { differences, type Change, type ChangePlan, type RolloutStatus } from '../../domain/changes.ts';
+import { RegentError } from '../../domain/errors.ts';
+import { isActive } from '../../domain/rollout.ts';
+import { isOperational, type ClusterStatus } from '../../domain/status.ts';
 import { kernelReporter, type KernelWaitRequest } from './kernel-wait.ts';
-import type { Output } from './output.ts';
+import type { Output } from '../../util/output.ts';
 
 const pollEveryMs = 250;
 /** How long the daemon may be unreachable. It covers a restart or a failover. */

@@ -1,8 +1,8 @@
 /** Calls from the workstation to a host's agent: one JSON document per line, so that no secret appears in a command line. */
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { encodeError, type ErrorBody } from '../api/errors.ts';
-import { RegentError } from '../domain/errors.ts';
+import { encodeError, type ErrorBody } from '../../api/errors.ts';
+import { RegentError } from '../../domain/errors.ts';
 import type { Agent } from './host/agent.ts';
 import type { Call } from './server.ts';
 

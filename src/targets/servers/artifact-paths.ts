@@ -1,6 +1,6 @@
 /** Names of the artifacts that either a workstation or a host may build, relative to the installation. */
 import { basename, join } from 'node:path';
-import { nodeImage } from '../provision/image/image.ts';
+import { nodeImage } from '../../provision/image/image.ts';
 import type { Deployment } from './deployment.ts';
 import type { HostPaths } from './paths.ts';
 

@@ -1,5 +1,5 @@
 /** A cluster.yaml resolved against the hosts. It is plain JSON without secrets, and every host stores a copy. */
-import { readSettings, type Settings } from '../domain/settings.ts';
+import { readSettings, type Settings } from '../../domain/settings.ts';
 
 export const controlHostCount = 3;
 

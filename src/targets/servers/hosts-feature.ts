@@ -2,14 +2,14 @@
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
-import { overMesh } from '../../deploy/operator/mesh-channel.ts';
-import { askHost } from '../../deploy/operator/protocol.ts';
-import { surveyHosts } from '../../deploy/operator/survey.ts';
-import { readPlacement } from '../../deploy/operator/this-host.ts';
+import { overMesh } from './host-service/mesh-channel.ts';
+import { askHost } from './host-service/protocol.ts';
+import { surveyHosts } from './host-service/survey.ts';
+import { readPlacement } from './host-service/this-host.ts';
 import { holdersOf, isRedundant } from '../../domain/host-health.ts';
 import { Queues } from '../../domain/queues.ts';
-import { sharedResult } from '../../serving/shared-result.ts';
-import { jupyterUrl } from '../deployed/jupyter-url.ts';
+import { sharedResult } from '../../util/shared-result.ts';
+import { jupyterUrl } from './access/jupyter-url.ts';
 
 export const deployedHosts: Feature = ({ settings: { name }, api, status, extendStatus, collectors }) => {
   const { deployment, host, paths } = readPlacement(name);

@@ -1,6 +1,6 @@
 /** Where a deployment keeps its files on a host. Every path contains the cluster's name. */
 import { join } from 'node:path';
-import type { Runtime } from '../provision/program.ts';
+import type { Runtime } from '../../provision/program.ts';
 
 export interface HostPaths {
   /** Generated configuration. `undeploy` removes it. */

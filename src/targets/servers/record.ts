@@ -1,5 +1,5 @@
 /** What every host stores about its deployment. A step is recorded before it is taken, so that any workstation can resume it. */
-import { RegentError } from '../domain/errors.ts';
+import { RegentError } from '../../domain/errors.ts';
 import type { Deployment } from './deployment.ts';
 
 export const recordFormat = 1;

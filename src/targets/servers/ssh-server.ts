@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { RegentError } from '../domain/errors.ts';
+import { RegentError } from '../../domain/errors.ts';
 import { agentClient } from './agent-protocol.ts';
 import { fromBase64, parseFacts, type Facts } from './facts.ts';
 import type { HostPaths } from './paths.ts';
@@ -108,7 +108,7 @@ export class SshServer implements Server {
     if (this.#agent === undefined) {
       const copy = join(this.#paths.install, 'versions', this.#version);
       const node = ['env', `NODE_COMPILE_CACHE=${copy}/.cache/compile`, `${copy}/node_modules/.bin/node`];
-      const session = this.#open([...node, `${copy}/src/deploy/host/main.ts`, JSON.stringify(this.#paths)]);
+      const session = this.#open([...node, `${copy}/src/targets/servers/host/main.ts`, JSON.stringify(this.#paths)]);
       const failure = exitOf(session).then(({ stderr }) => this.#lost(stderr.trim().slice(-1_500)));
       this.#agent = agentClient(this.label, session.stdout, session.stdin, failure);
     }

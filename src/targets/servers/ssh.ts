@@ -2,9 +2,9 @@
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, UsageError } from '../domain/errors.ts';
-import type { Settings } from '../domain/settings.ts';
-import { parseHostEntry } from '../domain/settings/host-list.ts';
+import { MachineError, UsageError } from '../../domain/errors.ts';
+import type { Settings } from '../../domain/settings.ts';
+import { parseHostEntry } from '../../domain/settings/host-list.ts';
 import { outcomeOf, type Outcome } from './subprocess.ts';
 
 const options = {

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { basename } from 'node:path';
-import { MachineError } from '../domain/errors.ts';
-import { programEnvironment } from '../program-environment.ts';
+import { MachineError } from '../../domain/errors.ts';
+import { programEnvironment } from '../../util/program-environment.ts';
 import type { RunOptions } from './part.ts';
 
 export interface Outcome {

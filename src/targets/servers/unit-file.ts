@@ -1,5 +1,5 @@
 /** Renders systemd unit files; see systemd.syntax(7) and systemd.service(5). */
-import type { Program } from '../provision/program.ts';
+import type { Program } from '../../provision/program.ts';
 
 /** A list repeats the directive. Values are written as they are. */
 type Section = Readonly<Record<string, string | number | readonly string[] | undefined>>;

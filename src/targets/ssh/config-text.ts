@@ -1,7 +1,7 @@
 /** The OpenSSH client configuration for a cluster. It names no address, so it stays valid when containers are replaced. */
-import { UsageError } from '../domain/errors.ts';
-import { sizes } from '../domain/orders.ts';
-import { shellWord } from './shell-word.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { sizes } from '../../domain/orders.ts';
+import { shellWord } from '../../util/shell-word.ts';
 
 export interface SshConfig {
   readonly name: string;

@@ -1,9 +1,9 @@
 /** How this machine reaches and authenticates to a container's sshd. */
-import { openSshTunnel } from '../api/routes/access.ts';
-import { findRunningContainer, type NamedContainer } from '../domain/find-container.ts';
-import { requestLogin } from './cluster-access.ts';
-import type { Cluster } from './find-cluster.ts';
-import type { Login } from './ssh-login.ts';
+import { openSshTunnel } from '../../api/routes/access.ts';
+import { findRunningContainer, type NamedContainer } from '../../domain/find-container.ts';
+import { requestLogin } from '../cluster-access.ts';
+import type { Cluster } from '../find-cluster.ts';
+import type { Login } from './login.ts';
 
 /** @throws {UsageError} if no running container has that hostname or task id */
 export function loginTo(cluster: Cluster, container: string, containers: readonly NamedContainer[], user: 'regent' | 'root'): Login {

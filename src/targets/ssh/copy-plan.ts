@@ -1,5 +1,5 @@
 /** Turns the arguments of `regent cp` into runs of scp. */
-import { UsageError } from '../domain/errors.ts';
+import { UsageError } from '../../domain/errors.ts';
 
 export interface Transfer {
   /** `null` for the leader. */

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { makeKeyPair } from '../adapters/ssh/key-ring.ts';
-import type { LoginGrant } from '../adapters/ssh/operator-login.ts';
-import { splice } from '../api/splice.ts';
-import { RegentError, wordsOf } from '../domain/errors.ts';
-import { withTerminal } from './interactive.ts';
+import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
+import type { LoginGrant } from '../../adapters/ssh/operator-login.ts';
+import { splice } from '../../api/splice.ts';
+import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { withTerminal } from '../../util/interactive.ts';
 
 const connectTimeoutMs = 5_000;
 

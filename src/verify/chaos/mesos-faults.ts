@@ -2,8 +2,8 @@
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
-import type { PartKind, PartState } from '../../local/part-states.ts';
-import { waitUntil } from '../../local/services.ts';
+import type { PartKind, PartState } from '../../targets/local/part-states.ts';
+import { waitUntil } from '../../targets/local/services.ts';
 import type { World } from '../world.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 

@@ -1,6 +1,6 @@
 /** Faults of the shared storage, for `chaos mix`. */
 import { RegentError } from '../../domain/errors.ts';
-import { maxReplica } from '../../local/bricks.ts';
+import { maxReplica } from '../../targets/local/bricks.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 
 type Processes = readonly { readonly role: string; readonly pid?: number | null }[];

@@ -3,8 +3,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
-import { rigPaths } from '../../../src/local/description.ts';
-import { nothingSaved, writeSavedSettings } from '../../../src/local/saved-settings.ts';
+import { rigPaths } from '../../../src/targets/local/description.ts';
+import { nothingSaved, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { assertRefused, regent } from '../../api/processes.ts';
 import { cluster, newFolder, emptyState } from './fixtures.ts';
 

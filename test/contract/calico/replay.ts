@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { createCalicoDatastore, type CalicoDatastore } from '../../../src/adapters/calico/datastore.ts';
 import { parseBlock, parseExact, stringifyExact, type Block } from '../../../src/protocols/calico/ipam.ts';
 import { endpointName, hostLinkName, resourceKey } from '../../../src/protocols/calico/resources.ts';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { until } from '../../patience.ts';
 import { embeddedBin, sh, World } from '../../rig/felix/agents.ts';
 import type { Facts } from './comparison.ts';

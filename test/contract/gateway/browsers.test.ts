@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { WebSocket } from 'ws';
-import { makeCertificate, type OwnCertificate } from '../../../src/cli/certificate.ts';
+import { makeCertificate, type OwnCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import { freePort, lacksEtcd, OwnEtcd, start } from '../own.ts';
 import { until, within } from '../../patience.ts';

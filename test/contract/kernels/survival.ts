@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
-import { runCell } from '../../../src/acceptance/jupyter-probe.ts';
+import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { patiently, until } from '../../patience.ts';
 import { KernelClient } from './client.ts';
 import { token, type Fleet, type Member } from './fleet.ts';

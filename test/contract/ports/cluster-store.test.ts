@@ -13,7 +13,7 @@ import { forgetContainers } from '../../../src/adapters/store/forget-containers.
 import { RegentError } from '../../../src/domain/errors.ts';
 import { closing, initialRoute, opening, type GatewayReport } from '../../../src/domain/exposure.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
-import { createEtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { Network } from '../../../src/sim/network.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { SimStore } from '../../../src/sim/store.ts';

@@ -6,7 +6,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { removeLargeFolder } from '../../../src/local/mounts.ts';
+import { removeLargeFolder } from '../../../src/targets/local/mounts.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
 import { skipUnless } from '../../prerequisites.ts';
 

@@ -8,7 +8,7 @@ import { createDaemonLock } from '../../../src/adapters/store/daemon-lock.ts';
 import { createFencedWrites } from '../../../src/adapters/store/fenced-writes.ts';
 import { createRouteStore } from '../../../src/adapters/store/route-store.ts';
 import { createTamperCheck } from '../../../src/adapters/store/tamper-check.ts';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { OwnEtcd } from '../own.ts';
 
 /** Call it in a suite. The function that it returns makes a daemon's parts, for a new cluster unless one is named. */

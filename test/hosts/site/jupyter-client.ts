@@ -8,7 +8,7 @@ import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { runCell } from '../../../src/acceptance/jupyter-probe.ts';
+import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { Deadline, within } from '../../patience.ts';
 import { closeInput, type PipedProcess } from './namespace.ts';
 

@@ -1,9 +1,9 @@
 /** Gathers every leading role on one server. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { tlsFiles } from '../../../src/deploy/parts/certificates.ts';
-import { hostPaths } from '../../../src/deploy/paths.ts';
-import { parseRecord } from '../../../src/deploy/record.ts';
+import { tlsFiles } from '../../../src/targets/servers/parts/certificates.ts';
+import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { parseRecord } from '../../../src/targets/servers/record.ts';
 import { infraClientUrl } from '../../../src/provision/infra-etcd.ts';
 import { until } from '../../patience.ts';
 import type { DeployedCluster } from './deployed-cluster.ts';

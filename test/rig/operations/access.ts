@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readCluster, socketPath } from '../../../src/cli/cluster-files.ts';
-import { startDaemons, stopDaemons } from '../../../src/cli/stop-daemons.ts';
+import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { startDaemons, stopDaemons } from '../../../src/targets/local/lifecycle/stop-daemons.ts';
 import { checkedRequest } from '../../api/conformance.ts';
 import { healthy, name, regent, tryRegent } from './cluster.ts';
 

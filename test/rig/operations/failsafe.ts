@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { infraOutage } from '../../../bench/infra-outage.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import { readCluster } from '../../../src/cli/cluster-files.ts';
+import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
 import { healthy, listen, name, regent } from './cluster.ts';
 
 export function failsafeTests(): void {

@@ -1,11 +1,11 @@
 /** Kernels in the status, and across a planned removal of their container. */
 import assert from 'node:assert/strict';
-import { runCell } from '../../../src/acceptance/jupyter-probe.ts';
+import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import { ApiClient } from '../../../src/api/client.ts';
-import { readCluster, socketPath } from '../../../src/cli/cluster-files.ts';
-import { rigPaths } from '../../../src/local/description.ts';
-import { readSavedSettings } from '../../../src/local/saved-settings.ts';
+import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { rigPaths } from '../../../src/targets/local/description.ts';
+import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
 import { healthy, listen, name, regent, tryRegent } from './cluster.ts';

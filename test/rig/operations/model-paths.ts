@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
 import { Outside } from '../../../src/adapters/outside.ts';
-import { readCluster } from '../../../src/cli/cluster-files.ts';
+import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
 import { closing, opening, type Exposure } from '../../../src/domain/exposure.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';

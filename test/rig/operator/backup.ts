@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createEtcdJsonClient } from '../../../src/clients/etcd-json.ts';
-import { command } from '../../../src/local/command.ts';
+import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
+import { command } from '../../../src/targets/local/command.ts';
 import { regent } from '../../api/processes.ts';
 import { until } from '../../patience.ts';
 import { apiListen, config, daemon, name, scratch, site, startDaemon } from './cluster.ts';

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { createEtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { assignAddress } from '../../../src/embedded/calico/cni/ipam.ts';
 import { endpointName, hostLinkName, resourceKey } from '../../../src/protocols/calico/resources.ts';
 import { site } from './cluster.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostPaths, unitName } from '../../../src/deploy/paths.ts';
-import { command } from '../../../src/local/command.ts';
+import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
+import { command } from '../../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../../src/provision/image/image.ts';
 import { operatorSoak } from '../../hosts/operator-soak.ts';
 import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';

@@ -7,7 +7,7 @@ import {
   type ChangeCall,
   type Content,
   type ReadCall,
-} from '../../../src/acceptance/chaos/file-model.ts';
+} from '../../../src/verify/chaos/file-model.ts';
 
 const call = (startMs: number, change: Change, isAcknowledged = true): ChangeCall => ({
   client: 'writer',

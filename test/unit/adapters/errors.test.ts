@@ -15,7 +15,7 @@ import { agentFlagsOf } from '../../../src/adapters/mesos-containerizer/agent.ts
 import { createMesosContainers } from '../../../src/adapters/mesos-containerizer/engine.ts';
 import { connect } from '../../../src/adapters/ssh/connection.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { describeError } from '../../../src/cli/output.ts';
+import { describeError } from '../../../src/util/output.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
 

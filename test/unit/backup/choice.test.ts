@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseBackup } from '../../../src/cli/backup/choose-backup.ts';
+import { chooseBackup } from '../../../src/targets/backup/choose-backup.ts';
 import { expiredBackups, type Backup } from '../../../src/domain/backups.ts';
 
 const backup = (id: string, day: number, cluster = 'lab', clusterId = 'one'): Backup => ({

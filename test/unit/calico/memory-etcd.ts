@@ -1,5 +1,5 @@
 /** An in-memory etcd with the operations that IPAM uses. Each request goes through `later`, so that a test can control their order. */
-import type { EtcdJsonClient, KeyValue } from '../../../src/clients/etcd-json.ts';
+import type { EtcdJsonClient, KeyValue } from '../../../src/adapters/clients/etcd-json.ts';
 
 export type Later = <T>(what: string, act: () => T) => Promise<T>;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { awaitInfraEtcd } from '../../../src/cli/run-features/await-infra-etcd.ts';
+import { awaitInfraEtcd } from '../../../src/daemon/features/await-infra-etcd.ts';
 import { until, within } from '../../patience.ts';
 
 test('a deployed daemon says once that it waits for the infra etcd, and continues when any member listens', async (t) => {

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { defaultSocketPath } from '../../../src/api/socket-path.ts';
-import { selectCluster } from '../../../src/cli/cluster-selection.ts';
+import { selectCluster } from '../../../src/targets/selection.ts';
 import { selectedOutput } from '../../../src/cli/named-output.ts';
-import { createOutput } from '../../../src/cli/output.ts';
+import { createOutput } from '../../../src/util/output.ts';
 
 const name = `select${process.pid}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-selection-'));

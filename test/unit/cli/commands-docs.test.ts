@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { renderCommands } from '../../../src/cli/commands-docs.ts';
+import { renderCommands } from '../../../tools/commands-docs.ts';
 import { makeProgram } from '../../../src/cli/main.ts';
-import { installationRoot } from '../../../src/installation.ts';
+import { installationRoot } from '../../../src/util/installation.ts';
 
 test('docs/commands.md matches the command definitions (./regent settings writes it)', () => {
   assert.equal(readFileSync(join(installationRoot, 'docs/commands.md'), 'utf8'), renderCommands(makeProgram(() => undefined)));

@@ -1,7 +1,7 @@
 /** The lab's kill beside the one in a cluster, here in memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareEtcd, comparisonText, killIn } from '../../../src/cli/lab/compare-etcd.ts';
+import { compareEtcd, comparisonText, killIn } from '../../../src/targets/local/chaos/compare-etcd.ts';
 import type { Scenario } from '../../../src/labs/kernel/scenario.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { FakeCluster } from './fake-world.ts';

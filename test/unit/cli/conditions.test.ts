@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { verifyWorld, type ConditionResult } from '../../../src/acceptance/conditions.ts';
+import { verifyWorld, type ConditionResult } from '../../../src/verify/conditions.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { FakeCluster } from './fake-world.ts';

@@ -8,10 +8,10 @@ import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Ajv } from 'ajv';
 import { parse } from 'yaml';
 import { ensureKeyFile } from '../../../src/adapters/store/key-file.ts';
-import { mergeSettings } from '../../../src/cli/merge-settings.ts';
-import { describeError } from '../../../src/cli/output.ts';
-import { docsFolder } from '../../../src/cli/settings-docs.ts';
-import { sourcesOf } from '../../../src/cli/settings-sources.ts';
+import { mergeSettings } from '../../../src/targets/local/lifecycle/merge-settings.ts';
+import { describeError } from '../../../src/util/output.ts';
+import { docsFolder } from '../../../tools/settings-docs.ts';
+import { sourcesOf } from '../../../src/config/sources.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
 import { environmentName, readSettings, settingSpecs, type Settings } from '../../../src/domain/settings.ts';
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { endFramework, type RunningDaemon } from '../../../src/cli/end-framework.ts';
+import { endFramework, type RunningDaemon } from '../../../src/targets/operations/end-framework.ts';
 import { isSubscribed } from '../../../src/domain/status.ts';
 import { statePath } from '../../../src/inspector/cluster-facts.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { withLock } from '../../../src/local/lock.ts';
+import { withLock } from '../../../src/targets/local/lock.ts';
 
 const withinMs = 200;
 /** Answers one state after the other, the last one for ever. */

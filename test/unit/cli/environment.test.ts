@@ -1,10 +1,10 @@
 /** The arguments of `cp`, the text of `ssh-config`, and the settings `base-url` and `debian-packages`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deploymentRequest } from '../../../src/cli/change-request.ts';
-import { planCopy } from '../../../src/cli/copy-plan.ts';
-import { sourcesOf } from '../../../src/cli/settings-sources.ts';
-import { sshConfigText } from '../../../src/cli/ssh-config-text.ts';
+import { deploymentRequest } from '../../../src/targets/operations/change-request.ts';
+import { planCopy } from '../../../src/targets/ssh/copy-plan.ts';
+import { sourcesOf } from '../../../src/config/sources.ts';
+import { sshConfigText } from '../../../src/targets/ssh/config-text.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
 import { readSettings, type Settings } from '../../../src/domain/settings.ts';
 import { nodeImage, packagesOf } from '../../../src/provision/image/image.ts';

@@ -1,7 +1,7 @@
 /** What a person reads where something fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeError } from '../../../src/cli/output.ts';
+import { describeError } from '../../../src/util/output.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 
 test('an error of ours is a sentence, its cause, and what to do next', () => {

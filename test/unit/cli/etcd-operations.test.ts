@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ApiClient } from '../../../src/api/client.ts';
-import { completeStatus } from '../../../src/cli/earlier-release.ts';
-import { restoreSnapshot } from '../../../src/cli/etcd-operations.ts';
+import { completeStatus } from '../../../src/targets/local/access/earlier-release.ts';
+import { restoreSnapshot } from '../../../src/targets/operations/etcd-operations.ts';
 
 const restored = { code: 'snapshot.restored', fields: { file: 'a.db' }, sentence: 'any wording' };
 const failed = { code: 'snapshot.restore_failed', fields: { file: 'a.db' }, sentence: 'the share is full' };

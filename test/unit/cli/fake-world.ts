@@ -5,9 +5,9 @@ import type { MemberStatus } from '../../../src/domain/leadership.ts';
 import type { Decision } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import type { BlackHole, Cut } from '../../../src/local/cut-off.ts';
-import type { SeenEndpoint, SeenListener, World } from '../../../src/acceptance/world.ts';
-import type { PartKind, PartState } from '../../../src/local/part-states.ts';
+import type { BlackHole, Cut } from '../../../src/targets/local/cut-off.ts';
+import type { SeenEndpoint, SeenListener, World } from '../../../src/verify/world.ts';
+import type { PartKind, PartState } from '../../../src/targets/local/part-states.ts';
 
 export interface FakeContainer {
   readonly id: string;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { takeFinalSnapshot } from '../../../src/cli/final-snapshot/final-snapshot.ts';
-import type { Members } from '../../../src/cli/final-snapshot/members.ts';
+import { takeFinalSnapshot } from '../../../src/targets/local/final-snapshot/final-snapshot.ts';
+import type { Members } from '../../../src/targets/local/final-snapshot/members.ts';
 import type { MemberProgress, Survey } from '../../../src/domain/snapshot-source.ts';
 
 const member = (id: string, revision: bigint, term = 2n): MemberProgress => ({ id, revision, term, isLeader: false });

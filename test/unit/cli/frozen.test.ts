@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-const frozen = join(import.meta.dirname, '../../../src/cli/frozen.ts');
+const frozen = join(import.meta.dirname, '../../../src/targets/local/chaos/frozen.ts');
 /** proc(5): `T` for a process that is stopped. */
 const isStopped = (pid: number): boolean => /\) T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeProgram } from '../../../src/cli/main.ts';
 import { namedOutput } from '../../../src/cli/named-output.ts';
-import { createOutput } from '../../../src/cli/output.ts';
+import { createOutput } from '../../../src/util/output.ts';
 import { hint, nameHints, nameHintsInJson } from '../../../src/domain/hint.ts';
 
 const root = join(import.meta.dirname, '../../..');

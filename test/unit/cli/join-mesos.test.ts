@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { containerizerOf, doubtAbout, findMaster } from '../../../src/cli/join-mesos.ts';
+import { containerizerOf, doubtAbout, findMaster } from '../../../src/targets/local/lifecycle/join-mesos.ts';
 import { up } from '../../../src/cli/commands/up.ts';
 import { refuseLoopback } from '../../../src/cli/commands/rig.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
-import type { RigAgent } from '../../../src/local/description.ts';
+import type { RigAgent } from '../../../src/targets/local/description.ts';
 
 const agent = (k: number): RigAgent => ({
   name: `agent${k}`,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kernelWaitOf, untilMoved } from '../../../src/cli/kernel-wait.ts';
-import type { Output } from '../../../src/cli/output.ts';
+import { kernelWaitOf, untilMoved } from '../../../src/targets/operations/kernel-wait.ts';
+import type { Output } from '../../../src/util/output.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import { maxKernelWaitMs } from '../../../src/domain/kernels.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';

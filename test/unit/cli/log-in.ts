@@ -1,5 +1,5 @@
 /** A program for the test beside: logs in with the `ssh` that is first in the PATH. */
-import { logIn } from '../../../src/cli/ssh-login.ts';
+import { logIn } from '../../../src/targets/ssh/login.ts';
 
 const grant = { hostCas: ['ssh-ed25519 AAAA host-ca'], certificate: 'a certificate' };
 process.exitCode = await logIn({ user: 'regent', address: '10.1.2.3', command: ['true'], authorize: () => Promise.resolve(grant) });

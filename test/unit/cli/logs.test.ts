@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { logFiles } from '../../../src/cli/local-cluster/logs.ts';
+import { logFiles } from '../../../src/targets/local/access/logs.ts';
 
 test("a part's log begins with the files that svlogd has rotated, oldest first, and ends with the current one", () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-logs-'));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { rigPaths } from '../../../src/local/description.ts';
+import { rigPaths } from '../../../src/targets/local/description.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 

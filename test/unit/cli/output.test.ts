@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createOutput, Progress } from '../../../src/cli/output.ts';
+import { createOutput, Progress } from '../../../src/util/output.ts';
 
 function written(options: { json?: boolean; redraw?: boolean } = {}) {
   const texts = { out: '', err: '' };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { patient } from '../../../src/acceptance/patience.ts';
-import type { World } from '../../../src/acceptance/world.ts';
+import { patient } from '../../../src/verify/patience.ts';
+import type { World } from '../../../src/verify/world.ts';
 import { FakeCluster } from './fake-world.ts';
 
 /** A world whose etcd does not answer the first questions of each kind. */

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Ajv } from 'ajv';
 import { parse } from 'yaml';
-import { docsFolder, renderSettings } from '../../../src/cli/settings-docs.ts';
-import { gatherSettings } from '../../../src/cli/settings-sources.ts';
+import { docsFolder, renderSettings } from '../../../tools/settings-docs.ts';
+import { gatherSettings } from '../../../src/config/sources.ts';
 import { readSettings, settingSpecs, type SettingSpec } from '../../../src/domain/settings.ts';
 
 const file = (name: string): string => readFileSync(join(docsFolder, name), 'utf8');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { starvedIn } from '../../../src/acceptance/starvation.ts';
+import { starvedIn } from '../../../src/verify/starvation.ts';
 import { limits } from '../../../src/machines/limits.ts';
 import { FakeCluster } from './fake-world.ts';
 

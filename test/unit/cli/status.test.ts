@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/cli/local-cluster/host-status.ts';
+import { problemsOf } from '../../../src/targets/local/access/status.ts';
 import { statusText, type StatusReport } from '../../../src/cli/status-text.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
 

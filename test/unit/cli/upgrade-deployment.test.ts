@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
-import { createOutput } from '../../../src/cli/output.ts';
-import { planDeployment } from '../../../src/cli/upgrade/deployment.ts';
-import { version } from '../../../src/installation.ts';
+import { createOutput } from '../../../src/util/output.ts';
+import { planDeployment } from '../../../src/targets/external/upgrade.ts';
+import { version } from '../../../src/util/installation.ts';
 
 async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string, isLocal = false) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-upgrade-'));

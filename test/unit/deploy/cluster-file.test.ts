@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { readClusterFile, requireDeployable, type ClusterFile } from '../../../src/cli/deploy/cluster-file.ts';
-import { resolveTarget } from '../../../src/cli/deploy/target.ts';
+import { readClusterFile, requireDeployable, type ClusterFile } from '../../../src/targets/servers/workstation/cluster-file.ts';
+import { resolveTarget } from '../../../src/targets/servers/workstation/target.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-cluster-file-'));
 after(() => rmSync(folder, { recursive: true }));

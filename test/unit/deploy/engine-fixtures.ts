@@ -1,4 +1,4 @@
-import type { Deployment, Host } from '../../../src/deploy/deployment.ts';
+import type { Deployment, Host } from '../../../src/targets/servers/deployment.ts';
 
 /** @param network the first three octets of the mesh */
 export const hostOf = (index: number, seat: number | null = index, network = '10.230.0'): Host => ({

@@ -3,17 +3,17 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Deployment } from '../../../src/deploy/deployment.ts';
-import type { PartContext } from '../../../src/deploy/part.ts';
-import { calico } from '../../../src/deploy/parts/calico.ts';
-import { docker } from '../../../src/deploy/parts/docker.ts';
-import { engineCheck } from '../../../src/deploy/parts/engine-check.ts';
-import { engineSettings } from '../../../src/deploy/parts/engines/daemon-settings.ts';
-import { checkEnginePackage, findProgram } from '../../../src/deploy/parts/engines/programs.ts';
-import { mesosAgent } from '../../../src/deploy/parts/mesos-agent.ts';
-import { mesosMaster } from '../../../src/deploy/parts/mesos-master.ts';
-import { zookeeper } from '../../../src/deploy/parts/zookeeper.ts';
-import { hostPaths } from '../../../src/deploy/paths.ts';
+import type { Deployment } from '../../../src/targets/servers/deployment.ts';
+import type { PartContext } from '../../../src/targets/servers/part.ts';
+import { calico } from '../../../src/targets/servers/parts/calico.ts';
+import { docker } from '../../../src/targets/servers/parts/docker.ts';
+import { engineCheck } from '../../../src/targets/servers/parts/engine-check.ts';
+import { engineSettings } from '../../../src/targets/servers/parts/engines/daemon-settings.ts';
+import { checkEnginePackage, findProgram } from '../../../src/targets/servers/parts/engines/programs.ts';
+import { mesosAgent } from '../../../src/targets/servers/parts/mesos-agent.ts';
+import { mesosMaster } from '../../../src/targets/servers/parts/mesos-master.ts';
+import { zookeeper } from '../../../src/targets/servers/parts/zookeeper.ts';
+import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { TaskStore } from '../../../src/embedded/mesos/agent/task-store.ts';
 import { deploymentOf, hostOf } from './engine-fixtures.ts';
 

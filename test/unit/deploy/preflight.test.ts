@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { describeError } from '../../../src/cli/output.ts';
-import { parseFacts, type Facts } from '../../../src/deploy/facts.ts';
+import { describeError } from '../../../src/util/output.ts';
+import { parseFacts, type Facts } from '../../../src/targets/servers/facts.ts';
 import { deployedSite, SimulatedSite, type DeployOptions } from './simulated-site.ts';
 
 async function refusal(site: SimulatedSite, options?: DeployOptions): Promise<string> {

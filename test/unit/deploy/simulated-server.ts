@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import type { Secrets } from '../../../src/deploy/deployment.ts';
-import type { Facts } from '../../../src/deploy/facts.ts';
-import { Agent } from '../../../src/deploy/host/agent.ts';
-import type { Part } from '../../../src/deploy/part.ts';
-import { hostPaths, type HostPaths } from '../../../src/deploy/paths.ts';
-import { parseRecord } from '../../../src/deploy/record.ts';
-import type { Archive, Server } from '../../../src/deploy/server.ts';
+import type { Secrets } from '../../../src/targets/servers/deployment.ts';
+import type { Facts } from '../../../src/targets/servers/facts.ts';
+import { Agent } from '../../../src/targets/servers/host/agent.ts';
+import type { Part } from '../../../src/targets/servers/part.ts';
+import { hostPaths, type HostPaths } from '../../../src/targets/servers/paths.ts';
+import { parseRecord } from '../../../src/targets/servers/record.ts';
+import type { Archive, Server } from '../../../src/targets/servers/server.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
 
 interface World {

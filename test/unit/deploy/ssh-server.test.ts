@@ -6,11 +6,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { imageArtifact } from '../../../src/cli/deploy/artifacts.ts';
-import { hostPaths } from '../../../src/deploy/paths.ts';
-import { SshServer } from '../../../src/deploy/ssh-server.ts';
-import { SshHost } from '../../../src/deploy/ssh.ts';
-import { transfer } from '../../../src/deploy/steps/supply.ts';
+import { imageArtifact } from '../../../src/targets/servers/workstation/artifacts.ts';
+import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { SshServer } from '../../../src/targets/servers/ssh-server.ts';
+import { SshHost } from '../../../src/targets/servers/ssh.ts';
+import { transfer } from '../../../src/targets/servers/steps/supply.ts';
 
 // An upload syncs the whole file system.
 const root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'regent-server-'));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isIpv4, isWithin, parseNetwork } from '../../../src/ipv4.ts';
+import { isIpv4, isWithin, parseNetwork } from '../../../src/util/ipv4.ts';
 
 test('octal, hexadecimal, short and IPv6 forms are not IPv4 addresses', () => {
   for (const text of ['010.0.0.1', '0x0a.0.0.1', '10.1', '167772161', '10.0.0.256', '10.0.0.1.', ' 10.0.0.1', '::ffff:10.0.0.1', ''])

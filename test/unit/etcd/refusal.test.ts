@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { createEtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 
 describe('an etcd that refuses', () => {
   let etcd: Server;

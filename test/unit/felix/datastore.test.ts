@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { followDatastore } from '../../../src/embedded/calico/felix/datastore.ts';
-import type { EtcdJsonClient, WatchEvent } from '../../../src/clients/etcd-json.ts';
+import type { EtcdJsonClient, WatchEvent } from '../../../src/adapters/clients/etcd-json.ts';
 
 const policies = '/calico/resources/v3/projectcalico.org/globalnetworkpolicies/';
 

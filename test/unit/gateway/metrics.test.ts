@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
 import { gatewayMetrics } from '../../../src/gateway/metrics.ts';
 import type { Proxy } from '../../../src/gateway/proxy.ts';
-import type { TlsFiles } from '../../../src/serving/tls-files.ts';
+import type { TlsFiles } from '../../../src/util/tls-files.ts';
 
 async function samples(container: string | null, tls: { expiresMs: number } | null): Promise<readonly string[]> {
   const proxy = { readiness: () => Promise.resolve({ ready: true }), connections: 7, waiting: 3, responses: { '2xx': 5 } };

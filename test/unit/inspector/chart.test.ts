@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { createMachine, setup, type AnyStateMachine } from 'xstate';
 import { differences } from '../../../src/cli/commands/statecharts.ts';
-import { allMachines, layoutEngine, renderStatecharts } from '../../../src/cli/statecharts.ts';
+import { allMachines, layoutEngine, renderStatecharts } from '../../../tools/statecharts.ts';
 import { fonts, graphOf, triggerOf, type TransitionRef } from '#inspector/chart/graph.ts';
 import { layoutChart, type Box, type Chart } from '#inspector/chart/layout.ts';
 import { machineJson } from '#inspector/chart/machine-json.ts';

@@ -9,7 +9,7 @@ import { isOverlapping, isThrough, segmentsOf } from '#inspector/chart/segments.
 import { pathTo, statesIn } from '#inspector/chart/tree.ts';
 import { definitionOf } from '#inspector/definition.ts';
 import type { MachineDefinition } from '#inspector/feed-format.ts';
-import { layoutEngine } from '../../../src/cli/statecharts.ts';
+import { layoutEngine } from '../../../tools/statecharts.ts';
 import { outlineOf } from '../../../src/inspector/web/outlines.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';

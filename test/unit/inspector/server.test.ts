@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
 import { setup } from 'xstate';
-import { makeCertificate } from '../../../src/cli/certificate.ts';
+import { makeCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
 import { createControls } from '#inspector/control.ts';
 import type { FeedEvent, RecordingLine } from '#inspector/feed-format.ts';
 import { isInspector } from '#inspector/home.ts';

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { favour, forbidSwap, hierarchies, leaveSomeCpu, makeServicesCgroup, type Hierarchy } from '../../../src/local/cgroups.ts';
+import { favour, forbidSwap, hierarchies, leaveSomeCpu, makeServicesCgroup, type Hierarchy } from '../../../src/targets/local/cgroups.ts';
 
 /** Temporary folders that stand in for mounted hierarchies. */
 function fake(context: TestContext, ...kinds: readonly Omit<Hierarchy, 'path'>[]): readonly Hierarchy[] {

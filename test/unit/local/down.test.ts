@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { forgetWhatEnded } from '../../../src/local/down.ts';
+import { forgetWhatEnded } from '../../../src/targets/local/down.ts';
 
 for (const [mesos, stays] of [
   ['embedded', false],

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { parseMasters } from '../../../src/domain/masters.ts';
-import { openingRules } from '../../../src/local/firewall.ts';
-import { planRig, type RigSettings } from '../../../src/local/settings.ts';
+import { openingRules } from '../../../src/targets/local/firewall.ts';
+import { planRig, type RigSettings } from '../../../src/targets/local/settings.ts';
 import { zooKeeperMode } from '../../../src/provision/zookeeper.ts';
 
 const settings: RigSettings = {

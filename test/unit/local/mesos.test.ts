@@ -4,10 +4,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { makeLimitableCgroup } from '../../../src/local/cgroups.ts';
-import { agentCommand, agentFlags, masterCommand, prepareForMesos, shellLine } from '../../../src/local/mesos.ts';
-import { planRig, type RigSettings } from '../../../src/local/settings.ts';
-import type { RigDescription } from '../../../src/local/description.ts';
+import { makeLimitableCgroup } from '../../../src/targets/local/cgroups.ts';
+import { agentCommand, agentFlags, masterCommand, prepareForMesos, shellLine } from '../../../src/targets/local/mesos.ts';
+import { planRig, type RigSettings } from '../../../src/targets/local/settings.ts';
+import type { RigDescription } from '../../../src/targets/local/description.ts';
 import { trial } from './trial.ts';
 
 const settings: RigSettings = { ...trial, mesos: 'external' };

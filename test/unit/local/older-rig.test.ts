@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planRig } from '../../../src/local/settings.ts';
+import { planRig } from '../../../src/targets/local/settings.ts';
 import { trial } from './trial.ts';
 
 test('a running cluster keeps its plan, and one of an older release without certificates is refused with a fix', () => {

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
-import { preserveSettings, readSavedSettings } from '../../../src/local/saved-settings.ts';
+import { preserveSettings, readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-saved-'));
 const folders = { run: folder, state: folder };

@@ -1,4 +1,4 @@
-import type { RigSettings } from '../../../src/local/settings.ts';
+import type { RigSettings } from '../../../src/targets/local/settings.ts';
 
 /** Settings for a cluster that the tests plan but never start. */
 export const trial: RigSettings = {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { installationRoot } from '../../../src/installation.ts';
-import { chooseStrategy, etcdMinorOf, type Release } from '../../../src/local/upgrade/compatibility.ts';
-import type { UpgradeRecord } from '../../../src/local/upgrade/record.ts';
-import { recordFor, runUpgrade } from '../../../src/local/upgrade/sequence.ts';
+import { installationRoot } from '../../../src/util/installation.ts';
+import { chooseStrategy, etcdMinorOf, type Release } from '../../../src/targets/local/upgrade/compatibility.ts';
+import type { UpgradeRecord } from '../../../src/targets/local/upgrade/record.ts';
+import { recordFor, runUpgrade } from '../../../src/targets/local/upgrade/sequence.ts';
 
 class Cluster {
   readonly parts = { services: 'old', containers: 'old', current: 'old' };

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { StoreConnection } from '../../../src/adapters/store/connection.ts';
 import { createDaemonLock } from '../../../src/adapters/store/daemon-lock.ts';
 import { Mirror } from '../../../src/adapters/store/mirror.ts';
-import type { EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { useVirtualTimers } from '../../contract/virtual-timers.ts';
 
 /** The fake etcd answers at once, so what does not settle within this turn of the event loop never will. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { StoreConnection } from '../../../src/adapters/store/connection.ts';
 import { awaitGateways } from '../../../src/adapters/store/gateway-reports.ts';
-import type { EtcdJsonClient } from '../../../src/clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 
 const report = (id: string, epoch: number) => ({ key: id, value: JSON.stringify({ id, epoch, state: 'closed' }) });
 

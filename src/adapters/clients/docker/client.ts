@@ -3,7 +3,7 @@ import { Agent } from 'node:http';
 import { createConnection, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import type Dockerode from 'dockerode';
-import { apiVersionFor, isVersionError } from '../../protocols/docker/api-version.ts';
+import { apiVersionFor, isVersionError } from '../../../protocols/docker/api-version.ts';
 import { createDockerode } from './load.ts';
 
 /** The engine answered with an error status. */

@@ -1,4 +1,4 @@
-import { formatAddress, isWithin, parseNetwork } from '../../../ipv4.ts';
+import { formatAddress, isWithin, parseNetwork } from '../../../util/ipv4.ts';
 import { httpUrls, mesosMasters } from '../network-values.ts';
 import { setting, topic } from '../spec.ts';
 import { anyText, listOf, matching, offAliases, mebibytes, oneOf, onOff, path, withAliases } from '../values.ts';

@@ -1,4 +1,4 @@
-import { formatAddress, isIpv4, isWithin, parseNetwork } from '../../../ipv4.ts';
+import { formatAddress, isIpv4, isWithin, parseNetwork } from '../../../util/ipv4.ts';
 import { parseMasters } from '../../masters.ts';
 import { hostList, sshUserPattern } from '../host-list.ts';
 import { setting, topic } from '../spec.ts';

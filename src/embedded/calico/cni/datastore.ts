@@ -1,5 +1,5 @@
 import { CniFailure, failureCode, type NetworkConfig } from '../../../protocols/cni/call.ts';
-import { createEtcdJsonClient, type EtcdJsonClient } from '../../../clients/etcd-json.ts';
+import { createEtcdJsonClient, type EtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 
 /** Total time for trying each endpoint once. Calico's own plugin would wait forever for an unresponsive datastore. */
 const totalTimeoutMs = 8_000;

@@ -13,7 +13,7 @@ import {
   type Block,
 } from '../../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourcesOf, type Resource } from '../../../protocols/calico/resources.ts';
-import type { EtcdJsonClient, KeyValue } from '../../../clients/etcd-json.ts';
+import type { EtcdJsonClient, KeyValue } from '../../../adapters/clients/etcd-json.ts';
 import { CniFailure, failureCode, isNetwork } from '../../../protocols/cni/call.ts';
 
 interface Pool {

@@ -10,7 +10,7 @@ import {
   type EndpointSpec,
   type Resource,
 } from '../../../protocols/calico/resources.ts';
-import type { EtcdJsonClient } from '../../../clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import { attach, detach, wiredMac } from './dataplane.ts';
 import { connectDatastore } from './datastore.ts';
 import { assignAddress, handleKey, releaseHandle } from './ipam.ts';

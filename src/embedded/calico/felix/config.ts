@@ -2,7 +2,7 @@
  * Felix's configuration (Calico 3.31, "Configuring Felix"): environment variables `FELIX_…` first, then this node's
  * FelixConfiguration, then the one called `default`. Names are compared without regard to case, as Felix does.
  */
-import type { EtcdAccess } from '../../../clients/etcd-json.ts';
+import type { EtcdAccess } from '../../../adapters/clients/etcd-json.ts';
 import type { Json } from './read-json.ts';
 import { resourcesPrefix } from './read-snapshot.ts';
 

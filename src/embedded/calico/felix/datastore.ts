@@ -2,7 +2,7 @@
  * Lists Calico's keys and watches them from that revision. If the watch ends or its revision is compacted, the keys are listed again. While
  * etcd is unavailable, the last state stays in effect.
  */
-import type { EtcdJsonClient } from '../../../clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import type { Log } from './log.ts';
 
 const prefix = '/calico/';

@@ -1,7 +1,7 @@
 /** IPv4 networks as nft and iproute2 need them. */
-import { contains, formatAddress, type Network } from '../../../ipv4.ts';
+import { contains, formatAddress, type Network } from '../../../util/ipv4.ts';
 
-export { contains, formatAddress, parseNetwork, type Network } from '../../../ipv4.ts';
+export { contains, formatAddress, parseNetwork, type Network } from '../../../util/ipv4.ts';
 
 /** Formats as `10.60.0.0/16`. A /32 has no prefix length, as in the output of iproute2 and nft. */
 export function formatNetwork({ base, bits }: Network): string {

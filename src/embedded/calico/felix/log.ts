@@ -1,5 +1,5 @@
 /** Felix's log, on standard error. */
-import { createLogger } from '../../../logger.ts';
+import { createLogger } from '../../../util/logger.ts';
 
 /** pino's level for each of Calico's severities. */
 const levels = { debug: 'debug', info: 'info', warning: 'warn', error: 'error', fatal: 'fatal', none: 'silent' } as const;

@@ -1,7 +1,7 @@
 /** Wires Felix together: configuration, datastore, dataplane, health and signals. */
 import { hostname } from 'node:os';
-import { ipMonitor, monitorChanges, nftMonitor } from '../../../change-monitor.ts';
-import { createEtcdJsonClient } from '../../../clients/etcd-json.ts';
+import { ipMonitor, monitorChanges, nftMonitor } from '../../../util/change-monitor.ts';
+import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
 import { interpret, localSettings, mergeParameters, readLocalConfig, sameParameters } from './config.ts';
 import { createDataplane, type Dataplane } from './dataplane.ts';
 import { followDatastore } from './datastore.ts';

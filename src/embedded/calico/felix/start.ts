@@ -3,7 +3,7 @@
  * sync with the datastore, and leaves them in place when it exits or is killed. The exit status is 0 after SIGTERM or SIGINT, 129 to
  * request a restart with a new configuration, and 1 on any error.
  */
-import { restartIfCompiled } from '../../../compile-cache.ts';
+import { restartIfCompiled } from '../../../util/compile-cache.ts';
 import { runFelix } from './main.ts';
 
 try {

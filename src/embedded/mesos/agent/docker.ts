@@ -1,6 +1,6 @@
 /** The agent's operations on Docker containers. */
 import { text } from 'node:stream/consumers';
-import { DockerClient, DockerError } from '../../../clients/docker/client.ts';
+import { DockerClient, DockerError } from '../../../adapters/clients/docker/client.ts';
 
 export { DockerError };
 

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { Election } from '../election.ts';
 import { log, sendEmpty, sendText } from '../http.ts';
-import { parseZooKeeper } from '../../../clients/zookeeper.ts';
+import { parseZooKeeper } from '../../../adapters/clients/zookeeper.ts';
 
 export interface LeadershipOptions {
   /** A `zk://` URL. If it is empty, this is the only master and always leads. */

@@ -1,6 +1,6 @@
 /** The master's core, without HTTP: its records and the components that change them. */
 import { randomUUID } from 'node:crypto';
-import { toNumber } from '../../../ipv4.ts';
+import { toNumber } from '../../../util/ipv4.ts';
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { seconds } from '../clock.ts';
 import { Agents } from './agents.ts';

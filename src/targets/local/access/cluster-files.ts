@@ -2,11 +2,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { MachineError, RegentError } from '../domain/errors.ts';
-import { hint } from '../domain/hint.ts';
-import { readRig, requireKnownState, rigPaths, type RigDescription } from '../local/description.ts';
-import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../local/saved-settings.ts';
-import { settingSpecs, type Settings } from '../domain/settings.ts';
+import { MachineError, RegentError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import { readRig, requireKnownState, rigPaths, type RigDescription } from '../description.ts';
+import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../saved-settings.ts';
+import { settingSpecs, type Settings } from '../../../domain/settings.ts';
 
 export interface ClusterFiles {
   readonly rig: RigDescription;

@@ -1,8 +1,8 @@
 /** Shorthands for the code that manages a local cluster, which expects that the daemon may be down. */
-import { ApiClient } from '../api/client.ts';
-import { tearDown as tearDownRoute } from '../api/routes/cluster.ts';
-import type { Order } from '../domain/orders.ts';
-import type { ClusterStatus } from '../domain/status.ts';
+import { ApiClient } from '../../../api/client.ts';
+import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
+import type { Order } from '../../../domain/orders.ts';
+import type { ClusterStatus } from '../../../domain/status.ts';
 import { completeStatus } from './earlier-release.ts';
 
 const clientAt = (socket: string): ApiClient => new ApiClient({ socket }, { completeStatus });

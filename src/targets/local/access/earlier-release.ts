@@ -1,8 +1,8 @@
 /** Support for a running cluster that release 8e28db5 started. */
-import { RegentError } from '../domain/errors.ts';
-import { fromLegacySentence } from '../domain/events/legacy.ts';
-import { hint } from '../domain/hint.ts';
-import type { ClusterStatus, Decision } from '../domain/status.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { fromLegacySentence } from '../../../domain/events/legacy.ts';
+import { hint } from '../../../domain/hint.ts';
+import type { ClusterStatus, Decision } from '../../../domain/status.ts';
 import { readConfig } from './cluster-files.ts';
 
 type AddedFields = 'electionTimes' | 'snapshots' | 'starved';

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UsageError } from '../../domain/errors.ts';
-import { rigPaths } from '../../local/description.ts';
-import { readCluster, requireRoot } from '../cluster-files.ts';
-import { runInteractively } from '../interactive.ts';
-import type { Output } from '../output.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { rigPaths } from '../description.ts';
+import { readCluster, requireRoot } from './cluster-files.ts';
+import { runInteractively } from '../../../util/interactive.ts';
+import type { Output } from '../../../util/output.ts';
 
 export async function printLocalLogs(
   cluster: string,

@@ -1,20 +1,20 @@
 /** The status of a local cluster: the daemon's view, and what only its host can see. */
 import { statfsSync } from 'node:fs';
-import { createDockerEngine } from '../../adapters/docker/engine.ts';
-import { labUrlOfConfig } from '../../daemon/lab-url.ts';
-import { RegentError } from '../../domain/errors.ts';
-import { createEtcdJsonClient } from '../../clients/etcd-json.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { partStates } from '../../local/part-states.ts';
-import { daemonServices, serviceNames, servicePid } from '../../local/services.ts';
-import { storageProblems } from '../../local/storage-health.ts';
-import { servicesFolder } from '../../local/up.ts';
-import { readCluster, socketPath } from '../cluster-files.ts';
-import { readStatus } from '../daemon-client.ts';
-import { enginePings } from '../engine-pings.ts';
-import type { Problem, StatusReport } from '../status-text.ts';
-import { hint } from '../../domain/hint.ts';
-import { daysSince, oldAfterDays } from '../commands/image.ts';
+import { createDockerEngine } from '../../../adapters/docker/engine.ts';
+import { labUrlOfConfig } from '../../../daemon/lab-url.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
+import type { RigDescription } from '../description.ts';
+import { partStates } from '../part-states.ts';
+import { daemonServices, serviceNames, servicePid } from '../services.ts';
+import { storageProblems } from '../storage-health.ts';
+import { servicesFolder } from '../up.ts';
+import { readCluster, socketPath } from './cluster-files.ts';
+import { readStatus } from './daemon-client.ts';
+import { enginePings } from '../../doctor/engine-pings.ts';
+import type { Problem, StatusReport } from '../../../cli/status-text.ts';
+import { hint } from '../../../domain/hint.ts';
+import { daysSince, oldAfterDays } from '../../../cli/commands/image.ts';
 
 /** Below this much free space, the share refuses writes, and etcd and Docker are about to fail. */
 const lowSpaceMib = 2_048;

@@ -1,10 +1,10 @@
-import { openEtcdAuthority, type EtcdAuthority } from '../adapters/etcd/authority.ts';
-import { openAuthority, type Authority } from '../adapters/ssh/authority.ts';
-import { createClusterStore } from '../adapters/store/cluster-store.ts';
-import { RegentError } from '../domain/errors.ts';
-import type { ClusterStore } from '../ports/cluster-store.ts';
-import { hint } from '../domain/hint.ts';
-import { formatOf, readRig, type RigDescription } from '../local/description.ts';
+import { openEtcdAuthority, type EtcdAuthority } from '../../../adapters/etcd/authority.ts';
+import { openAuthority, type Authority } from '../../../adapters/ssh/authority.ts';
+import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import type { ClusterStore } from '../../../ports/cluster-store.ts';
+import { hint } from '../../../domain/hint.ts';
+import { formatOf, readRig, type RigDescription } from '../description.ts';
 import { keyPath } from './cluster-files.ts';
 import { upgradeRequired } from './earlier-release.ts';
 

@@ -1,11 +1,11 @@
 /** Reads what the API would provide from a local cluster's store, for when its daemon is down or of an earlier release. */
-import { grantLogin, type LoginGrant } from '../../adapters/ssh/operator-login.ts';
-import { RegentError } from '../../domain/errors.ts';
-import type { NamedContainer } from '../../domain/find-container.ts';
-import { nameAt } from '../../domain/naming.ts';
-import type { ClusterStore } from '../../ports/cluster-store.ts';
-import { readCluster } from '../cluster-files.ts';
-import { openReadOnlyStore, readAuthority } from '../read-authority.ts';
+import { grantLogin, type LoginGrant } from '../../../adapters/ssh/operator-login.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import type { NamedContainer } from '../../../domain/find-container.ts';
+import { nameAt } from '../../../domain/naming.ts';
+import type { ClusterStore } from '../../../ports/cluster-store.ts';
+import { readCluster } from './cluster-files.ts';
+import { openReadOnlyStore, readAuthority } from './store.ts';
 
 export function storedTokens(name: string): Promise<{ jupyter: string; inspector: string; control: string | null }> {
   const missing = (): Promise<never> =>

@@ -1,7 +1,7 @@
 /** Where a local cluster serves Jupyter and the inspector. */
-import { UsageError } from '../domain/errors.ts';
-import { parseInspect, parseListen } from '../domain/settings.ts';
-import { checkPortFree, freePort, isPortFree } from '../local/preconditions.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { parseInspect, parseListen } from '../../../domain/settings.ts';
+import { checkPortFree, freePort, isPortFree } from '../preconditions.ts';
 
 /**
  * Jupyter's address. Unless it is fixed, the first free one of: the previous port, the default port, any port.
@@ -28,4 +28,4 @@ async function firstFree(address: string, candidates: readonly (string | undefin
   return `${address}:${await freePort(address)}`;
 }
 
-export { labUrl } from '../daemon/lab-url.ts';
+export { labUrl } from '../../../daemon/lab-url.ts';

@@ -1,10 +1,10 @@
-import { verifyWorld } from '../../acceptance/conditions.ts';
-import { staleProcessesIn } from '../../acceptance/stale-processes.ts';
-import { starvedIn } from '../../acceptance/starvation.ts';
-import type { Verification } from '../../api/routes/diagnostics.ts';
-import { storageWarnings } from '../../local/storage-health.ts';
-import { readCluster } from '../cluster-files.ts';
-import { openRigWorld } from '../rig-world.ts';
+import { verifyWorld } from '../../../verify/conditions.ts';
+import { staleProcessesIn } from '../../../verify/stale-processes.ts';
+import { starvedIn } from '../../../verify/starvation.ts';
+import type { Verification } from '../../../api/routes/diagnostics.ts';
+import { storageWarnings } from '../storage-health.ts';
+import { readCluster } from './cluster-files.ts';
+import { openRigWorld } from '../chaos/world.ts';
 
 /** Probes every condition from this process, independently of the daemon. */
 export async function verifyLocal(name: string): Promise<Verification> {

@@ -1,6 +1,6 @@
 /** main.ts NAME: waits for the outcome of the cluster's pending change, and saves it. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode } from '../../api/errors.ts';
+import { hasCode } from '../../../api/errors.ts';
 import { settlePendingChange } from './pending-change.ts';
 
 try {

@@ -1,12 +1,12 @@
 /** Repeats a scenario's leader kill on the running cluster, and reports which member etcd elects, in which term, and how soon. */
-import { RegentError } from '../../domain/errors.ts';
-import type { Leader } from '../../domain/leadership.ts';
-import { play, type Frame, type Scenario } from '../../labs/kernel/scenario.ts';
-import { waitUntil } from '../../local/services.ts';
-import { endpointOf, faults, setTheScene } from '../../acceptance/chaos/faults.ts';
-import { watchLeaders } from '../../acceptance/chaos/leaders-watch.ts';
-import { table } from '../output.ts';
-import type { World } from '../../acceptance/world.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import type { Leader } from '../../../domain/leadership.ts';
+import { play, type Frame, type Scenario } from '../../../labs/kernel/scenario.ts';
+import { waitUntil } from '../services.ts';
+import { endpointOf, faults, setTheScene } from '../../../verify/chaos/faults.ts';
+import { watchLeaders } from '../../../verify/chaos/leaders-watch.ts';
+import { table } from '../../../util/output.ts';
+import type { World } from '../../../verify/world.ts';
 
 /** A leader and its term. */
 export interface Led {

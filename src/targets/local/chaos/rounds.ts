@@ -1,13 +1,13 @@
 /** Runs consecutive rounds of fault injection on a local cluster. */
-import { untilCalm } from '../acceptance/chaos/calm.ts';
-import { faults } from '../acceptance/chaos/faults.ts';
-import { play, type Round, type LastCheck } from '../acceptance/chaos/round.ts';
-import type { FaultName } from '../domain/fault-names.ts';
-import { Random } from '../sim/random.ts';
-import { localCluster } from './find-cluster.ts';
-import { openRigWorld } from './rig-world.ts';
-import { spread } from './spread.ts';
-import { readStatusOf } from './until-status.ts';
+import { untilCalm } from '../../../verify/chaos/calm.ts';
+import { faults } from '../../../verify/chaos/faults.ts';
+import { play, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
+import type { FaultName } from '../../../domain/fault-names.ts';
+import { Random } from '../../../sim/random.ts';
+import { localCluster } from '../../find-cluster.ts';
+import { openRigWorld } from './world.ts';
+import { spread } from '../../operations/spread.ts';
+import { readStatusOf } from '../access/until-status.ts';
 
 export interface Rounds {
   /** @throws {RegentError} `REGENT_CHAOS` if the cluster is unhealthy before the fault */

@@ -1,24 +1,24 @@
 /** The `World` through which `verify` and `chaos` observe and disturb a local cluster. */
-import { createCalicoDatastore } from '../adapters/calico/datastore.ts';
-import { createDockerEngine } from '../adapters/docker/engine.ts';
-import { createEtcdCluster } from '../adapters/etcd/cluster.ts';
-import { createEtcdRegisters } from '../adapters/etcd/registers.ts';
-import { readMesosAccess } from '../adapters/mesos/access.ts';
-import { createMesosContainers } from '../adapters/mesos-containerizer/engine.ts';
-import { activeAgents, frameworkTasks } from '../adapters/mesos/operator.ts';
-import { connect } from '../adapters/ssh/connection.ts';
-import { cutOff } from '../local/cut-off.ts';
-import { servicesFolder } from '../local/description.ts';
-import { Canary, controlListeners } from '../local/listeners.ts';
-import { partStates } from '../local/part-states.ts';
-import { serviceNames, servicePid } from '../local/services.ts';
-import { keyPath, readCluster, socketPath } from './cluster-files.ts';
-import { readToken } from './start-cluster.ts';
-import { giveOrder, readStatus } from './daemon-client.ts';
+import { createCalicoDatastore } from '../../../adapters/calico/datastore.ts';
+import { createDockerEngine } from '../../../adapters/docker/engine.ts';
+import { createEtcdCluster } from '../../../adapters/etcd/cluster.ts';
+import { createEtcdRegisters } from '../../../adapters/etcd/registers.ts';
+import { readMesosAccess } from '../../../adapters/mesos/access.ts';
+import { createMesosContainers } from '../../../adapters/mesos-containerizer/engine.ts';
+import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.ts';
+import { connect } from '../../../adapters/ssh/connection.ts';
+import { cutOff } from '../cut-off.ts';
+import { servicesFolder } from '../description.ts';
+import { Canary, controlListeners } from '../listeners.ts';
+import { partStates } from '../part-states.ts';
+import { serviceNames, servicePid } from '../services.ts';
+import { keyPath, readCluster, socketPath } from '../access/cluster-files.ts';
+import { readToken } from '../lifecycle/start.ts';
+import { giveOrder, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
-import { Outside } from '../adapters/outside.ts';
-import { openReadOnlyStore, readAuthority, readEtcdAuthority } from './read-authority.ts';
-import type { World } from '../acceptance/world.ts';
+import { Outside } from '../../../adapters/outside.ts';
+import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
+import type { World } from '../../../verify/world.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;

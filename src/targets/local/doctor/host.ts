@@ -2,9 +2,9 @@
 import { accessSync, constants, existsSync, readFileSync, realpathSync, statfsSync, statSync } from 'node:fs';
 import { availableParallelism, machine, totalmem } from 'node:os';
 import { basename, join } from 'node:path';
-import { defaultMemoryMib, type Settings } from '../../domain/settings.ts';
-import { rigPaths, stateRoot } from '../../local/description.ts';
-import { isMountPoint } from '../../local/mounts.ts';
+import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
+import { rigPaths, stateRoot } from '../description.ts';
+import { isMountPoint } from '../mounts.ts';
 import {
   checkCgroups,
   checkDisk,
@@ -15,9 +15,9 @@ import {
   existingParent,
   findProgram,
   programPackages,
-} from '../../local/preconditions.ts';
-import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
-import { error, ok, skipped, warning, type Checks, type Result } from './check.ts';
+} from '../preconditions.ts';
+import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from '../../doctor/check.ts';
 
 export const isRoot = process.getuid?.() === 0;
 export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');

@@ -1,16 +1,16 @@
 /** Whether `up` can start with these settings, and with the ones that the cluster has saved. */
 import { existsSync } from 'node:fs';
-import { readSettings, requireSafeAddresses, type Settings } from '../../domain/settings.ts';
-import { membersOf } from '../../local/cgroups.ts';
-import { checkBridgePorts } from '../../local/preconditions.ts';
-import { checkPool, masterPorts } from '../../local/settings.ts';
-import { zooKeeperPorts } from '../../local/zookeeper.ts';
-import { configPath } from '../cluster-files.ts';
-import type { Output } from '../output.ts';
-import { planStart } from '../start-plan.ts';
-import { error, failure, ok, runChecks, warning, type Checks, type Finding } from './check.ts';
+import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
+import { membersOf } from '../cgroups.ts';
+import { checkBridgePorts } from '../preconditions.ts';
+import { checkPool, masterPorts } from '../settings.ts';
+import { zooKeeperPorts } from '../zookeeper.ts';
+import { configPath } from '../access/cluster-files.ts';
+import type { Output } from '../../../util/output.ts';
+import { planStart } from '../lifecycle/start-plan.ts';
+import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../doctor/check.ts';
 import { hostChecks, isRoot, needsRoot } from './host.ts';
-import { addressChecks, sharedChecks } from './shared.ts';
+import { addressChecks, sharedChecks } from '../../doctor/shared.ts';
 import { runTrial } from './trial.ts';
 
 type Options = Readonly<Record<string, unknown>>;

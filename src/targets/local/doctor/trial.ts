@@ -1,8 +1,8 @@
 /** The checks that run a temporary cluster. */
 import { readFileSync } from 'node:fs';
-import { findProgram, programPackages } from '../../local/preconditions.ts';
-import { TrialCluster, type DockerFeatures } from '../../local/trial-cluster.ts';
-import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from './check.ts';
+import { findProgram, programPackages } from '../preconditions.ts';
+import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
+import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../doctor/check.ts';
 import { isRoot, needsRoot } from './host.ts';
 
 /** After an error in one of these checks, the trial would only repeat it. */

@@ -1,6 +1,6 @@
-import { hasLeader, rankSources } from '../../domain/snapshot-source.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
-import type { RigDescription } from '../../local/description.ts';
+import { hasLeader, rankSources } from '../../../domain/snapshot-source.ts';
+import type { Snapshot } from '../../../domain/snapshots.ts';
+import type { RigDescription } from '../description.ts';
 import { openMembers } from './members.ts';
 
 /** Takes a snapshot for a daemon that cannot (release 8e28db5), and returns all snapshots, newest first. */

@@ -1,8 +1,8 @@
 /** The snapshot that `down` takes, which contains every acknowledged write. */
-import { RegentError } from '../../domain/errors.ts';
-import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../domain/snapshot-source.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
-import { waitUntil } from '../../local/services.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/snapshot-source.ts';
+import type { Snapshot } from '../../../domain/snapshots.ts';
+import { waitUntil } from '../services.ts';
 import type { Members } from './members.ts';
 
 const wakeTimeoutMs = 10_000;

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { snapshotKey } from '../../adapters/store/key-file.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
-import type { MemberProgress, Survey } from '../../domain/snapshot-source.ts';
-import type { Snapshot } from '../../domain/snapshots.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { keyPath } from '../cluster-files.ts';
+import { snapshotKey } from '../../../adapters/store/key-file.ts';
+import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import type { MemberProgress, Survey } from '../../../domain/snapshot-source.ts';
+import type { Snapshot } from '../../../domain/snapshots.ts';
+import type { RigDescription } from '../description.ts';
+import { keyPath } from '../access/cluster-files.ts';
 import { openRootShells, type RootShell } from './root-shells.ts';
 
 const snapshotsKept = 12;

@@ -1,11 +1,11 @@
 /** Root access to a local cluster's containers that does not depend on the daemon. */
-import { createDockerEngine } from '../../adapters/docker/engine.ts';
-import { connect } from '../../adapters/ssh/connection.ts';
-import { tryCommand, type CommandResult } from '../../local/command.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { containerPids } from '../../local/replication-block.ts';
-import { quote } from '../../local/services.ts';
-import { openReadOnlyStore, readAuthority } from '../read-authority.ts';
+import { createDockerEngine } from '../../../adapters/docker/engine.ts';
+import { connect } from '../../../adapters/ssh/connection.ts';
+import { tryCommand, type CommandResult } from '../command.ts';
+import type { RigDescription } from '../description.ts';
+import { containerPids } from '../replication-block.ts';
+import { quote } from '../services.ts';
+import { openReadOnlyStore, readAuthority } from '../access/store.ts';
 
 export interface RootShell {
   /** Identifies the container in messages. */

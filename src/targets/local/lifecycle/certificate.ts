@@ -1,8 +1,8 @@
 /** The certificate that `up` serves: its own, or the user's. */
-import { UsageError, wordsOf } from '../domain/errors.ts';
-import { TlsFiles } from '../serving/tls-files.ts';
+import { UsageError, wordsOf } from '../../../domain/errors.ts';
+import { TlsFiles } from '../../../util/tls-files.ts';
 
-export { makeCertificate, ownCertificate, type OwnCertificate } from '../adapters/tls/own-certificate.ts';
+export { makeCertificate, ownCertificate, type OwnCertificate } from '../../../adapters/tls/own-certificate.ts';
 
 /** @throws {UsageError} if the user's files are unreadable or do not belong together */
 export function checkCertificate(certFile: string, keyFile: string): void {

@@ -1,11 +1,11 @@
 /** Checks an external Mesos before a local cluster starts on it: its agents must be the cluster's. Also detects their containerizer. */
-import type { MesosAccess } from '../adapters/mesos/access.ts';
-import { callOperator } from '../adapters/mesos/operator.ts';
-import { agentFlagsOf } from '../adapters/mesos-containerizer/agent.ts';
-import { MachineError, wordsOf } from '../domain/errors.ts';
-import type { Containerizer } from '../domain/task-info.ts';
-import type { RigDescription } from '../local/description.ts';
-import { waitUntil } from '../local/services.ts';
+import type { MesosAccess } from '../../../adapters/mesos/access.ts';
+import { callOperator } from '../../../adapters/mesos/operator.ts';
+import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
+import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import type { Containerizer } from '../../../domain/task-info.ts';
+import type { RigDescription } from '../description.ts';
+import { waitUntil } from '../services.ts';
 
 /** How long to wait for newly started agents to register. */
 const registrationTimeoutMs = 20_000;

@@ -1,6 +1,6 @@
 /** Decides the settings of `up` from what is saved, what is running and what the user gives. */
-import { UsageError } from '../domain/errors.ts';
-import { hint } from '../domain/hint.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
 import {
   parseInspect,
   readSettings,
@@ -8,10 +8,10 @@ import {
   type Settings,
   type SettingSource,
   type SettingSpec,
-} from '../domain/settings.ts';
-import { excerpt, suggestSetting } from '../domain/settings/messages.ts';
-import { savedSpecs, type SettingValues } from '../local/saved-settings.ts';
-import { quote } from '../local/services.ts';
+} from '../../../domain/settings.ts';
+import { excerpt, suggestSetting } from '../../../domain/settings/messages.ts';
+import { savedSpecs, type SettingValues } from '../saved-settings.ts';
+import { quote } from '../services.ts';
 
 export interface ExistingSettings {
   readonly saved: SettingValues;

@@ -1,8 +1,8 @@
 /** What `up` and `rig up` start: the settings, and the inputs of the image. */
-import { UsageError } from '../domain/errors.ts';
-import { readSettings, type SettingSource } from '../domain/settings.ts';
-import { membersOf } from '../local/cgroups.ts';
-import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../local/description.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { readSettings, type SettingSource } from '../../../domain/settings.ts';
+import { membersOf } from '../cgroups.ts';
+import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../description.ts';
 import {
   isFile,
   nothingSaved,
@@ -11,15 +11,15 @@ import {
   writeSavedSettings,
   type SavedSettings,
   type SettingValues,
-} from '../local/saved-settings.ts';
-import { quote } from '../local/services.ts';
-import { isCommandInCopy } from '../local/versions/running.ts';
-import { readRequirements } from '../provision/image/requirements-file.ts';
-import { readConfig } from './cluster-files.ts';
+} from '../saved-settings.ts';
+import { quote } from '../services.ts';
+import { isCommandInCopy } from '../versions/running.ts';
+import { readRequirements } from '../../../provision/image/requirements-file.ts';
+import { readConfig } from '../access/cluster-files.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
-import type { Output } from './output.ts';
-import { imageArchive } from './rig-settings.ts';
-import { sourcesOf } from './settings-sources.ts';
+import type { Output } from '../../../util/output.ts';
+import { imageArchive } from './start-settings.ts';
+import { sourcesOf } from '../../../config/sources.ts';
 
 /** The settings that determine the node image. */
 export const imageFlags: readonly string[] = ['image', 'notebook', 'requirements', 'debian-packages'];

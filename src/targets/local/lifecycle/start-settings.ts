@@ -2,18 +2,18 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { UsageError } from '../domain/errors.ts';
-import { defaultMemoryMib, type Settings } from '../domain/settings.ts';
-import { embeddedCalico, isEmbeddedCalico } from '../provision/calico.ts';
-import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../provision/image/image.ts';
-import { keptArchive } from '../local/image-archives.ts';
-import { withLock } from '../local/lock.ts';
-import type { Phase } from '../local/phase.ts';
-import type { SavedSettings } from '../local/saved-settings.ts';
-import type { RigSettings } from '../local/settings.ts';
-import { etcdOf, nodeOf } from '../local/versions/contents.ts';
-import { commandVersion, isCommandInCopy } from '../local/versions/running.ts';
-import { versions } from '../local/versions/store.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
+import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
+import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
+import { keptArchive } from '../image-archives.ts';
+import { withLock } from '../lock.ts';
+import type { Phase } from '../phase.ts';
+import type { SavedSettings } from '../saved-settings.ts';
+import type { RigSettings } from '../settings.ts';
+import { etcdOf, nodeOf } from '../versions/contents.ts';
+import { commandVersion, isCommandInCopy } from '../versions/running.ts';
+import { versions } from '../versions/store.ts';
 
 interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
   readonly settings: Settings;
@@ -91,10 +91,10 @@ export async function bringImage(image: string | undefined, packages: NotebookPa
     throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
   return phase('node image', () =>
     withLock('the node image', buildLockWaitMs, async () => {
-      const { provideEtcd } = await import('../provision/image/etcd-layer.ts');
+      const { provideEtcd } = await import('../../../provision/image/etcd-layer.ts');
       // This step may have to compile etcd, which takes minutes, so it reports its progress.
       await provideEtcd(cacheDirectory(), built.etcdPath, (line) => process.stderr.write(`regent: ${line}\n`), false);
-      const { buildImage } = await import('../provision/image/build.ts');
+      const { buildImage } = await import('../../../provision/image/build.ts');
       return buildImage(cacheDirectory(), () => undefined, packages);
     }),
   );

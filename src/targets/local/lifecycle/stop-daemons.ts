@@ -1,13 +1,13 @@
 /** Stops a local cluster's daemons, and has them tear down the framework. */
 import { join } from 'node:path';
-import { RegentError } from '../domain/errors.ts';
-import { tryCommand } from '../local/command.ts';
-import { servicesFolder, type RigDescription } from '../local/description.ts';
-import { daemonServices, servicePid, startService, stopService } from '../local/services.ts';
-import { readConfig, socketPath } from './cluster-files.ts';
-import { readStatus, tearDown } from './daemon-client.ts';
-import { awaitTearDownReady, endFramework, type RunningDaemon } from './end-framework.ts';
-import { openReadOnlyStore } from './read-authority.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { tryCommand } from '../command.ts';
+import { servicesFolder, type RigDescription } from '../description.ts';
+import { daemonServices, servicePid, startService, stopService } from '../services.ts';
+import { readConfig, socketPath } from '../access/cluster-files.ts';
+import { readStatus, tearDown } from '../access/daemon-client.ts';
+import { awaitTearDownReady, endFramework, type RunningDaemon } from '../../operations/end-framework.ts';
+import { openReadOnlyStore } from '../access/store.ts';
 
 /** How long to wait for a daemon to subscribe, if it has just started or has lost its connection to Mesos. */
 const subscribeTimeoutMs = 30_000;

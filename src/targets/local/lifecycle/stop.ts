@@ -1,21 +1,21 @@
 /** Stops a local cluster after saving its etcd keys. */
 import { existsSync } from 'node:fs';
-import { RegentError, wordsOf } from '../domain/errors.ts';
-import { hint } from '../domain/hint.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
-import { settlePendingChange } from '../local/apply/pending-change.ts';
-import { alignBootService, uninstallBootService } from '../local/boot-service.ts';
-import { readRig, requireKnownState, servicesFolder, type RigDescription } from '../local/description.ts';
-import { takeAway, type Removal } from '../local/down.ts';
-import { noteFrameworkEnded } from '../local/forget.ts';
-import { requestInfraEtcdCheck } from '../local/infra-etcd-copy.ts';
-import { upkeepMs, withLock } from '../local/lock.ts';
-import { blockReplication, containerPids, unblockReplication } from '../local/replication-block.ts';
-import { isRunning } from '../local/services.ts';
-import { keyPath, readConfig } from './cluster-files.ts';
-import { takeFinalSnapshot } from './final-snapshot/final-snapshot.ts';
-import { openMembers } from './final-snapshot/members.ts';
-import { phasesOf, type Output } from './output.ts';
+import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import type { Snapshot } from '../../../domain/snapshots.ts';
+import { settlePendingChange } from '../apply/pending-change.ts';
+import { alignBootService, uninstallBootService } from '../boot-service.ts';
+import { readRig, requireKnownState, servicesFolder, type RigDescription } from '../description.ts';
+import { takeAway, type Removal } from '../down.ts';
+import { noteFrameworkEnded } from '../forget.ts';
+import { requestInfraEtcdCheck } from '../infra-etcd-copy.ts';
+import { upkeepMs, withLock } from '../lock.ts';
+import { blockReplication, containerPids, unblockReplication } from '../replication-block.ts';
+import { isRunning } from '../services.ts';
+import { keyPath, readConfig } from '../access/cluster-files.ts';
+import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
+import { openMembers } from '../final-snapshot/members.ts';
+import { phasesOf, type Output } from '../../../util/output.ts';
 import { leaveMesos, requireMesosReachable, startDaemons, stopDaemons } from './stop-daemons.ts';
 
 export interface StopOptions {

@@ -1,7 +1,7 @@
 /** The progress of a local cluster's restore. It is the first file in the state folder, and is deleted once the cluster runs. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rigPaths } from '../../local/description.ts';
+import { rigPaths } from '../description.ts';
 
 export interface RestoreRecord {
   readonly backupId: string;

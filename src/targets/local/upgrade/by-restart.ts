@@ -1,19 +1,19 @@
 /** Upgrades a local cluster by stopping it and starting it again. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { hasCode } from '../../api/errors.ts';
-import { RegentError, UsageError } from '../../domain/errors.ts';
-import { hint } from '../../domain/hint.ts';
-import { isBootServiceInstalled, writeBootService } from '../../local/boot-service.ts';
-import { readRig, type RigDescription } from '../../local/description.ts';
-import { pruneImages } from '../../local/images.ts';
-import { checkKernel } from '../../local/preconditions.ts';
-import { restartMarker } from '../../local/upgrade/record.ts';
-import { commandVersion, runningVersion } from '../../local/versions/running.ts';
-import { readConfig } from '../cluster-files.ts';
-import type { Output } from '../output.ts';
-import { checkStart, startCluster } from '../start-cluster.ts';
-import { planStart, type StartPlan } from '../start-plan.ts';
-import { stopCluster } from '../stop-cluster.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { RegentError, UsageError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
+import { readRig, type RigDescription } from '../description.ts';
+import { pruneImages } from '../images.ts';
+import { checkKernel } from '../preconditions.ts';
+import { restartMarker } from './record.ts';
+import { commandVersion, runningVersion } from '../versions/running.ts';
+import { readConfig } from '../access/cluster-files.ts';
+import type { Output } from '../../../util/output.ts';
+import { checkStart, startCluster } from '../lifecycle/start.ts';
+import { planStart, type StartPlan } from '../lifecycle/start-plan.ts';
+import { stopCluster } from '../lifecycle/stop.ts';
 import type { UpgradePlan } from './plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
 

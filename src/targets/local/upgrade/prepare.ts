@@ -1,13 +1,13 @@
-import { command } from '../../local/command.ts';
-import type { RigDescription } from '../../local/description.ts';
-import { keepImageArchive } from '../../local/image-archives.ts';
-import { addImage } from '../../local/images.ts';
-import type { RigSettings } from '../../local/settings.ts';
-import { launcherOf } from '../../local/versions/contents.ts';
-import { addCommandVersion, commandVersion } from '../../local/versions/running.ts';
-import { phasesOf, type Output } from '../output.ts';
-import { rigSettings } from '../rig-settings.ts';
-import type { StartPlan } from '../start-plan.ts';
+import { command } from '../command.ts';
+import type { RigDescription } from '../description.ts';
+import { keepImageArchive } from '../image-archives.ts';
+import { addImage } from '../images.ts';
+import type { RigSettings } from '../settings.ts';
+import { launcherOf } from '../versions/contents.ts';
+import { addCommandVersion, commandVersion } from '../versions/running.ts';
+import { phasesOf, type Output } from '../../../util/output.ts';
+import { rigSettings } from '../lifecycle/start-settings.ts';
+import type { StartPlan } from '../lifecycle/start-plan.ts';
 
 export const prepareStep = 'install this version and its node image beside the running ones';
 

@@ -1,40 +1,34 @@
 /** Upgrades a local cluster while it serves: first the services, then the containers. */
-import { probeGateway } from '../../adapters/readiness.ts';
-import { abortRollout } from '../../api/routes/rollout.ts';
-import { RegentError } from '../../domain/errors.ts';
-import { hint } from '../../domain/hint.ts';
-import { isActive } from '../../domain/rollout.ts';
-import { parseListen, type Settings } from '../../domain/settings.ts';
-import { isOperational } from '../../domain/status.ts';
-import { isBootServiceInstalled, writeBootService } from '../../local/boot-service.ts';
-import { addControlPlaneServices } from '../../local/control-plane.ts';
-import { servicesFolder, writeRig, type RigDescription } from '../../local/description.ts';
-import { removeOtherArchives } from '../../local/image-archives.ts';
-import { pruneImages } from '../../local/images.ts';
-import { withLock } from '../../local/lock.ts';
-import type { RigSettings } from '../../local/settings.ts';
-import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from '../../local/upgrade/record.ts';
-import { runsFrom } from '../../local/upgrade/restart.ts';
-import { recordFor, runUpgrade, type UpgradeSteps } from '../../local/upgrade/sequence.ts';
-import {
-  readServiceFiles,
-  restoreServiceFiles,
-  serviceGroups,
-  switchInfraEtcd,
-  switchServices,
-} from '../../local/upgrade/switch-services.ts';
-import { commandVersion, isCommandInCopy } from '../../local/versions/running.ts';
-import { versions } from '../../local/versions/store.ts';
-import { cacheDirectory, nodeImage, packagesOf } from '../../provision/image/image.ts';
-import { configPath, readCluster, socketPath, writeConfig } from '../cluster-files.ts';
-import { readStatus } from '../daemon-client.ts';
-import { localCluster } from '../find-cluster.ts';
-import type { KernelWaitRequest } from '../kernel-wait.ts';
-import { phasesOf, type Output } from '../output.ts';
-import { describePlan, followRollout, planRollout, rollOut } from '../rollout.ts';
-import { gatherSettings } from '../settings-sources.ts';
-import { addClusterServices, checkStart, startCluster } from '../start-cluster.ts';
-import { planStart } from '../start-plan.ts';
+import { probeGateway } from '../../../adapters/readiness.ts';
+import { abortRollout } from '../../../api/routes/rollout.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import { isActive } from '../../../domain/rollout.ts';
+import { parseListen, type Settings } from '../../../domain/settings.ts';
+import { isOperational } from '../../../domain/status.ts';
+import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
+import { addControlPlaneServices } from '../control-plane.ts';
+import { servicesFolder, writeRig, type RigDescription } from '../description.ts';
+import { removeOtherArchives } from '../image-archives.ts';
+import { pruneImages } from '../images.ts';
+import { withLock } from '../lock.ts';
+import type { RigSettings } from '../settings.ts';
+import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from './record.ts';
+import { runsFrom } from './restart.ts';
+import { recordFor, runUpgrade, type UpgradeSteps } from './sequence.ts';
+import { readServiceFiles, restoreServiceFiles, serviceGroups, switchInfraEtcd, switchServices } from './switch-services.ts';
+import { commandVersion, isCommandInCopy } from '../versions/running.ts';
+import { versions } from '../versions/store.ts';
+import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
+import { configPath, readCluster, socketPath, writeConfig } from '../access/cluster-files.ts';
+import { readStatus } from '../access/daemon-client.ts';
+import { localCluster } from '../../find-cluster.ts';
+import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
+import { phasesOf, type Output } from '../../../util/output.ts';
+import { describePlan, followRollout, planRollout, rollOut } from '../../operations/rollout.ts';
+import { gatherSettings } from '../../../config/sources.ts';
+import { addClusterServices, checkStart, startCluster } from '../lifecycle/start.ts';
+import { planStart } from '../lifecycle/start-plan.ts';
 import type { UpgradePlan } from './plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
 

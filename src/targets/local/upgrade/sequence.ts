@@ -1,5 +1,5 @@
 /** The order of a rolling upgrade's steps, and what follows a failure. The effects are injected. */
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, wordsOf } from '../../../domain/errors.ts';
 import type { UpgradeRecord } from './record.ts';
 
 /** Each step must be safe to repeat. */

@@ -1,7 +1,7 @@
 /** Moves the running services to another versioned copy. Containers, Docker and GlusterFS keep running. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isEmbeddedCalico } from '../../provision/calico.ts';
+import { isEmbeddedCalico } from '../../../provision/calico.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { tryCommand } from '../command.ts';
 import { awaitControlPlane, localInfraEtcd } from '../control-plane.ts';

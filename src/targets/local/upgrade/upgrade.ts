@@ -1,21 +1,21 @@
 /** Chooses how to upgrade a local cluster. */
-import { RegentError } from '../../domain/errors.ts';
-import { formats } from '../../domain/formats.ts';
-import { hint } from '../../domain/hint.ts';
-import { settingSpecs } from '../../domain/settings.ts';
-import { installationRoot } from '../../installation.ts';
-import { settlePendingChange } from '../../local/apply/pending-change.ts';
-import { membersOf } from '../../local/cgroups.ts';
-import { readRig, requireKnownState } from '../../local/description.ts';
-import { withLock } from '../../local/lock.ts';
-import { chooseStrategy, etcdMinorOf } from '../../local/upgrade/compatibility.ts';
-import { commandVersion } from '../../local/versions/running.ts';
-import { versions } from '../../local/versions/store.ts';
-import { readConfig, requireRoot } from '../cluster-files.ts';
-import type { KernelWaitRequest } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { formats } from '../../../domain/formats.ts';
+import { hint } from '../../../domain/hint.ts';
+import { settingSpecs } from '../../../domain/settings.ts';
+import { installationRoot } from '../../../util/installation.ts';
+import { settlePendingChange } from '../apply/pending-change.ts';
+import { membersOf } from '../cgroups.ts';
+import { readRig, requireKnownState } from '../description.ts';
+import { withLock } from '../lock.ts';
+import { chooseStrategy, etcdMinorOf } from './compatibility.ts';
+import { commandVersion } from '../versions/running.ts';
+import { versions } from '../versions/store.ts';
+import { readConfig, requireRoot } from '../access/cluster-files.ts';
+import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
+import type { Output } from '../../../util/output.ts';
 import type { UpgradePlan } from './plan.ts';
-import { canResumeRestart, planRestart, planResumedRestart } from './restart.ts';
+import { canResumeRestart, planRestart, planResumedRestart } from './by-restart.ts';
 import { planRolling } from './rolling.ts';
 
 /** Holds a lock from planning until `execute` ends, so that only one upgrade of the cluster runs. */

@@ -11,7 +11,7 @@ export interface Installation {
 }
 
 /** These determine everything else: the lock file pins Node and the modules, and `image` pins etcd's minor release. */
-const sources = ['package.json', 'package-lock.json', 'src', 'image', 'packages/inspector/package.json', 'packages/inspector/src'];
+const sources = ['package.json', 'package-lock.json', 'src', 'tools', 'image', 'packages/inspector/package.json', 'packages/inspector/src'];
 const notSource = /^\.|^__pycache__$|~$/;
 /** Nested modules have their own entries in the lock file. */
 const notLoaded = /^node_modules$|\.(map|[cm]?ts)$/;

@@ -1,9 +1,9 @@
 /** The version of this command, and the version that a cluster runs. */
 import { join } from 'node:path';
-import { RegentError } from '../../domain/errors.ts';
-import { hint } from '../../domain/hint.ts';
-import { installationRoot } from '../../installation.ts';
-import { cacheDirectory } from '../../provision/image/image.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { hint } from '../../../domain/hint.ts';
+import { installationRoot } from '../../../util/installation.ts';
+import { cacheDirectory } from '../../../provision/image/image.ts';
 import { isBootServiceInstalled } from '../boot-service.ts';
 import { membersOf } from '../cgroups.ts';
 import { readRig } from '../description.ts';

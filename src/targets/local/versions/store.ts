@@ -9,8 +9,8 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, wordsOf } from '../../domain/errors.ts';
-import { formats } from '../../domain/formats.ts';
+import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { formats } from '../../../domain/formats.ts';
 import { command } from '../command.ts';
 import { stateRoot } from '../description.ts';
 import { withLock } from '../lock.ts';

@@ -2,8 +2,8 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import type { Deployment } from '../../deploy/deployment.ts';
-import type { Settings } from '../../domain/settings.ts';
+import type { Deployment } from '../deployment.ts';
+import type { Settings } from '../../../domain/settings.ts';
 
 export type SshSettings = Pick<Settings, 'sshUser' | 'sshConfig'>;
 

@@ -1,12 +1,12 @@
 /** `doctor` for servers: the preflight of `deploy` if there is a file, and the services if the cluster is deployed. */
-import { hasCode } from '../../api/errors.ts';
-import { surveyHosts } from '../../deploy/operator/survey.ts';
-import { addressProblems, hostProblems, standInNotice } from '../../domain/host-health.ts';
-import type { Options } from '../cluster-selection.ts';
-import { readClusterFile } from '../deploy/cluster-file.ts';
-import { converge } from '../deploy/converge.ts';
-import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../doctor/check.ts';
-import type { Output } from '../output.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { surveyHosts } from '../host-service/survey.ts';
+import { addressProblems, hostProblems, standInNotice } from '../../../domain/host-health.ts';
+import type { Options } from '../../selection.ts';
+import { readClusterFile } from '../workstation/cluster-file.ts';
+import { converge } from '../workstation/converge.ts';
+import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../doctor/check.ts';
+import type { Output } from '../../../util/output.ts';
 import { deployedCluster } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
 import type { DeployedSelection } from './selection.ts';

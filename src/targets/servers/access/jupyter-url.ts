@@ -1,5 +1,5 @@
-import type { Deployment } from '../../deploy/deployment.ts';
-import { publicNames } from '../../deploy/parts/gateway-certificate.ts';
+import type { Deployment } from '../deployment.ts';
+import { publicNames } from '../parts/gateway-certificate.ts';
 
 /** Jupyter's URL, without the token. */
 export function jupyterUrl(deployment: Deployment): string {

@@ -1,10 +1,10 @@
 /** The journals of a deployment's hosts, merged. They are read without the daemon. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Host } from '../../deploy/deployment.ts';
-import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../../deploy/operator/protocol.ts';
-import { hasCode } from '../../api/errors.ts';
-import { UsageError, wordsOf } from '../../domain/errors.ts';
-import type { Output } from '../output.ts';
+import type { Host } from '../deployment.ts';
+import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../host-service/protocol.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { UsageError, wordsOf } from '../../../domain/errors.ts';
+import type { Output } from '../../../util/output.ts';
 import type { Servers } from './servers.ts';
 
 const idleTimeoutMs = 4 * logHeartbeatMs;

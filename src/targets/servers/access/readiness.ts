@@ -1,8 +1,8 @@
-import { probeGateway } from '../../adapters/readiness.ts';
-import { hasCode } from '../../api/errors.ts';
-import { getReadiness } from '../../api/routes/monitoring.ts';
-import { controlHosts, type Deployment } from '../../deploy/deployment.ts';
-import type { Readiness } from '../../domain/readiness.ts';
+import { probeGateway } from '../../../adapters/readiness.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { getReadiness } from '../../../api/routes/monitoring.ts';
+import { controlHosts, type Deployment } from '../deployment.ts';
+import type { Readiness } from '../../../domain/readiness.ts';
 import { deployedCluster } from './cluster.ts';
 import type { DeployedSelection } from './selection.ts';
 

@@ -1,9 +1,9 @@
 /** Recognizes a command line that refers to a cluster installed by `deploy`. */
 import { resolve } from 'node:path';
-import { hostedDeployments, isHostOf, readPlacement } from '../../deploy/operator/this-host.ts';
-import { hostPaths } from '../../deploy/paths.ts';
-import { UsageError } from '../../domain/errors.ts';
-import { parseHostEntry } from '../../domain/settings/host-list.ts';
+import { hostedDeployments, isHostOf, readPlacement } from '../host-service/this-host.ts';
+import { hostPaths } from '../paths.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { parseHostEntry } from '../../../domain/settings/host-list.ts';
 import { knownDeployments, type KnownDeployment, type SshSettings } from './cache.ts';
 
 export interface SshRoute extends SshSettings {

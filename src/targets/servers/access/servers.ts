@@ -1,16 +1,16 @@
 /** The hosts of a deployment, as a workstation or one of the hosts reaches them. */
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Deployment } from '../../deploy/deployment.ts';
-import type { OpenHost } from '../../deploy/operator/protocol.ts';
-import { hostServiceProgram, sshStream } from '../../deploy/operator/ssh-channel.ts';
-import { readPlacement } from '../../deploy/operator/this-host.ts';
-import { hostPaths } from '../../deploy/paths.ts';
-import { parseRecord } from '../../deploy/record.ts';
-import { SshHost } from '../../deploy/ssh.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
-import { parseHostEntry } from '../../domain/settings/host-list.ts';
-import { requireRoot } from '../cluster-files.ts';
+import type { Deployment } from '../deployment.ts';
+import type { OpenHost } from '../host-service/protocol.ts';
+import { hostServiceProgram, sshStream } from '../host-service/ssh-channel.ts';
+import { readPlacement } from '../host-service/this-host.ts';
+import { hostPaths } from '../paths.ts';
+import { parseRecord } from '../record.ts';
+import { SshHost } from '../ssh.ts';
+import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { parseHostEntry } from '../../../domain/settings/host-list.ts';
+import { requireRoot } from '../../local/access/cluster-files.ts';
 import { rememberDeployment } from './cache.ts';
 import type { SshRoute } from './selection.ts';
 
@@ -27,7 +27,7 @@ export interface Servers {
 
 export async function serversFromHost(name: string): Promise<Servers> {
   requireRoot();
-  const { overMesh } = await import('../../deploy/operator/mesh-channel.ts');
+  const { overMesh } = await import('../host-service/mesh-channel.ts');
   const { serveRequest } = await import('../host-service/operations.ts');
   const { host: self, paths } = readPlacement(name);
   const read = async (): Promise<Deployment> => readPlacement(name).deployment;

@@ -1,10 +1,10 @@
 /** The status of a deployment. Without a daemon, the hosts and the gateway are asked directly. */
-import { encodeError } from '../../api/errors.ts';
-import { surveyHosts } from '../../deploy/operator/survey.ts';
-import { RegentError } from '../../domain/errors.ts';
-import { deploymentProblems } from '../../domain/host-health.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
-import type { Cluster } from '../find-cluster.ts';
+import { encodeError } from '../../../api/errors.ts';
+import { surveyHosts } from '../host-service/survey.ts';
+import { RegentError } from '../../../domain/errors.ts';
+import { deploymentProblems } from '../../../domain/host-health.ts';
+import type { ClusterStatus } from '../../../domain/status.ts';
+import type { Cluster } from '../../find-cluster.ts';
 import { statusIfActive } from './cluster.ts';
 import { deploymentLines, hostTable } from './hosts-text.ts';
 import { jupyterUrl } from './jupyter-url.ts';

@@ -1,12 +1,12 @@
 /** What `verify` needs from each host: the containers that really run there (C1), and the ports that they must not reach (C9). */
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { hostServicePort } from '../../deploy/operator/mesh-channel.ts';
-import type { Inventory } from '../../deploy/operator/protocol.ts';
-import { installedUnits } from '../../deploy/operator/units.ts';
-import type { Placement } from '../../deploy/part.ts';
-import { containersCgroup, dockerHost } from '../../deploy/parts/engines/layout.ts';
-import { runProgram } from '../../deploy/subprocess.ts';
+import { hostServicePort } from './mesh-channel.ts';
+import type { Inventory } from './protocol.ts';
+import { installedUnits } from './units.ts';
+import type { Placement } from '../part.ts';
+import { containersCgroup, dockerHost } from '../parts/engines/layout.ts';
+import { runProgram } from '../subprocess.ts';
 import { Canary, listeningPorts } from '../../local/listeners.ts';
 
 export async function takeInventory(placement: Placement, signal: AbortSignal): Promise<Inventory> {
@@ -24,7 +24,7 @@ export async function takeInventory(placement: Placement, signal: AbortSignal): 
 async function containersOn({ deployment, paths }: Placement): Promise<Inventory['containers']> {
   if (deployment.mesos.kind === 'external') return null;
   if (deployment.mesos.kind === 'embedded') {
-    const { createDockerEngine } = await import('../../adapters/docker/engine.ts');
+    const { createDockerEngine } = await import('../../../adapters/docker/engine.ts');
     return (await createDockerEngine(dockerHost(paths)).list()).map(({ id, names, state }) => ({
       id,
       names,

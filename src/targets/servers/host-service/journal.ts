@@ -1,6 +1,6 @@
 /** Reads the logs of a deployment's services from this host's journal. */
 import { spawn } from 'node:child_process';
-import { MachineError, UsageError } from '../../domain/errors.ts';
+import { MachineError, UsageError } from '../../../domain/errors.ts';
 import { exitOf } from '../subprocess.ts';
 import type { LogEntry, LogQuery, Reply } from './protocol.ts';
 import type { InstalledUnit } from './units.ts';

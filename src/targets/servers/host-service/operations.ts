@@ -2,23 +2,15 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { encodeError, unsupportedByDaemon } from '../../api/errors.ts';
-import { defaultSocketPath } from '../../api/socket-path.ts';
-import { splice } from '../../api/splice.ts';
-import { openConnection } from '../../api/transport.ts';
-import { readJournal } from '../../deploy/operator/journal.ts';
-import {
-  logHeartbeatMs,
-  readMessage,
-  writeMessage,
-  type LogQuery,
-  type Operation,
-  type Operations,
-  type Reply,
-} from '../../deploy/operator/protocol.ts';
-import { readPlacement } from '../../deploy/operator/this-host.ts';
-import { installedUnits } from '../../deploy/operator/units.ts';
-import type { Placement } from '../../deploy/part.ts';
+import { encodeError, unsupportedByDaemon } from '../../../api/errors.ts';
+import { defaultSocketPath } from '../../../api/socket-path.ts';
+import { splice } from '../../../api/splice.ts';
+import { openConnection } from '../../../api/transport.ts';
+import { readJournal } from './journal.ts';
+import { logHeartbeatMs, readMessage, writeMessage, type LogQuery, type Operation, type Operations, type Reply } from './protocol.ts';
+import { readPlacement } from './this-host.ts';
+import { installedUnits } from './units.ts';
+import type { Placement } from '../part.ts';
 
 interface Request<Input> {
   readonly input: Input;
@@ -31,7 +23,7 @@ const requestTimeoutMs = 20_000;
 const daemonPollMs = 200;
 
 const handlers: { readonly [K in Operation]: (placement: Placement, request: Request<Operations[K]['input']>) => Promise<Reply<K>> } = {
-  report: async (placement) => (await import('../../deploy/operator/report.ts')).reportHost(placement),
+  report: async (placement) => (await import('./report.ts')).reportHost(placement),
   inventory: async (placement, { signal }) => (await import('./inventory.ts')).takeInventory(placement, signal),
   verify: async (placement) => (await import('./verify.ts')).verifyDeployment(placement),
   token: async (placement) => (await import('./stored.ts')).storedToken(placement),

@@ -3,10 +3,10 @@
  * Each reply is a line too. The operation lasts until the client disconnects.
  */
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { decodeError } from '../../api/errors.ts';
-import type { Verification } from '../../api/routes/diagnostics.ts';
-import type { HostReport } from '../../domain/host-health.ts';
-import type { RunningContainer } from '../../ports/container-engine.ts';
+import { decodeError } from '../../../api/errors.ts';
+import type { Verification } from '../../../api/routes/diagnostics.ts';
+import type { HostReport } from '../../../domain/host-health.ts';
+import type { RunningContainer } from '../../../ports/container-engine.ts';
 import type { Host } from '../deployment.ts';
 
 export interface LogQuery {

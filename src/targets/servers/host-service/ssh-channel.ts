@@ -1,6 +1,6 @@
 /** Connects a workstation to the host service, by starting it over SSH. This also works while the mesh is down. */
 import { Duplex } from 'node:stream';
-import { regentProgram, type Program } from '../../provision/program.ts';
+import { regentProgram, type Program } from '../../../provision/program.ts';
 import { hostPaths } from '../paths.ts';
 import type { SshHost } from '../ssh.ts';
 import { exitOf } from '../subprocess.ts';

@@ -1,10 +1,10 @@
 /** Reads the daemon's settings and store on a control host, without the daemon. */
-import { createClusterStore } from '../../adapters/store/cluster-store.ts';
-import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import { daemonSettings, type DaemonSettings } from '../../daemon/settings.ts';
-import type { Placement } from '../../deploy/part.ts';
-import type { ClusterStore } from '../../ports/cluster-store.ts';
-import { gatherSettings } from '../settings-sources.ts';
+import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
+import { infraEtcdFrom } from '../../../adapters/store/infra-etcd.ts';
+import { daemonSettings, type DaemonSettings } from '../../../daemon/settings.ts';
+import type { Placement } from '../part.ts';
+import type { ClusterStore } from '../../../ports/cluster-store.ts';
+import { gatherSettings } from '../../../config/sources.ts';
 
 export async function withStore<T>({ paths }: Placement, read: (store: ClusterStore, settings: DaemonSettings) => Promise<T>): Promise<T> {
   const settings = daemonSettings(gatherSettings({ config: paths.daemonConfig }, {}));

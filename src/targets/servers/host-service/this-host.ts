@@ -1,6 +1,6 @@
 /** The deployments that this machine is a host of. */
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { isClusterName } from '../../domain/settings.ts';
+import { isClusterName } from '../../../domain/settings.ts';
 import type { Host } from '../deployment.ts';
 import type { Placement } from '../part.ts';
 import { hostPaths } from '../paths.ts';

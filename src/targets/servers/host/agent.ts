@@ -1,12 +1,12 @@
 /** The operations that a deploy runs on a host, as root. Arguments and results are JSON. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ApiClient } from '../../api/client.ts';
-import type { Route } from '../../api/route.ts';
-import { tearDown } from '../../api/routes/cluster.ts';
-import { defaultSocketPath } from '../../api/socket-path.ts';
-import { wordsOf } from '../../domain/errors.ts';
-import type { NotebookPackages } from '../../provision/image/image.ts';
+import { ApiClient } from '../../../api/client.ts';
+import type { Route } from '../../../api/route.ts';
+import { tearDown } from '../../../api/routes/cluster.ts';
+import { defaultSocketPath } from '../../../api/socket-path.ts';
+import { wordsOf } from '../../../domain/errors.ts';
+import type { NotebookPackages } from '../../../provision/image/image.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
 import { syncFolder, writeDurably } from '../durable-file.ts';
 import { reportedBy, type Obstacle } from '../obstacle.ts';

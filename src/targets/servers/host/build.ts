@@ -1,9 +1,9 @@
 /** Builds etcd and the node image on a host, for a workstation without root. */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildImage } from '../../provision/image/build.ts';
-import { buildEtcdLayer, installEtcd } from '../../provision/image/etcd-layer.ts';
-import { nodeImage, type NotebookPackages } from '../../provision/image/image.ts';
+import { buildImage } from '../../../provision/image/build.ts';
+import { buildEtcdLayer, installEtcd } from '../../../provision/image/etcd-layer.ts';
+import { nodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
 import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
 import type { HookContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';

@@ -1,6 +1,6 @@
 /** The agent's process. It lives as long as the workstation's SSH session. */
 import { flushCompileCache } from 'node:module';
-import { bypassProxy } from '../../program-environment.ts';
+import { bypassProxy } from '../../../util/program-environment.ts';
 import { serveAgent } from '../agent-protocol.ts';
 import { parts } from '../parts.ts';
 import type { HostPaths } from '../paths.ts';

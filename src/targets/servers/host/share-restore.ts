@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { parse } from 'yaml';
-import { finishShareRestore, restoreShare } from '../../adapters/backup/restore-share.ts';
-import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
-import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import { finishShareRestore, restoreShare } from '../../../adapters/backup/restore-share.ts';
+import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
+import { infraEtcdFrom } from '../../../adapters/store/infra-etcd.ts';
 import { settingsOf, type Secrets } from '../deployment.ts';
 import type { Placement } from '../part.ts';
 

@@ -1,4 +1,4 @@
-import { MachineError, wordsOf } from '../../domain/errors.ts';
+import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import type { HookContext } from '../part.ts';
 
 export interface UnitState {

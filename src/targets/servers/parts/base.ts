@@ -1,7 +1,7 @@
 /** What every other part relies on: the folders, the current copy of Regent, the key file, and the files that settings name. */
 import { lstatSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { newKeyFile } from '../../adapters/store/key-file.ts';
+import { newKeyFile } from '../../../adapters/store/key-file.ts';
 import { syncFolder } from '../durable-file.ts';
 import type { Part } from '../part.ts';
 

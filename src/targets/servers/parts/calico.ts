@@ -1,8 +1,8 @@
 /** Felix and the CNI plugin on every host, on top of the mesh. */
 import { basename, dirname, join } from 'node:path';
-import { registerHost, type CalicoHost } from '../../adapters/calico/hosts.ts';
-import { cniConfig, embeddedCalico, felixHealthPort, felixProgram, type CalicoNode } from '../../provision/calico.ts';
-import type { Program } from '../../provision/program.ts';
+import { registerHost, type CalicoHost } from '../../../adapters/calico/hosts.ts';
+import { cniConfig, embeddedCalico, felixHealthPort, felixProgram, type CalicoNode } from '../../../provision/calico.ts';
+import type { Program } from '../../../provision/program.ts';
 import { isControlHost, settingsOf, type Deployment, type Host } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

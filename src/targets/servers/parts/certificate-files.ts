@@ -1,8 +1,8 @@
 /** Certificates on a host. `NAME.pem` holds the current certificate and its key, and `NAME.pem.series` all of them. */
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
-import type { KeyedCertificate } from '../../adapters/tls/authority.ts';
-import { isDueForRenewal } from '../../adapters/tls/series.ts';
+import type { KeyedCertificate } from '../../../adapters/tls/authority.ts';
+import { isDueForRenewal } from '../../../adapters/tls/series.ts';
 import { gatewayFileMode, gatewayFolder } from './gateway-account.ts';
 import type { HostPaths } from '../paths.ts';
 import { readIfPresent, writeIfChanged } from './support.ts';

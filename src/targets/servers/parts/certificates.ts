@@ -1,8 +1,8 @@
 /** The CA with which the hosts' services authenticate each other, and the renewal of all certificates on a host. */
 import { join } from 'node:path';
-import { makeTlsAuthority, type CertificateRequest, type KeyedCertificate } from '../../adapters/tls/authority.ts';
-import { issueSeries, isUsable } from '../../adapters/tls/series.ts';
-import { regentProgram } from '../../provision/program.ts';
+import { makeTlsAuthority, type CertificateRequest, type KeyedCertificate } from '../../../adapters/tls/authority.ts';
+import { issueSeries, isUsable } from '../../../adapters/tls/series.ts';
+import { regentProgram } from '../../../provision/program.ts';
 import { isControlHost } from '../deployment.ts';
 import { writeDurably } from '../durable-file.ts';
 import type { Part, PartContext, Placement } from '../part.ts';

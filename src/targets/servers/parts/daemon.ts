@@ -1,12 +1,12 @@
 /** A daemon on each control host. One is active, and serves the operator API. */
 import { existsSync, statSync } from 'node:fs';
 import { stringify } from 'yaml';
-import { configuredAccess, fileVariables } from '../../adapters/backup/access.ts';
-import { parseLocation } from '../../domain/backup-location.ts';
-import { UsageError } from '../../domain/errors.ts';
-import { settingSpecs } from '../../domain/settings.ts';
-import { accepts } from '../../provision/bricks.ts';
-import { daemonProgram } from '../../provision/daemon.ts';
+import { configuredAccess, fileVariables } from '../../../adapters/backup/access.ts';
+import { parseLocation } from '../../../domain/backup-location.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { settingSpecs } from '../../../domain/settings.ts';
+import { accepts } from '../../../provision/bricks.ts';
+import { daemonProgram } from '../../../provision/daemon.ts';
 import { controlHostCount, controlHosts, egressOf, isControlHost, settingsOf } from '../deployment.ts';
 import type { HookContext, Needs, Part, PartContext, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

@@ -1,7 +1,7 @@
 /** A private Docker engine for the embedded Mesos agent. Apache Mesos and clusterd run the image themselves. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerdProgram, dockerdCommand, dockerFiles, dockerPidFile, type PrivateDocker } from '../../provision/docker.ts';
+import { containerdProgram, dockerdCommand, dockerFiles, dockerPidFile, type PrivateDocker } from '../../../provision/docker.ts';
 import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';

@@ -1,7 +1,7 @@
 /** How the programs of a host reach the infra etcd: the deployed one, or the site's own. */
 import { join } from 'node:path';
-import type { EtcdAccess } from '../../clients/etcd-json.ts';
-import { infraClientUrl, type InfraUser } from '../../provision/infra-etcd.ts';
+import type { EtcdAccess } from '../../../adapters/clients/etcd-json.ts';
+import { infraClientUrl, type InfraUser } from '../../../provision/infra-etcd.ts';
 import { settingsOf, type Deployment } from '../deployment.ts';
 import type { Placement } from '../part.ts';
 import type { HostPaths } from '../paths.ts';

@@ -1,8 +1,8 @@
 /** Membership of the infra etcd. A member is removed before its successor is added, so the quorum stays at two. */
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { accepts } from '../../provision/bricks.ts';
-import { infraClientUrl, infraPeerUrl } from '../../provision/infra-etcd.ts';
+import { accepts } from '../../../provision/bricks.ts';
+import { infraClientUrl, infraPeerUrl } from '../../../provision/infra-etcd.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { HookContext } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';

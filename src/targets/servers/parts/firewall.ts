@@ -3,7 +3,7 @@
  * site does not use those networks.
  */
 import { join } from 'node:path';
-import { mesosAgentPort } from '../../provision/mesos.ts';
+import { mesosAgentPort } from '../../../provision/mesos.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

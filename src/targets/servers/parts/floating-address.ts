@@ -1,11 +1,11 @@
 /** keepalived keeps the floating address on a control host whose gateway can serve. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { accepts } from '../../provision/bricks.ts';
-import { lowMemoryFlags, regentProgram } from '../../provision/program.ts';
+import { accepts } from '../../../provision/bricks.ts';
+import { lowMemoryFlags, regentProgram } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';
-import { overMesh } from '../operator/mesh-channel.ts';
-import { surveyHosts } from '../operator/survey.ts';
+import { overMesh } from '../host-service/mesh-channel.ts';
+import { surveyHosts } from '../host-service/survey.ts';
 import type { HookContext, Part } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';

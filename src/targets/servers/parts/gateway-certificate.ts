@@ -1,8 +1,8 @@
 /** The certificate that browsers see. All gateways serve the same one, so it stays valid wherever the floating address moves. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { createBrowserSeries, isUsable, type BrowserSeries } from '../../adapters/tls/series.ts';
-import { UsageError, wordsOf } from '../../domain/errors.ts';
+import { createBrowserSeries, isUsable, type BrowserSeries } from '../../../adapters/tls/series.ts';
+import { UsageError, wordsOf } from '../../../domain/errors.ts';
 import { controlHosts, settingsOf, type Deployment, type Secrets } from '../deployment.ts';
 import type { HostFile, PartContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';

@@ -1,7 +1,7 @@
 /** An HTTPS gateway on each control host. It runs under its own account, and has only the public half of the route key. */
 import { join } from 'node:path';
-import { signerOfKey } from '../../adapters/store/route-key.ts';
-import { gatewayProgram } from '../../provision/gateway.ts';
+import { signerOfKey } from '../../../adapters/store/route-key.ts';
+import { gatewayProgram } from '../../../provision/gateway.ts';
 import { isControlHost, settingsOf } from '../deployment.ts';
 import type { HostFile, Part, PartContext } from '../part.ts';
 import { unitName } from '../paths.ts';

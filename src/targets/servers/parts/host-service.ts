@@ -1,6 +1,6 @@
 /** Lets operator commands on one host, and the daemon, see the other hosts. systemd starts the service on demand. */
-import { hostServicePort } from '../operator/mesh-channel.ts';
-import { hostServiceProgram } from '../operator/ssh-channel.ts';
+import { hostServicePort } from '../host-service/mesh-channel.ts';
+import { hostServiceProgram } from '../host-service/ssh-channel.ts';
 import type { Part } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, unitFile } from '../unit-file.ts';

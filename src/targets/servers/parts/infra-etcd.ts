@@ -2,11 +2,11 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setEtcdUsers, type EtcdUser } from '../../adapters/store/etcd-users.ts';
-import { createEtcdJsonClient } from '../../clients/etcd-json.ts';
-import { wordsOf } from '../../domain/errors.ts';
-import { infraEtcdProgram, infraPeerUrl, infraUsers, permissionsOf, type InfraUser } from '../../provision/infra-etcd.ts';
-import { flags } from '../../provision/program.ts';
+import { setEtcdUsers, type EtcdUser } from '../../../adapters/store/etcd-users.ts';
+import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
+import { wordsOf } from '../../../domain/errors.ts';
+import { infraEtcdProgram, infraPeerUrl, infraUsers, permissionsOf, type InfraUser } from '../../../provision/infra-etcd.ts';
+import { flags } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';
 import type { Part, PartContext, Placement, Unit } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';

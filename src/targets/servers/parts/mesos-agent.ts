@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { containerizerFlags } from '../../provision/apache-mesos.ts';
-import { mesosAgentPort, mesosAgentProgram } from '../../provision/mesos.ts';
-import type { Program } from '../../provision/program.ts';
+import { containerizerFlags } from '../../../provision/apache-mesos.ts';
+import { mesosAgentPort, mesosAgentProgram } from '../../../provision/mesos.ts';
+import type { Program } from '../../../provision/program.ts';
 import { writeDurably } from '../durable-file.ts';
 import type { HostFile, Part, PartContext, Placement, Unit } from '../part.ts';
 import { unitName } from '../paths.ts';

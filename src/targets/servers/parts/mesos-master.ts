@@ -1,7 +1,7 @@
 /** A Mesos master on each control host. */
 import { join } from 'node:path';
-import { mesosMasterProgram } from '../../provision/mesos.ts';
-import type { Program } from '../../provision/program.ts';
+import { mesosMasterProgram } from '../../../provision/mesos.ts';
+import type { Program } from '../../../provision/program.ts';
 import { controlHostCount, isControlHost } from '../deployment.ts';
 import type { Part, PartContext, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

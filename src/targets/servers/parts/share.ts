@@ -1,10 +1,10 @@
 /** Mounts the share on every host: the GlusterFS volume, or the site's own file system. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError } from '../../domain/errors.ts';
-import { volume } from '../../provision/bricks.ts';
-import { giveShare } from '../../provision/give-folder.ts';
-import { mountOptions } from '../../provision/storage.ts';
+import { MachineError } from '../../../domain/errors.ts';
+import { volume } from '../../../provision/bricks.ts';
+import { giveShare } from '../../../provision/give-folder.ts';
+import { mountOptions } from '../../../provision/storage.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

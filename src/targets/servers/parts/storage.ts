@@ -1,7 +1,7 @@
 /** GlusterFS with one replica on each control host. Other hosts only get what its client needs. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { glusterdPort, volume } from '../../provision/bricks.ts';
+import { glusterdPort, volume } from '../../../provision/bricks.ts';
 import { isControlHost } from '../deployment.ts';
 import type { HostFile, Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';

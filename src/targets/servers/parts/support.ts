@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { MachineError, wordsOf } from '../../domain/errors.ts';
+import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import { controlHosts, type Host, type Secrets } from '../deployment.ts';
 import { writeDurably } from '../durable-file.ts';
 import type { Placement } from '../part.ts';

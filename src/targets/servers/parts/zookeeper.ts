@@ -1,8 +1,8 @@
 /** The ZooKeeper ensemble of the Mesos masters. A member's id is its host's seat. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { restrictEnsemble } from '../../adapters/zookeeper/restrict.ts';
-import { java, zooKeeperConfig, zooKeeperJars, zooKeeperMode, zooKeeperProgram } from '../../provision/zookeeper.ts';
+import { restrictEnsemble } from '../../../adapters/zookeeper/restrict.ts';
+import { java, zooKeeperConfig, zooKeeperJars, zooKeeperMode, zooKeeperProgram } from '../../../provision/zookeeper.ts';
 import { controlHosts, isControlHost, settingsOf, type Host } from '../deployment.ts';
 import { writeDurably } from '../durable-file.ts';
 import type { Part, PartContext, Placement } from '../part.ts';

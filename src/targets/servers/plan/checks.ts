@@ -1,5 +1,5 @@
 /** The checks of the preflight. Each is a pure function of what the hosts reported. */
-import { isWithin, overlaps, parseNetwork, toNumber } from '../../ipv4.ts';
+import { isWithin, overlaps, parseNetwork, toNumber } from '../../../util/ipv4.ts';
 import { controlHosts, isControlHost, type Deployment, type Host } from '../deployment.ts';
 import type { Facts } from '../facts.ts';
 import type { Port } from '../part.ts';

@@ -1,6 +1,6 @@
 /** Surveys the servers, and finds the current record and the secrets among them. */
-import { RegentError, wordsOf } from '../../domain/errors.ts';
-import type { HostEntry } from '../../domain/settings/host-list.ts';
+import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import type { HostEntry } from '../../../domain/settings/host-list.ts';
 import type { Secrets } from '../deployment.ts';
 import type { DeploymentRecord, HostRecord } from '../record.ts';
 import type { Server, Surveyed } from '../server.ts';

@@ -1,6 +1,6 @@
 /** Matches the listed servers to the hosts of the record. A server is known by the record that it stores, not by its address. */
-import { UsageError } from '../../domain/errors.ts';
-import { formatAddress, parseNetwork } from '../../ipv4.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { formatAddress, parseNetwork } from '../../../util/ipv4.ts';
 import type { Deployment, Host } from '../deployment.ts';
 import type { Facts } from '../facts.ts';
 import type { HostRecord } from '../record.ts';

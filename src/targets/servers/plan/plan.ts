@@ -1,5 +1,5 @@
 /** Turns the surveyed servers and the target into a plan. Changes no host. */
-import { RegentError, UsageError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { imageArtifactPath } from '../artifact-paths.ts';
 import type { Deployment, Secrets } from '../deployment.ts';
 import type { Part } from '../part.ts';

@@ -1,4 +1,4 @@
-import { MachineError } from '../../domain/errors.ts';
+import { MachineError } from '../../../domain/errors.ts';
 
 export interface Problem {
   /** The message, which starts with the host's name. */

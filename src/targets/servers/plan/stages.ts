@@ -1,5 +1,5 @@
 /** Splits a change of the host list into stages. At most one control seat is ever without an established host. */
-import { RegentError } from '../../domain/errors.ts';
+import { RegentError } from '../../../domain/errors.ts';
 import { controlHostCount, isControlHost, type Host } from '../deployment.ts';
 
 export interface Members {

@@ -1,6 +1,6 @@
 /** What cluster.yaml and this workstation ask for, and which of it may differ from the record. */
-import { RegentError, UsageError } from '../../domain/errors.ts';
-import type { NotebookPackages } from '../../provision/image/image.ts';
+import { RegentError, UsageError } from '../../../domain/errors.ts';
+import type { NotebookPackages } from '../../../provision/image/image.ts';
 import type { Deployment, Secrets } from '../deployment.ts';
 import type { DeploymentRecord } from '../record.ts';
 import type { Artifact } from '../server.ts';

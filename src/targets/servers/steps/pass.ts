@@ -1,6 +1,6 @@
 /** A pass applies one part to all hosts. The pass of an upgrade, whose part is `null`, applies all parts to one host after another. */
-import { hasCode } from '../../api/errors.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { wordsOf } from '../../../domain/errors.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { ApplyMode } from '../host/agent.ts';
 import type { Hook } from '../part.ts';

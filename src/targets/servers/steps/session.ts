@@ -1,5 +1,5 @@
 /** The state that the steps of one deploy share. */
-import { RegentError } from '../../domain/errors.ts';
+import { RegentError } from '../../../domain/errors.ts';
 import { secretsFor, type Deployment, type Host } from '../deployment.ts';
 import { detailsOf, reportedBy, type Obstacle } from '../obstacle.ts';
 import type { Part } from '../part.ts';

@@ -1,6 +1,6 @@
 /** Gives every host its packages and artifacts. Nothing here affects a running service. */
-import { hasCode } from '../../api/errors.ts';
-import { MachineError, wordsOf } from '../../domain/errors.ts';
+import { hasCode } from '../../../api/errors.ts';
+import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
 import type { Target } from '../plan/target.ts';

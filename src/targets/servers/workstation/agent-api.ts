@@ -1,11 +1,11 @@
 /** The operator API through the agents, which works before any credentials exist and wherever SSH does. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ApiClient } from '../../api/client.ts';
-import { hasCode } from '../../api/errors.ts';
-import type { Route } from '../../api/route.ts';
-import { getStatus } from '../../api/routes/cluster.ts';
-import type { Server } from '../../deploy/server.ts';
-import { RegentError } from '../../domain/errors.ts';
+import { ApiClient } from '../../../api/client.ts';
+import { hasCode } from '../../../api/errors.ts';
+import type { Route } from '../../../api/route.ts';
+import { getStatus } from '../../../api/routes/cluster.ts';
+import type { Server } from '../server.ts';
+import { RegentError } from '../../../domain/errors.ts';
 
 const callTimeoutMs = 30_000;
 const retryMs = 500;

@@ -3,18 +3,18 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../../deploy/artifact-paths.ts';
-import type { Target } from '../../deploy/plan/target.ts';
-import type { Archive, Artifact } from '../../deploy/server.ts';
-import { exitOf } from '../../deploy/subprocess.ts';
-import { MachineError } from '../../domain/errors.ts';
-import { formats } from '../../domain/formats.ts';
-import { installationRoot } from '../../installation.ts';
+import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
+import type { Target } from '../plan/target.ts';
+import type { Archive, Artifact } from '../server.ts';
+import { exitOf } from '../subprocess.ts';
+import { MachineError } from '../../../domain/errors.ts';
+import { formats } from '../../../domain/formats.ts';
+import { installationRoot } from '../../../util/installation.ts';
 import { filesUnder, idOf, moduleFiles, nodeOf, ownFiles, pageFiles } from '../../local/versions/contents.ts';
 import { commandVersion } from '../../local/versions/running.ts';
 import type { Manifest } from '../../local/versions/store.ts';
-import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
-import { bringImage } from '../rig-settings.ts';
+import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
+import { bringImage } from '../../local/lifecycle/start-settings.ts';
 
 /** tar options that normalize owners and modes, so that services under other accounts can read the files whatever this user's umask. */
 const normalized = ['--dereference', '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX', '--record-size=256K'];

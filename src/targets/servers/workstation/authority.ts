@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { controlHosts, type Deployment, type Secrets } from '../../deploy/deployment.ts';
-import { browserAuthority } from '../../deploy/parts/gateway-certificate.ts';
-import { hostPaths } from '../../deploy/paths.ts';
-import { folderOf } from '../deployed/cache.ts';
+import { controlHosts, type Deployment, type Secrets } from '../deployment.ts';
+import { browserAuthority } from '../parts/gateway-certificate.ts';
+import { hostPaths } from '../paths.ts';
+import { folderOf } from '../access/cache.ts';
 
 /** Returns where the gateways' CA certificate is: in the cache, or else on a host. `null` with the user's own certificate. */
 export function saveAuthority(deployment: Deployment, secrets: Secrets): string | null {

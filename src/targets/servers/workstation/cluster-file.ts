@@ -1,12 +1,12 @@
 /** Reads cluster.yaml. Options and environment variables do not override it, so every workstation deploys the same. */
 import { existsSync } from 'node:fs';
-import { controlHostCount } from '../../deploy/deployment.ts';
-import { isOverlapping } from '../../deploy/plan/checks.ts';
-import { maxHosts } from '../../deploy/plan/identify.ts';
-import { UsageError } from '../../domain/errors.ts';
-import { readSettings, type Settings, type SettingSource } from '../../domain/settings.ts';
-import { parseHostEntry, type HostEntry } from '../../domain/settings/host-list.ts';
-import { sourcesOf } from '../settings-sources.ts';
+import { controlHostCount } from '../deployment.ts';
+import { isOverlapping } from '../plan/checks.ts';
+import { maxHosts } from '../plan/identify.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import { readSettings, type Settings, type SettingSource } from '../../../domain/settings.ts';
+import { parseHostEntry, type HostEntry } from '../../../domain/settings/host-list.ts';
+import { sourcesOf } from '../../../config/sources.ts';
 
 export interface ClusterFile extends SettingSource {
   readonly path: string;

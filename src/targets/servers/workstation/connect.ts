@@ -1,8 +1,8 @@
-import { hostPaths } from '../../deploy/paths.ts';
-import { surveyFleet, type Fleet } from '../../deploy/plan/fleet.ts';
-import type { Server } from '../../deploy/server.ts';
-import { SshServer } from '../../deploy/ssh-server.ts';
-import { SshHost } from '../../deploy/ssh.ts';
+import { hostPaths } from '../paths.ts';
+import { surveyFleet, type Fleet } from '../plan/fleet.ts';
+import type { Server } from '../server.ts';
+import { SshServer } from '../ssh-server.ts';
+import { SshHost } from '../ssh.ts';
 import { commandVersion } from '../../local/versions/running.ts';
 import type { ClusterFile } from './cluster-file.ts';
 

@@ -1,6 +1,6 @@
-import { packagesOf, type NodeImage } from '../../provision/image/image.ts';
-import { readRequirements } from '../../provision/image/requirements-file.ts';
-import { bringImage } from '../rig-settings.ts';
+import { packagesOf, type NodeImage } from '../../../provision/image/image.ts';
+import { readRequirements } from '../../../provision/image/requirements-file.ts';
+import { bringImage } from '../../local/lifecycle/start-settings.ts';
 import { readClusterFile, refuse } from './cluster-file.ts';
 
 /** Builds a cluster file's image into this workstation's cache, where `deploy` finds it. */

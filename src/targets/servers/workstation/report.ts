@@ -1,5 +1,5 @@
 /** What the commands that deploy print. */
-import type { Output } from '../output.ts';
+import type { Output } from '../../../util/output.ts';
 import type { Deployed } from './converge.ts';
 
 export function planText(name: string, steps: readonly string[]): string {

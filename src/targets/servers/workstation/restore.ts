@@ -1,8 +1,8 @@
 /** `restore` for servers: a first deploy that loads a backup before the daemons start. The settings are those of cluster.yaml. */
-import { describeBackup } from '../backup/format.ts';
-import type { RestoreJob } from '../backup/restore-job.ts';
-import type { Options } from '../cluster-selection.ts';
-import type { Output } from '../output.ts';
+import { describeBackup } from '../../backup/format.ts';
+import type { RestoreJob } from '../../backup/restore-job.ts';
+import type { Options } from '../../selection.ts';
+import type { Output } from '../../../util/output.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 import { planText, printDeployed } from './report.ts';

@@ -1,10 +1,10 @@
 /** `upgrade` for servers: a deploy that may change only the version and the image. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Plan } from '../../deploy/plan/plan.ts';
-import { UsageError } from '../../domain/errors.ts';
-import type { Options } from '../cluster-selection.ts';
-import type { Output } from '../output.ts';
-import { planText, type UpgradePlan } from '../upgrade/plan.ts';
+import type { Plan } from '../plan/plan.ts';
+import { UsageError } from '../../../domain/errors.ts';
+import type { Options } from '../../selection.ts';
+import type { Output } from '../../../util/output.ts';
+import { planText, type UpgradePlan } from '../../local/upgrade/plan.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 

@@ -1,13 +1,13 @@
 /** What a deploy asks of the active daemon. */
-import { egressOf, settingsOf } from '../../deploy/deployment.ts';
-import type { Server } from '../../deploy/server.ts';
-import type { Workload } from '../../deploy/steps/session.ts';
-import { wordsOf } from '../../domain/errors.ts';
-import { externalMesosMemoryMib } from '../../domain/settings/topics/cluster.ts';
-import { isOperational, type ClusterStatus } from '../../domain/status.ts';
-import { untilMoved, type KernelWaitRequest } from '../kernel-wait.ts';
-import type { Output } from '../output.ts';
-import { rollOut } from '../rollout.ts';
+import { egressOf, settingsOf } from '../deployment.ts';
+import type { Server } from '../server.ts';
+import type { Workload } from '../steps/session.ts';
+import { wordsOf } from '../../../domain/errors.ts';
+import { externalMesosMemoryMib } from '../../../domain/settings/topics/cluster.ts';
+import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
+import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
+import type { Output } from '../../../util/output.ts';
+import { rollOut } from '../../operations/rollout.ts';
 import { AgentApi } from './agent-api.ts';
 
 export function workloadOf(servers: readonly Server[], timeoutMs: number, output: Output, wait: KernelWaitRequest = {}): Workload {

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { issueCertificate, makeTlsAuthority } from '../../../../src/adapters/tls/authority.ts';
-import type { Deployment, Host, Secrets } from '../../../../src/deploy/deployment.ts';
-import { writeDurably } from '../../../../src/deploy/durable-file.ts';
-import { installCurrentCertificates, seriesFile } from '../../../../src/deploy/parts/certificate-files.ts';
-import { certificates, tlsFiles } from '../../../../src/deploy/parts/certificates.ts';
-import { browserAuthority, createGatewaySecrets, gatewayPem } from '../../../../src/deploy/parts/gateway-certificate.ts';
-import { hostPaths, type HostPaths } from '../../../../src/deploy/paths.ts';
+import type { Deployment, Host, Secrets } from '../../../../src/targets/servers/deployment.ts';
+import { writeDurably } from '../../../../src/targets/servers/durable-file.ts';
+import { installCurrentCertificates, seriesFile } from '../../../../src/targets/servers/parts/certificate-files.ts';
+import { certificates, tlsFiles } from '../../../../src/targets/servers/parts/certificates.ts';
+import { browserAuthority, createGatewaySecrets, gatewayPem } from '../../../../src/targets/servers/parts/gateway-certificate.ts';
+import { hostPaths, type HostPaths } from '../../../../src/targets/servers/paths.ts';
 import { deploymentOf, hostOf } from '../engine-fixtures.ts';
 
 const dayMs = 86_400_000;

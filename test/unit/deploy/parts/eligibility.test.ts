@@ -5,7 +5,7 @@ import {
   nextEligibility,
   type Eligibility,
   type GatewayState,
-} from '../../../../src/deploy/parts/floating-address/eligibility.ts';
+} from '../../../../src/targets/servers/parts/floating-address/eligibility.ts';
 
 type Probe = readonly [own: GatewayState, ...peers: GatewayState[]];
 

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { settingsOf, type Deployment, type Secrets } from '../../../../src/deploy/deployment.ts';
-import type { Part, Resources } from '../../../../src/deploy/part.ts';
-import { parts } from '../../../../src/deploy/parts.ts';
-import { daemon } from '../../../../src/deploy/parts/daemon.ts';
-import { firewall } from '../../../../src/deploy/parts/firewall.ts';
-import { gateway } from '../../../../src/deploy/parts/gateway.ts';
-import { infraEtcd } from '../../../../src/deploy/parts/infra-etcd.ts';
-import { mesh, meshMtu } from '../../../../src/deploy/parts/mesh.ts';
-import { share } from '../../../../src/deploy/parts/share.ts';
-import { storage } from '../../../../src/deploy/parts/storage.ts';
-import { hostPaths } from '../../../../src/deploy/paths.ts';
+import { settingsOf, type Deployment, type Secrets } from '../../../../src/targets/servers/deployment.ts';
+import type { Part, Resources } from '../../../../src/targets/servers/part.ts';
+import { parts } from '../../../../src/targets/servers/parts.ts';
+import { daemon } from '../../../../src/targets/servers/parts/daemon.ts';
+import { firewall } from '../../../../src/targets/servers/parts/firewall.ts';
+import { gateway } from '../../../../src/targets/servers/parts/gateway.ts';
+import { infraEtcd } from '../../../../src/targets/servers/parts/infra-etcd.ts';
+import { mesh, meshMtu } from '../../../../src/targets/servers/parts/mesh.ts';
+import { share } from '../../../../src/targets/servers/parts/share.ts';
+import { storage } from '../../../../src/targets/servers/parts/storage.ts';
+import { hostPaths } from '../../../../src/targets/servers/paths.ts';
 import { deploymentOf, hostOf } from '../engine-fixtures.ts';
 
 const paths = hostPaths('lab');

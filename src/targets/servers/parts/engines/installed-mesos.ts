@@ -2,9 +2,9 @@
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { MachineError } from '../../../domain/errors.ts';
-import { launcherWithoutSysrq } from '../../../provision/apache-mesos.ts';
-import type { Environment, Program } from '../../../provision/program.ts';
+import { MachineError } from '../../../../domain/errors.ts';
+import { launcherWithoutSysrq } from '../../../../provision/apache-mesos.ts';
+import type { Environment, Program } from '../../../../provision/program.ts';
 import type { Deployment } from '../../deployment.ts';
 import type { HostFile, Needs, Placement } from '../../part.ts';
 import { zooKeeperSessionMs } from './mesos-access.ts';

@@ -1,7 +1,7 @@
 /** How masters, agents and daemons find and authenticate each other. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import type { ZooKeeperLocation } from '../../../clients/zookeeper.ts';
+import type { ZooKeeperLocation } from '../../../../adapters/clients/zookeeper.ts';
 import { settingsOf, type Secrets } from '../../deployment.ts';
 import type { HostFile, PartContext } from '../../part.ts';
 import type { HostPaths } from '../../paths.ts';

@@ -1,7 +1,7 @@
 /** Finds the programs of Mesos and Calico: in an uploaded folder, or where a package has installed them. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, UsageError } from '../../../domain/errors.ts';
+import { MachineError, UsageError } from '../../../../domain/errors.ts';
 import type { Deployment } from '../../deployment.ts';
 import type { Prerequisite } from '../../part.ts';
 

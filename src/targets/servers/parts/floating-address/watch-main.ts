@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { restartIfCompiled } from '../../../compile-cache.ts';
+import { restartIfCompiled } from '../../../../util/compile-cache.ts';
 import { compareWithPeers, nextEligibility } from './eligibility.ts';
 import { probeReadiness, probeRoute } from './probe.ts';
 

@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { opendir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { healBacklog } from '../../../adapters/heal-backlog.ts';
-import { accepts, brickProcess, volume } from '../../../provision/bricks.ts';
+import { healBacklog } from '../../../../adapters/heal-backlog.ts';
+import { accepts, brickProcess, volume } from '../../../../provision/bricks.ts';
 import type { Host } from '../../deployment.ts';
 import type { Obstacle } from '../../obstacle.ts';
 import type { HookContext, Placement } from '../../part.ts';

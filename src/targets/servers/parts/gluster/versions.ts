@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { volume } from '../../../provision/bricks.ts';
+import { volume } from '../../../../provision/bricks.ts';
 import { writeDurably } from '../../durable-file.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { unitName } from '../../paths.ts';

@@ -1,9 +1,9 @@
 /** Reconciles the GlusterFS pool and its volume with the deployment's control hosts. Each step reads the current state first. */
 import { existsSync, readdirSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { MachineError } from '../../../domain/errors.ts';
-import { countOnlineBricks, volume } from '../../../provision/bricks.ts';
-import { volumeOptions } from '../../../provision/storage.ts';
+import { MachineError } from '../../../../domain/errors.ts';
+import { countOnlineBricks, volume } from '../../../../provision/bricks.ts';
+import { volumeOptions } from '../../../../provision/storage.ts';
 import { controlHosts, type Host } from '../../deployment.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { unitName } from '../../paths.ts';
