@@ -53,6 +53,7 @@ export class FakeCheckout implements Disposable {
     for (const folder of [
       this.bin,
       join(this.root, 'src/cli'),
+      join(this.root, 'tools'),
       join(this.root, 'image'),
       join(this.root, 'src/provision/image'),
       join(this.root, 'src/inspector'),
