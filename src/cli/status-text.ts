@@ -5,10 +5,10 @@ import { hint } from '../domain/hint.ts';
 import type { DeploymentStatus } from '../domain/host-health.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/status.ts';
 import { daysSince } from './commands/image.ts';
-import { deploymentLines, hostTable } from '../targets/servers/access/hosts-text.ts';
+import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
 import { describeKernelWait } from '../targets/operations/kernel-wait.ts';
 import { table } from '../util/output.ts';
-import type { VersionReport } from '../targets/version-report.ts';
+import type { VersionReport } from '../targets/status/versions.ts';
 
 export interface Problem {
   readonly message: string;

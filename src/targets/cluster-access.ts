@@ -7,7 +7,7 @@ import { labUrlOfConfig } from '../daemon/lab-url.ts';
 import { RegentError, UsageError } from '../domain/errors.ts';
 import type { NamedContainer } from '../domain/find-container.ts';
 import { readCluster } from './local/access/cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './find-target.ts';
 import type * as StoredAccess from './local/access/stored-access.ts';
 
 /** A frozen daemon must not delay the fallback for long. */

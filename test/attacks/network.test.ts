@@ -9,7 +9,7 @@ import { tableOf } from '../../src/targets/local/firewall.ts';
 import { controlListeners } from '../../src/targets/local/listeners.ts';
 import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
 import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
-import { withLock } from '../../src/targets/local/lock.ts';
+import { withLock } from '../../src/util/lock.ts';
 import { quote } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedRig, clusterName, inside, leader, status, type Ran } from './rig.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { UpgradePlan } from '../../src/targets/local/upgrade/plan.ts';
+import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
 import { quote } from '../../src/targets/local/services.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';

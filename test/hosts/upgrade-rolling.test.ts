@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { UpgradePlan } from '../../src/targets/local/upgrade/plan.ts';
+import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
 import { HostedCluster } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
 import { assertNoRequestFails } from './rolling-upgrade.ts';

@@ -16,7 +16,7 @@ import { openRounds, type Rounds } from '../../src/targets/local/chaos/rounds.ts
 import { readStatusOf } from '../../src/targets/local/access/until-status.ts';
 import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
 import { leftovers } from '../../src/targets/local/down.ts';
-import { withLock } from '../../src/targets/local/lock.ts';
+import { withLock } from '../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../src/targets/local/services.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { until } from '../patience.ts';

@@ -12,7 +12,7 @@ import { rigPaths, writeRig, type RigDescription } from '../../src/targets/local
 import { MachineError } from '../../src/domain/errors.ts';
 import { letThroughFirewall, removeNftRules, tableOf } from '../../src/targets/local/firewall.ts';
 import { journalOf } from '../../src/targets/local/journal.ts';
-import { withLock } from '../../src/targets/local/lock.ts';
+import { withLock } from '../../src/util/lock.ts';
 import { putBack } from '../../src/targets/local/keep-made.ts';
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
 import { makeNetwork } from '../../src/targets/local/network.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { commandVersion } from '../../src/targets/local/versions/running.ts';
+import { commandVersion } from '../../src/provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import type { DebianRelease } from '../hosts/base.ts';
 import { thisCheckout } from '../hosts/test-host.ts';

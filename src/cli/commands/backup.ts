@@ -6,7 +6,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { describeBackup, formatSize, formatTime } from '../../targets/backup/format.ts';
 import { configuredRepository, givenRepository } from '../../targets/backup/repository-options.ts';
 import { selectCluster } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { Progress, table, type Output } from '../../util/output.ts';
 
 type Options = Readonly<Record<string, unknown>>;

@@ -2,7 +2,7 @@ import { UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import { playMix } from '../../verify/chaos/mix.ts';
 import type { Round } from '../../verify/chaos/round.ts';
-import { withLock } from '../../targets/local/lock.ts';
+import { withLock } from '../../util/lock.ts';
 import { openRigWorld } from '../../targets/local/chaos/world.ts';
 import type { Output } from '../../util/output.ts';
 import { generator, openRounds } from '../../targets/local/chaos/rounds.ts';

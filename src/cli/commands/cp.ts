@@ -4,7 +4,7 @@ import { readContainers } from '../../targets/cluster-access.ts';
 import type { Options } from '../../targets/selection.ts';
 import { loginTo } from '../../targets/ssh/container-login.ts';
 import { planCopy } from '../../targets/ssh/copy-plan.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { withLogin } from '../../targets/ssh/login.ts';
 
 export async function cp(args: readonly string[], options: Options): Promise<number> {

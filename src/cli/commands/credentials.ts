@@ -3,7 +3,7 @@ import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts'
 import { controlHosts } from '../../targets/servers/deployment.ts';
 import { UsageError, wordsOf } from '../../domain/errors.ts';
 import type { Options } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 import { shellWord } from '../../util/shell-word.ts';
 

@@ -4,7 +4,7 @@ import type { Options } from '../../targets/selection.ts';
 import { confirm } from '../confirm.ts';
 import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
 import { converge } from '../../targets/servers/workstation/converge.ts';
-import { fileArgument } from '../../targets/servers/workstation/file-argument.ts';
+import { fileArgument } from '../file-argument.ts';
 import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
 import type { Output } from '../../util/output.ts';
 

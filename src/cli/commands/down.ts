@@ -3,7 +3,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isBootServiceInstalled } from '../../targets/local/boot-service.ts';
 import { requireKnownState, rigPaths } from '../../targets/local/description.ts';
-import { requireRoot } from '../../targets/local/access/cluster-files.ts';
+import { requireRoot } from '../../util/require-root.ts';
 import { confirm } from '../confirm.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';

@@ -1,6 +1,6 @@
 import { isOperational } from '../../domain/status.ts';
 import type { Options } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import { requireKnownAgent } from '../../targets/operations/known-agent.ts';

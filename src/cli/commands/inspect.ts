@@ -6,8 +6,8 @@ import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
 import { readInspectorUrl } from '../../targets/cluster-access.ts';
-import { relayInspector } from '../../targets/servers/access/inspector-relay.ts';
-import { findCluster, localCluster } from '../../targets/find-cluster.ts';
+import { relayInspector } from '../../targets/operations/inspector-relay.ts';
+import { findCluster, localCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 /** Prints the URL of a cluster's inspector. For a recording or other programs, it runs a standalone inspector until interrupted. */

@@ -48,10 +48,7 @@ async function compare({ name }: Protocol, scenario: Scenario, options: Options,
       next: 'Run: ./regent lab raft --scenario election --compare-etcd',
     });
   }
-  const [{ openRigWorld }, { withLock }] = await Promise.all([
-    import('../../targets/local/chaos/world.ts'),
-    import('../../targets/local/lock.ts'),
-  ]);
+  const [{ openRigWorld }, { withLock }] = await Promise.all([import('../../targets/local/chaos/world.ts'), import('../../util/lock.ts')]);
   const cluster = String(options['name']);
   // `chaos` takes the same lock, so that only one fault is injected at a time.
   const comparison = await withLock(`the faults of ${cluster}`, 0, async () => {

@@ -1,5 +1,5 @@
 import type { Options } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 export async function pause(options: Options, output: Output): Promise<number> {

@@ -1,6 +1,6 @@
 import type { Options } from '../../targets/selection.ts';
 import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import { isFirstRelease } from '../../targets/local/access/format.ts';
 import type { Output } from '../../util/output.ts';

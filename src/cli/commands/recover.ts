@@ -5,7 +5,7 @@ import type { ClusterStatus } from '../../domain/status.ts';
 import type { Options } from '../../targets/selection.ts';
 import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
 import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../targets/operations/etcd-operations.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { isFirstRelease } from '../../targets/local/access/format.ts';
 import type { Output } from '../../util/output.ts';
 import { startCountdown } from '../../targets/operations/deadline.ts';

@@ -7,7 +7,7 @@ import { absolutePath, givenRepository } from '../../targets/backup/repository-o
 import { restoreForRun } from '../../targets/external/restore.ts';
 import { restoreLocally } from '../../targets/local/restore/restore.ts';
 import { readRestoreRecord } from '../../targets/local/restore/record.ts';
-import { requireRoot } from '../../targets/local/access/cluster-files.ts';
+import { requireRoot } from '../../util/require-root.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { namedOutput } from '../named-output.ts';
 import type { Output } from '../../util/output.ts';

@@ -1,6 +1,6 @@
 import { rotateKeys, rotateTokens } from '../../api/routes/keys.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { findCluster, type Cluster } from '../../targets/find-target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';
 

@@ -3,7 +3,7 @@ import { isSize, sizes } from '../../domain/orders.ts';
 import { isOperational } from '../../domain/status.ts';
 import { noteSize } from '../../targets/local/access/cluster-files.ts';
 import type { Options } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';

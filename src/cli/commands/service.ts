@@ -11,9 +11,10 @@ import {
 } from '../../targets/local/boot-service.ts';
 import { readFormerRig, readRig, requireKnownState, rigPaths, servicesFolder } from '../../targets/local/description.ts';
 import { isRunning } from '../../targets/local/services.ts';
-import { addCommandVersion, commandVersion, runningVersion } from '../../targets/local/versions/running.ts';
+import { addCommandVersion, runningVersion } from '../../targets/local/versions/running.ts';
+import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from '../../targets/local/versions/store.ts';
-import { requireRoot } from '../../targets/local/access/cluster-files.ts';
+import { requireRoot } from '../../util/require-root.ts';
 import { selectCluster } from '../../targets/selection.ts';
 import { notForDeployment } from '../../targets/servers/access/selection.ts';
 import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';

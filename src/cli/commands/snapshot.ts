@@ -1,7 +1,7 @@
 import { readCluster } from '../../targets/local/access/cluster-files.ts';
 import type { Options } from '../../targets/selection.ts';
 import { describeSnapshot, takeSnapshot } from '../../targets/operations/etcd-operations.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { isFirstRelease } from '../../targets/local/access/format.ts';
 import type { Output } from '../../util/output.ts';
 import { startCountdown } from '../../targets/operations/deadline.ts';

@@ -6,7 +6,7 @@ import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
 import { commandName, installationRoot } from '../../util/installation.ts';
 import { requestLogin } from '../../targets/cluster-access.ts';
 import { selectCluster, type Options } from '../../targets/selection.ts';
-import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { findCluster, type Cluster } from '../../targets/find-target.ts';
 import { keyFiles, sshConfigText } from '../../targets/ssh/config-text.ts';
 import { knownHostsOf } from '../../targets/ssh/login.ts';
 

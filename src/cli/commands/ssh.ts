@@ -2,7 +2,7 @@ import { UsageError } from '../../domain/errors.ts';
 import { readContainers } from '../../targets/cluster-access.ts';
 import type { Options } from '../../targets/selection.ts';
 import { loginTo } from '../../targets/ssh/container-login.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import { logIn, relayStdio } from '../../targets/ssh/login.ts';
 
 export async function ssh([target = '', ...rest]: readonly string[], options: Options): Promise<number> {

@@ -7,7 +7,7 @@ import { readinessTimeoutMs, type Readiness } from '../../domain/readiness.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { readCluster } from '../../targets/local/access/cluster-files.ts';
 import { selectCluster, type Options } from '../../targets/selection.ts';
-import { findCluster } from '../../targets/find-cluster.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
 

@@ -4,10 +4,10 @@ import { RegentError } from '../../domain/errors.ts';
 import { deploymentProblems, isRedundant } from '../../domain/host-health.ts';
 import { sharedResult } from '../../util/shared-result.ts';
 import type { StatusWithoutDaemon } from '../../targets/servers/access/status.ts';
-import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { findCluster, type Cluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 import { statusText, type StatusReport } from '../status-text.ts';
-import { versionReport } from '../../targets/version-report.ts';
+import { versionReport } from '../../targets/status/versions.ts';
 
 type Shown = StatusReport | StatusWithoutDaemon;
 

@@ -2,7 +2,7 @@ import { readJupyterUrl, readTokens } from '../../targets/cluster-access.ts';
 import type { Options } from '../../targets/selection.ts';
 import { askControlHost, statusIfActive } from '../../targets/servers/access/cluster.ts';
 import { jupyterUrl } from '../../targets/servers/access/jupyter-url.ts';
-import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { findCluster, type Cluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 export async function token(options: Options, output: Output): Promise<number> {

@@ -12,7 +12,7 @@ import { AgentApi } from '../../targets/servers/workstation/agent-api.ts';
 import { programArtifacts } from '../../targets/servers/workstation/artifacts.ts';
 import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
 import { withServers } from '../../targets/servers/workstation/connect.ts';
-import { fileArgument } from '../../targets/servers/workstation/file-argument.ts';
+import { fileArgument } from '../file-argument.ts';
 import { forgetDeployment } from '../../targets/servers/access/cache.ts';
 import { saveKeys } from '../../targets/operations/etcd-operations.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';

@@ -3,7 +3,7 @@ import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 import { fileSource } from '../../config/sources.ts';
-import { planText, type UpgradePlan } from '../../targets/local/upgrade/plan.ts';
+import { planText, type UpgradePlan } from '../../targets/operations/upgrade-plan.ts';
 
 export async function upgrade(options: Options, output: Output): Promise<number> {
   const { config } = options;

@@ -1,6 +1,6 @@
 import { verifyCluster, type Verification } from '../../api/routes/diagnostics.ts';
 import type { Options } from '../../targets/selection.ts';
-import { findCluster, type Cluster } from '../../targets/find-cluster.ts';
+import { findCluster, type Cluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 
 const timeoutMs = 180_000;

@@ -13,7 +13,7 @@ const conditionLines = (): string =>
 
 /** The options with the name of the local cluster that they select. */
 async function localOnly(options: Options, command: 'chaos' | 'docker'): Promise<Options> {
-  return { ...options, name: await (await import('../../targets/find-cluster.ts')).findLocalCluster(options, command) };
+  return { ...options, name: await (await import('../../targets/find-target.ts')).findLocalCluster(options, command) };
 }
 
 /** Docker's own `--config` names a folder, so a file there was meant for Regent. */

@@ -9,7 +9,7 @@ import type { DaemonSettings } from '../settings.ts';
 import type { ContainerReports } from '../../domain/container-reports.ts';
 import { parseMasters } from '../../domain/masters.ts';
 import { mesosAgentPort } from '../../provision/mesos.ts';
-import { agentsOf } from '../../targets/local/lifecycle/join-mesos.ts';
+import { agentsOf } from '../../adapters/mesos/agents.ts';
 
 export const networkPolicy: Feature = ({ settings, actor, emit, onStop }) => {
   if (settings.networkPolicy === 'off') return;

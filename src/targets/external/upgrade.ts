@@ -3,12 +3,12 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { version } from '../../util/installation.ts';
 import type { Options } from '../selection.ts';
-import { findCluster } from '../find-cluster.ts';
+import { findCluster } from '../find-target.ts';
 import { kernelWaitOf } from '../operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 import { describePlan, planRollout, rollOut } from '../operations/rollout.ts';
 import { sourcesOf } from '../../config/sources.ts';
-import type { UpgradePlan } from '../local/upgrade/plan.ts';
+import type { UpgradePlan } from '../operations/upgrade-plan.ts';
 
 const imageStep = "make this version's node image available on every agent, and set it as `image` in the configuration file";
 

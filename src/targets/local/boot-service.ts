@@ -4,7 +4,7 @@ import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';
 import { replaceFile } from './files.ts';
-import { launcherOf } from './versions/contents.ts';
+import { launcherOf } from '../../provision/versions/contents.ts';
 import { versions } from './versions/store.ts';
 
 const timeoutSeconds = 600;

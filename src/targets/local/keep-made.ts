@@ -12,7 +12,7 @@ import { makeAgentFolders, missingMounts } from './agent-mounts.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { letThroughFirewall } from './firewall.ts';
 import { journalOf, type Journal } from './journal.ts';
-import { machineLock, withLock } from './lock.ts';
+import { machineLock, withLock } from '../../util/lock.ts';
 import { missingOnMachine, prepareMachine } from './machine.ts';
 import { makeNetwork, missingInNetwork } from './network.ts';
 import { keepShares } from './storage.ts';

@@ -13,10 +13,10 @@ import { rigPaths, servicesFolder, type RigDescription } from './description.ts'
 import { addDockerServices, startDocker } from './docker.ts';
 import { takeAway } from './down.ts';
 import { journalOf } from './journal.ts';
-import { machineLock, withLock } from './lock.ts';
+import { machineLock, withLock } from '../../util/lock.ts';
 import { isMountPoint, removeFolder } from './mounts.ts';
 import { makeNetwork } from './network.ts';
-import { runQuietly } from './phase.ts';
+import { runQuietly } from '../../util/phase.ts';
 import { smallPool, type RigLayout } from './settings.ts';
 import { addStorageServices, makeStorage } from './storage.ts';
 import { claim, supervise } from './up.ts';

@@ -11,23 +11,24 @@ import { takeAway } from './down.ts';
 import { forgetTheDead, noteAllDead } from './forget.ts';
 import { dropOutdatedArchive, dropOutdatedImage, keepImageArchive, keptArchive, removeOtherArchives } from './image-archives.ts';
 import { journalOf, type Journal } from './journal.ts';
-import { machineLock, upkeepMs, withLock } from './lock.ts';
+import { machineLock, upkeepMs, withLock } from '../../util/lock.ts';
 import { prepareMachine } from './machine.ts';
 import { mesosCgroup, mesosGroup, prepareForMesos } from './mesos.ts';
 import { makeNetwork } from './network.ts';
 import { makeInMemory } from './mounts.ts';
-import { runQuietly, type Phase } from './phase.ts';
+import { runQuietly, type Phase } from '../../util/phase.ts';
 import { checkBridgePorts, checkExecutable, checkKernel, checkMachine } from './preconditions.ts';
 import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planRig, type RigLayout, type RigSettings } from './settings.ts';
 import { addStorageServices, makeStorage, refuseOtherBricks } from './storage.ts';
-import { addCommandVersion, commandVersion, requireSameVersion } from './versions/running.ts';
+import { addCommandVersion, requireSameVersion } from './versions/running.ts';
+import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';
 import { checkZooKeeper, zooKeeperPorts } from './zookeeper.ts';
 
 export { servicesFolder } from './description.ts';
-export type { Phase } from './phase.ts';
+export type { Phase } from '../../util/phase.ts';
 
 /**
  * Creates a local cluster, or completes a partly created one. Idempotent. If none of its processes is alive, as after a reboot, the cluster

@@ -1,7 +1,7 @@
 import { listAgents } from '../../api/routes/diagnostics.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readCluster } from '../local/access/cluster-files.ts';
-import type { Cluster } from '../find-cluster.ts';
+import type { Cluster } from '../find-target.ts';
 
 /** Rejects an unknown agent. Draining a mistyped hostname would report success while the intended agent keeps its containers. */
 export async function requireKnownAgent(cluster: Cluster, agent: string): Promise<void> {

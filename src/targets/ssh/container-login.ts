@@ -2,7 +2,7 @@
 import { openSshTunnel } from '../../api/routes/access.ts';
 import { findRunningContainer, type NamedContainer } from '../../domain/find-container.ts';
 import { requestLogin } from '../cluster-access.ts';
-import type { Cluster } from '../find-cluster.ts';
+import type { Cluster } from '../find-target.ts';
 import type { Login } from './login.ts';
 
 /** @throws {UsageError} if no running container has that hostname or task id */

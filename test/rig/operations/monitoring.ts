@@ -11,7 +11,7 @@ import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/au
 import { ownCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { getMetrics } from '../../../src/api/routes/monitoring.ts';
 import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
-import { localCluster } from '../../../src/targets/find-cluster.ts';
+import { localCluster } from '../../../src/targets/find-target.ts';
 import type { Readiness } from '../../../src/domain/readiness.ts';
 import { brickStates } from '../../../src/targets/local/bricks.ts';
 import { rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';

@@ -15,7 +15,7 @@ import type { ClusterStatus } from '../../../src/domain/status.ts';
 import { readRig, type RigDescription } from '../../../src/targets/local/description.ts';
 import { infraEtcdOf } from '../../../src/targets/local/infra-etcd.ts';
 import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
-import { runQuietly } from '../../../src/targets/local/phase.ts';
+import { runQuietly } from '../../../src/util/phase.ts';
 import { upRig } from '../../../src/targets/local/up.ts';
 import { freeAddress, regent, startRegent, type Background } from '../../api/processes.ts';
 import { until } from '../../patience.ts';

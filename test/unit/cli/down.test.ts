@@ -6,7 +6,7 @@ import { endFramework, type RunningDaemon } from '../../../src/targets/operation
 import { isSubscribed } from '../../../src/domain/status.ts';
 import { statePath } from '../../../src/inspector/cluster-facts.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
-import { withLock } from '../../../src/targets/local/lock.ts';
+import { withLock } from '../../../src/util/lock.ts';
 
 const withinMs = 200;
 /** Answers one state after the other, the last one for ever. */

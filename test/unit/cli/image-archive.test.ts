@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { imageArchive } from '../../../src/targets/local/lifecycle/start-settings.ts';
+import { imageArchive } from '../../../src/provision/image/provide.ts';
 import { UsageError } from '../../../src/domain/errors.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-image-'));

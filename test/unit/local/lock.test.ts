@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { withLock } from '../../../src/targets/local/lock.ts';
+import { withLock } from '../../../src/util/lock.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'regent-lock-'));
 const folder = join(base, 'locks');
@@ -36,7 +36,7 @@ test('concurrent callers hold the lock one at a time', async () => {
 });
 
 test('the lock is released when its holder is killed', async () => {
-  const script = `import { withLock } from ${JSON.stringify(join(import.meta.dirname, '../../../src/targets/local/lock.ts'))};
+  const script = `import { withLock } from ${JSON.stringify(join(import.meta.dirname, '../../../src/util/lock.ts'))};
     const hold = () => new Promise((_, reject) => { console.log('held'); setTimeout(reject, 60_000); });
     await withLock('a', 0, hold, ${JSON.stringify(folder)});`;
   const holder = spawn(process.execPath, ['--input-type=module-typescript', '--eval', script], { stdio: ['ignore', 'pipe', 'inherit'] });

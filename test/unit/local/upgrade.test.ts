@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RegentError } from '../../../src/domain/errors.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
-import { chooseStrategy, etcdMinorOf, type Release } from '../../../src/targets/local/upgrade/compatibility.ts';
+import { chooseStrategy, etcdMinorOf, type Release } from '../../../src/provision/versions/compatibility.ts';
 import type { UpgradeRecord } from '../../../src/targets/local/upgrade/record.ts';
 import { recordFor, runUpgrade } from '../../../src/targets/local/upgrade/sequence.ts';
 

@@ -3,8 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { idOf } from '../../../src/targets/local/versions/contents.ts';
-import { readManifest, VersionStore } from '../../../src/targets/local/versions/store.ts';
+import { idOf } from '../../../src/provision/versions/contents.ts';
+import { VersionStore } from '../../../src/targets/local/versions/store.ts';
+import { readManifest } from '../../../src/provision/versions/manifest.ts';
 
 function setUp(context: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-versions-'));

@@ -18,10 +18,11 @@ import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/
 import type { ChangeRequest } from '../../operations/change-request.ts';
 import { readCluster } from './cluster-files.ts';
 import type { Options } from '../../selection.ts';
-import type { Cluster } from '../../find-cluster.ts';
+import type { Cluster } from '../../find-target.ts';
 import { mergeSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
-import { imageArchive, rigSettings } from '../lifecycle/start-settings.ts';
+import { rigSettings } from '../lifecycle/start-settings.ts';
+import { imageArchive } from '../../../provision/image/provide.ts';
 import { planRollout } from '../../operations/rollout.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { imageFlags, readImageInputs, valuesInEffect } from '../lifecycle/start-plan.ts';

@@ -2,11 +2,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { MachineError, RegentError } from '../../../domain/errors.ts';
+import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { readRig, requireKnownState, rigPaths, type RigDescription } from '../description.ts';
 import { readDaemonConfig, readSavedSettings, writeSavedSettings } from '../saved-settings.ts';
 import { settingSpecs, type Settings } from '../../../domain/settings.ts';
+import { requireRoot } from '../../../util/require-root.ts';
 
 export interface ClusterFiles {
   readonly rig: RigDescription;
@@ -17,14 +18,6 @@ export interface ClusterFiles {
 export const socketPath = (name: string): string => join(rigPaths(name).run, 'daemon.sock');
 export const configPath = (name: string): string => join(rigPaths(name).run, 'regent.yaml');
 export const keyPath = (name: string): string => join(rigPaths(name).state, 'key');
-
-/** @throws {MachineError} unless the process runs as root */
-export function requireRoot(): void {
-  if (process.getuid?.() !== 0)
-    throw new MachineError('permission denied: this command needs root', {
-      next: 'Run it as root, for example with sudo. For a cluster on other servers, pass --config FILE.',
-    });
-}
 
 /** The cluster of that name on this machine. */
 export function readCluster(name: string): ClusterFiles {

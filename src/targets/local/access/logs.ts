@@ -2,7 +2,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
 import { rigPaths } from '../description.ts';
-import { readCluster, requireRoot } from './cluster-files.ts';
+import { readCluster } from './cluster-files.ts';
+import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
 import type { Output } from '../../../util/output.ts';
 

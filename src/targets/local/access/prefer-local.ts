@@ -3,7 +3,7 @@ import { hasCode } from '../../../api/errors.ts';
 import { readRig, rigPaths } from '../description.ts';
 import { selectCluster, type Options } from '../../selection.ts';
 import { notForDeployment } from '../../servers/access/selection.ts';
-import { findCluster, type Cluster } from '../../find-cluster.ts';
+import { findCluster, type Cluster } from '../../find-target.ts';
 
 /**
  * For `logs`, which also works on a local cluster that is stopped or has no daemon. A daemon of `run` with the same name, or the

@@ -10,7 +10,7 @@ import { readRig, rigPaths, writeRig } from '../description.ts';
 import { replaceFile } from '../files.ts';
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
-import { withLock } from '../lock.ts';
+import { withLock } from '../../../util/lock.ts';
 import { readSavedSettings, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
 import { pendingChangeFile } from './watch.ts';
 

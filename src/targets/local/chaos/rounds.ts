@@ -4,7 +4,7 @@ import { faults } from '../../../verify/chaos/faults.ts';
 import { play, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
 import type { FaultName } from '../../../domain/fault-names.ts';
 import { Random } from '../../../sim/random.ts';
-import { localCluster } from '../../find-cluster.ts';
+import { localCluster } from '../../find-target.ts';
 import { openRigWorld } from './world.ts';
 import { spread } from '../../operations/spread.ts';
 import { readStatusOf } from '../access/until-status.ts';

@@ -6,6 +6,7 @@ import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/task-info.ts';
 import type { RigDescription } from '../description.ts';
 import { waitUntil } from '../services.ts';
+import { agentsOf, type MesosAgent } from '../../../adapters/mesos/agents.ts';
 
 /** How long to wait for newly started agents to register. */
 const registrationTimeoutMs = 20_000;
@@ -37,12 +38,6 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
       'Nothing was changed. Start the master, then repeat the command. ' +
       "If the master listens on the cluster's bridge, create that first with `./regent rig up`.",
   });
-}
-
-export interface MesosAgent {
-  readonly hostname: string;
-  readonly address: string;
-  readonly port: number;
 }
 
 /**
@@ -105,18 +100,4 @@ export function containerizerOf(flags: Readonly<Record<string, string>>): Contai
     ['network/cni', 'docker/runtime', 'filesystem/linux'].every((isolator) => isolation.includes(isolator))
     ? 'mesos'
     : 'docker';
-}
-
-/** The active agents, according to the leading master. */
-export async function agentsOf(access: MesosAccess): Promise<readonly MesosAgent[]> {
-  const { agents = [] } = (await callOperator(access, { type: 'GET_AGENTS' }))['get_agents'] as {
-    agents?: readonly { active: boolean; pid?: string; agent_info: { hostname: string } }[];
-  };
-  // A libprocess pid looks like `slave(1)@10.50.0.11:5051`.
-  return agents
-    .filter(({ active }) => active)
-    .map(({ pid = '', agent_info }) => {
-      const [, address = '', port = ''] = /@(.*):(\d+)$/.exec(pid) ?? [];
-      return { hostname: agent_info.hostname, address, port: Number(port) };
-    });
 }

@@ -13,12 +13,12 @@ import {
   type SettingValues,
 } from '../saved-settings.ts';
 import { quote } from '../services.ts';
-import { isCommandInCopy } from '../versions/running.ts';
+import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
-import { imageArchive } from './start-settings.ts';
+import { imageArchive } from '../../../provision/image/provide.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 
 /** The settings that determine the node image. */

@@ -1,19 +1,18 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
-import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
+import { cacheDirectory, nodeImage, packagesOf, type NodeImage } from '../../../provision/image/image.ts';
 import { keptArchive } from '../image-archives.ts';
-import { withLock } from '../lock.ts';
-import type { Phase } from '../phase.ts';
+import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../saved-settings.ts';
 import type { RigSettings } from '../settings.ts';
-import { etcdOf, nodeOf } from '../versions/contents.ts';
-import { commandVersion, isCommandInCopy } from '../versions/running.ts';
+import { etcdOf, nodeOf } from '../../../provision/versions/contents.ts';
+import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
+import { imageArchive, provideImage } from '../../../provision/image/provide.ts';
 
 interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
   readonly settings: Settings;
@@ -61,9 +60,6 @@ function calicoFolder({ calicoBinDir }: Settings, sourceDir: string): string {
   return calicoBinDir;
 }
 
-/** How long to wait for a concurrent image build, whose result is then reused. */
-const buildLockWaitMs = 15 * 60_000;
-
 /** A running cluster keeps its image, also after `image --renew`, so that its containers never differ. */
 async function chooseImage(
   { settings, imageInputs, runningImage, lastImage }: ImagePlan,
@@ -74,7 +70,7 @@ async function chooseImage(
   const packages = packagesOf(settings, imageInputs['requirements']);
   if (lastImage !== undefined) return { tag: lastImage, path: keptArchive(settings.name, lastImage) };
   if (runningImage === null) {
-    const built = await bringImage(image, packages, phase);
+    const built = await provideImage(image, packages, phase);
     return image === undefined ? built : imageArchive(image);
   }
   if (image === undefined && !isCommandInCopy() && nodeImage(cacheDirectory(), packages).tag !== runningImage)
@@ -82,36 +78,4 @@ async function chooseImage(
   const kept = keptArchive(settings.name, runningImage);
   if (existsSync(kept)) return { tag: runningImage, path: kept };
   return { tag: runningImage, path: image ?? join(cacheDirectory(), 'image', `${runningImage.split(':').at(-1)}.tar`) };
-}
-
-export async function bringImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
-  const built = nodeImage(cacheDirectory(), packages);
-  if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
-  if (isCommandInCopy())
-    throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
-  return phase('node image', () =>
-    withLock('the node image', buildLockWaitMs, async () => {
-      const { provideEtcd } = await import('../../../provision/image/etcd-layer.ts');
-      // This step may have to compile etcd, which takes minutes, so it reports its progress.
-      await provideEtcd(cacheDirectory(), built.etcdPath, (line) => process.stderr.write(`regent: ${line}\n`), false);
-      const { buildImage } = await import('../../../provision/image/build.ts');
-      return buildImage(cacheDirectory(), () => undefined, packages);
-    }),
-  );
-}
-
-/** Reads the tag and id from the manifest of a `docker save` archive. */
-export function imageArchive(path: string): { readonly path: string; readonly tag: string; readonly id: string } {
-  const next = 'Pass an archive written by `docker save`, or use the default image with --unset image.';
-  if (!existsSync(path)) throw new UsageError(`--image: there is no file ${path}`, { next });
-  try {
-    const manifest = JSON.parse(
-      execFileSync('tar', ['-xOf', path, 'manifest.json'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }),
-    ) as readonly { readonly Config?: string; readonly RepoTags?: readonly string[] }[];
-    const tag = manifest[0]?.RepoTags?.[0];
-    if (tag === undefined) throw new Error('its manifest names no tag');
-    return { path, tag, id: manifest[0]?.Config ?? tag };
-  } catch (cause) {
-    throw new UsageError(`--image: ${path} is not an image archive`, { cause, next });
-  }
 }

@@ -9,7 +9,7 @@ import { readRig, requireKnownState, servicesFolder, type RigDescription } from 
 import { takeAway, type Removal } from '../down.ts';
 import { noteFrameworkEnded } from '../forget.ts';
 import { requestInfraEtcdCheck } from '../infra-etcd-copy.ts';
-import { upkeepMs, withLock } from '../lock.ts';
+import { upkeepMs, withLock } from '../../../util/lock.ts';
 import { blockReplication, containerPids, unblockReplication } from '../replication-block.ts';
 import { isRunning } from '../services.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';

@@ -9,7 +9,7 @@ import { parseInspect } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { readRig, rigPaths, type RigDescription } from '../description.ts';
-import { withLock } from '../lock.ts';
+import { withLock } from '../../../util/lock.ts';
 import { isPortFree } from '../preconditions.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
 import { labUrl } from '../access/urls.ts';

@@ -8,13 +8,14 @@ import { readRig, type RigDescription } from '../description.ts';
 import { pruneImages } from '../images.ts';
 import { checkKernel } from '../preconditions.ts';
 import { restartMarker } from './record.ts';
-import { commandVersion, runningVersion } from '../versions/running.ts';
+import { runningVersion } from '../versions/running.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { checkStart, startCluster } from '../lifecycle/start.ts';
 import { planStart, type StartPlan } from '../lifecycle/start-plan.ts';
 import { stopCluster } from '../lifecycle/stop.ts';
-import type { UpgradePlan } from './plan.ts';
+import type { UpgradePlan } from '../../operations/upgrade-plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
 
 const stopStep = 'save the etcd keys and stop the cluster; Jupyter goes offline and its kernels stop';

@@ -4,7 +4,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import { servicesFolder, type RigDescription } from '../description.ts';
 import { logTail } from '../service-logs.ts';
 import { servicePid, signalService, startService, waitUntil } from '../services.ts';
-import { nodeOf } from '../versions/contents.ts';
+import { nodeOf } from '../../../provision/versions/contents.ts';
 
 const readyWithinMs = 90_000;
 /** The third process within one wait means that two have exited. */

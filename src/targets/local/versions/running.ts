@@ -1,4 +1,4 @@
-/** The version of this command, and the version that a cluster runs. */
+/** The version that a local cluster runs. */
 import { join } from 'node:path';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
@@ -7,15 +7,9 @@ import { cacheDirectory } from '../../../provision/image/image.ts';
 import { isBootServiceInstalled } from '../boot-service.ts';
 import { membersOf } from '../cgroups.ts';
 import { readRig } from '../description.ts';
-import { idOf, launcherOf } from './contents.ts';
-import { readManifest, versions } from './store.ts';
-
-let ownId: string | undefined;
-
-export const commandVersion = (): string => (ownId ??= readManifest(installationRoot)?.id ?? idOf(installationRoot));
-
-/** A versioned copy has no build cache, so it cannot build images. */
-export const isCommandInCopy = (): boolean => readManifest(installationRoot) !== null;
+import { launcherOf } from '../../../provision/versions/contents.ts';
+import { versions } from './store.ts';
+import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 
 /** `null` if the cluster is stopped, or was started by a release without versioned copies. */
 export function runningVersion(name: string): string | null {

@@ -13,31 +13,14 @@ import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { command } from '../command.ts';
 import { stateRoot } from '../description.ts';
-import { withLock } from '../lock.ts';
-import { addPage, copyInstallation, idOf, type Installation } from './contents.ts';
+import { withLock } from '../../../util/lock.ts';
+import { addPage, copyInstallation, idOf, type Installation } from '../../../provision/versions/contents.ts';
+import { manifestFile, readManifest, type Manifest } from '../../../provision/versions/manifest.ts';
 
-export interface Manifest {
-  readonly id: string;
-  /** The versions of stored data that this copy writes. */
-  readonly formats: Readonly<Record<string, number>>;
-  /** The kernel's boot id when the copy was created. */
-  readonly bootId: string;
-}
-
-const manifestFile = 'version.json';
 const syncedFile = '.cache/synced';
 const lockWaitMs = 300_000;
 
 const bootId = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-
-/** `null` if the folder is not a versioned copy. */
-export function readManifest(folder: string): Manifest | null {
-  try {
-    return JSON.parse(readFileSync(join(folder, manifestFile), 'utf8')) as Manifest;
-  } catch {
-    return null;
-  }
-}
 
 export class VersionStore {
   readonly #root: string;

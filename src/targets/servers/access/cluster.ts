@@ -2,7 +2,7 @@ import { hasCode } from '../../../api/errors.ts';
 import { controlHosts } from '../deployment.ts';
 import { askHost, type Reply } from '../host-service/protocol.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
-import type { Cluster } from '../../find-cluster.ts';
+import type { Cluster } from '../../find-target.ts';
 import { clientFor, fromWorkstation, throughHosts } from './daemon-access.ts';
 import { jupyterUrl } from './jupyter-url.ts';
 import type { DeployedSelection } from './selection.ts';

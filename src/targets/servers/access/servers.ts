@@ -10,7 +10,7 @@ import { parseRecord } from '../record.ts';
 import { SshHost } from '../ssh.ts';
 import { RegentError, wordsOf } from '../../../domain/errors.ts';
 import { parseHostEntry } from '../../../domain/settings/host-list.ts';
-import { requireRoot } from '../../local/access/cluster-files.ts';
+import { requireRoot } from '../../../util/require-root.ts';
 import { rememberDeployment } from './cache.ts';
 import type { SshRoute } from './selection.ts';
 

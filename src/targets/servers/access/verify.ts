@@ -1,5 +1,5 @@
 import { verifyCluster, type Verification } from '../../../api/routes/diagnostics.ts';
-import type { Cluster } from '../../find-cluster.ts';
+import type { Cluster } from '../../find-target.ts';
 import { askControlHost, statusIfActive } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
 import type { Servers } from './servers.ts';

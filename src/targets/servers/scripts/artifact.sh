@@ -17,7 +17,7 @@ case $1 in
     cp --archive --link "$3/node_modules" "$partial"
     mkdir "$partial/.cache"
     ln --symbolic "$4" "$partial/.cache/bin"
-    install "$partial/src/targets/local/versions/launcher.sh" "$partial/regent"
+    install "$partial/src/provision/versions/launcher.sh" "$partial/regent"
     printf '%s\n' "$5" >"$partial/version.json"
     ;;
   publish)

@@ -10,11 +10,11 @@ import { exitOf } from '../subprocess.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
-import { filesUnder, idOf, moduleFiles, nodeOf, ownFiles, pageFiles } from '../../local/versions/contents.ts';
-import { commandVersion } from '../../local/versions/running.ts';
-import type { Manifest } from '../../local/versions/store.ts';
+import { filesUnder, idOf, moduleFiles, nodeOf, ownFiles, pageFiles } from '../../../provision/versions/contents.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
+import type { Manifest } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
-import { bringImage } from '../../local/lifecycle/start-settings.ts';
+import { provideImage } from '../../../provision/image/provide.ts';
 
 /** tar options that normalize owners and modes, so that services under other accounts can read the files whatever this user's umask. */
 const normalized = ['--dereference', '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX', '--record-size=256K'];
@@ -88,7 +88,7 @@ export function localBuilder(packages: Target['packages']): Target['buildHere'] 
   const hasTools = ['/usr/bin/mmdebstrap', join(cacheDirectory(), 'python/bin/pip')].every((path) => existsSync(path));
   if (packages === null || process.getuid?.() !== 0 || !hasTools) return undefined;
   return async () => {
-    const { tag, path } = await bringImage(undefined, packages, (_, work) => work());
+    const { tag, path } = await provideImage(undefined, packages, (_, work) => work());
     return { tag, artifacts: [etcdArtifact(), imageArtifact(tag, path)] };
   };
 }

@@ -3,7 +3,7 @@ import { surveyFleet, type Fleet } from '../plan/fleet.ts';
 import type { Server } from '../server.ts';
 import { SshServer } from '../ssh-server.ts';
 import { SshHost } from '../ssh.ts';
-import { commandVersion } from '../../local/versions/running.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
 import type { ClusterFile } from './cluster-file.ts';
 
 /** Closes all connections, and so releases the lock, when the work ends. */

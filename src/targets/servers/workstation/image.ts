@@ -1,6 +1,6 @@
 import { packagesOf, type NodeImage } from '../../../provision/image/image.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
-import { bringImage } from '../../local/lifecycle/start-settings.ts';
+import { provideImage } from '../../../provision/image/provide.ts';
 import { readClusterFile, refuse } from './cluster-file.ts';
 
 /** Builds a cluster file's image into this workstation's cache, where `deploy` finds it. */
@@ -9,5 +9,5 @@ export function buildImageFor(path: string): Promise<NodeImage> {
   if (file.settings.image !== undefined) refuse(file, 'image', 'names a finished image', '`./regent deploy` uploads it as it is.');
   const requirements = file.values['requirements'];
   const packages = packagesOf(file.settings, requirements === undefined ? '' : readRequirements(requirements, file.place('requirements')));
-  return bringImage(undefined, packages, (_, work) => work());
+  return provideImage(undefined, packages, (_, work) => work());
 }

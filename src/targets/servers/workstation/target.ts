@@ -19,11 +19,11 @@ import type { Artifact } from '../server.ts';
 import { RegentError, wordsOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
-import { chooseStrategy, etcdMinorOf } from '../../local/upgrade/compatibility.ts';
-import { commandVersion } from '../../local/versions/running.ts';
+import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
-import { imageArchive } from '../../local/lifecycle/start-settings.ts';
+import { imageArchive } from '../../../provision/image/provide.ts';
 import { absentArtifact, engineArtifact, etcdArtifact, imageArtifact, localBuilder, programArtifacts } from './artifacts.ts';
 import { refuse, type ClusterFile } from './cluster-file.ts';
 

@@ -4,7 +4,7 @@ import type { Plan } from '../plan/plan.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import type { Options } from '../../selection.ts';
 import type { Output } from '../../../util/output.ts';
-import { planText, type UpgradePlan } from '../../local/upgrade/plan.ts';
+import { planText, type UpgradePlan } from '../../operations/upgrade-plan.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 

@@ -1,8 +1,8 @@
 /** Decides how a running cluster can move from one version to another. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { RegentError } from '../../../domain/errors.ts';
-import type { Manifest } from '../versions/store.ts';
+import { RegentError } from '../../domain/errors.ts';
+import type { Manifest } from './manifest.ts';
 
 export interface Release extends Pick<Manifest, 'id' | 'formats'> {
   /** The x of etcd 3.x. */

@@ -1,6 +1,6 @@
-import type { DeploymentStatus } from '../domain/host-health.ts';
-import type { ClusterStatus } from '../domain/status.ts';
-import { version as packageVersion } from '../util/installation.ts';
+import type { DeploymentStatus } from '../../domain/host-health.ts';
+import type { ClusterStatus } from '../../domain/status.ts';
+import { version as packageVersion } from '../../util/installation.ts';
 
 export interface VersionReport {
   /** What the cluster runs; `null` for a release that did not report it. Except with `run`, both versions end in a content hash. */
@@ -17,9 +17,9 @@ export async function versionReport(
 ): Promise<VersionReport> {
   const deployed = deployment?.hosts.find((host) => host.name === status.host)?.report?.version;
   const { version, commandVersion, upgradingTo } = isLocal
-    ? (await import('./local/access/versions.ts')).localVersions(name)
+    ? (await import('../local/access/versions.ts')).localVersions(name)
     : deployed !== undefined
-      ? { version: deployed, commandVersion: (await import('./local/versions/running.ts')).commandVersion(), upgradingTo: null }
+      ? { version: deployed, commandVersion: (await import('../../provision/versions/manifest.ts')).commandVersion(), upgradingTo: null }
       : { version: status.version ?? null, commandVersion: packageVersion, upgradingTo: null };
   const shown = version ?? 'an earlier release';
   if (upgradingTo !== null)

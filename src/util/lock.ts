@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, rmdirSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { MachineError, RegentError } from '../../domain/errors.ts';
-import { programEnvironment } from '../../util/program-environment.ts';
+import { MachineError, RegentError } from '../domain/errors.ts';
+import { programEnvironment } from './program-environment.ts';
 
 /** How long `up` and `down` wait for the cluster's lock, which the upkeep service holds during a repair. */
 export const upkeepMs = 3_000;

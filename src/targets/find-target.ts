@@ -4,7 +4,7 @@ import { describeAddress } from '../api/transport.ts';
 import { UsageError } from '../domain/errors.ts';
 import { readCluster, socketPath } from './local/access/cluster-files.ts';
 import { selectCluster, type Options } from './selection.ts';
-import { readCredentials } from './credentials-file.ts';
+import { readCredentials } from './external/credentials-file.ts';
 import { notForDeployment } from './servers/access/selection.ts';
 import type { Servers } from './servers/access/servers.ts';
 import { completeStatus, upgradeRequired } from './local/access/earlier-release.ts';

@@ -1,9 +1,9 @@
-import type { Deployment } from '../deployment.ts';
-import { UsageError } from '../../../domain/errors.ts';
-import { readSettings, settingSpecs } from '../../../domain/settings.ts';
-import { givenFlag, type ChangeRequest } from '../../operations/change-request.ts';
-import type { Options } from '../../selection.ts';
-import { sourcesOf } from '../../../config/sources.ts';
+import type { Deployment } from '../servers/deployment.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { readSettings, settingSpecs } from '../../domain/settings.ts';
+import { givenFlag, type ChangeRequest } from './change-request.ts';
+import type { Options } from '../selection.ts';
+import { sourcesOf } from '../../config/sources.ts';
 
 const applicable = ['cpus', 'mem', 'kernels', 'log-level', 'egress'];
 

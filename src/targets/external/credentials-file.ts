@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readSecretFile } from '../adapters/setting-files.ts';
-import { UsageError } from '../domain/errors.ts';
+import { readSecretFile } from '../../adapters/setting-files.ts';
+import { UsageError } from '../../domain/errors.ts';
 
 const next = "Create a new one on the daemon's host with the credentials command.";
 

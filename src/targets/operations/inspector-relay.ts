@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
-import type { ApiClient } from '../../../api/client.ts';
-import { openInspectorTunnel } from '../../../api/routes/access.ts';
-import { splice } from '../../../api/splice.ts';
+import type { ApiClient } from '../../api/client.ts';
+import { openInspectorTunnel } from '../../api/routes/access.ts';
+import { splice } from '../../api/splice.ts';
 
 /**
  * Serves the active daemon's inspector on a loopback port until the process exits. The inspector still requires its token.

@@ -1,0 +1,44 @@
+/** Provides the node image for `up` and `deploy`: built on demand, or the user's own archive. */
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { UsageError } from '../../domain/errors.ts';
+import { withLock } from '../../util/lock.ts';
+import type { Phase } from '../../util/phase.ts';
+import { isCommandInCopy } from '../versions/manifest.ts';
+import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from './image.ts';
+
+/** How long to wait for a concurrent image build, whose result is then reused. */
+const buildLockWaitMs = 15 * 60_000;
+
+export async function provideImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
+  const built = nodeImage(cacheDirectory(), packages);
+  if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
+  if (isCommandInCopy())
+    throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });
+  return phase('node image', () =>
+    withLock('the node image', buildLockWaitMs, async () => {
+      const { provideEtcd } = await import('./etcd-layer.ts');
+      // This step may have to compile etcd, which takes minutes, so it reports its progress.
+      await provideEtcd(cacheDirectory(), built.etcdPath, (line) => process.stderr.write(`regent: ${line}\n`), false);
+      const { buildImage } = await import('./build.ts');
+      return buildImage(cacheDirectory(), () => undefined, packages);
+    }),
+  );
+}
+
+/** Reads the tag and id from the manifest of a `docker save` archive. */
+export function imageArchive(path: string): { readonly path: string; readonly tag: string; readonly id: string } {
+  const next = 'Pass an archive written by `docker save`, or use the default image with --unset image.';
+  if (!existsSync(path)) throw new UsageError(`--image: there is no file ${path}`, { next });
+  try {
+    const manifest = JSON.parse(
+      execFileSync('tar', ['-xOf', path, 'manifest.json'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }),
+    ) as readonly { readonly Config?: string; readonly RepoTags?: readonly string[] }[];
+    const tag = manifest[0]?.RepoTags?.[0];
+    if (tag === undefined) throw new Error('its manifest names no tag');
+    return { path, tag, id: manifest[0]?.Config ?? tag };
+  } catch (cause) {
+    throw new UsageError(`--image: ${path} is not an image archive`, { cause, next });
+  }
+}

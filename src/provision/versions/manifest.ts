@@ -1,0 +1,31 @@
+/** Identifies a versioned copy, and the version of this command. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { installationRoot } from '../../util/installation.ts';
+import { idOf } from './contents.ts';
+
+export interface Manifest {
+  readonly id: string;
+  /** The versions of stored data that this copy writes. */
+  readonly formats: Readonly<Record<string, number>>;
+  /** The kernel's boot id when the copy was created. */
+  readonly bootId: string;
+}
+
+export const manifestFile = 'version.json';
+
+/** `null` if the folder is not a versioned copy. */
+export function readManifest(folder: string): Manifest | null {
+  try {
+    return JSON.parse(readFileSync(join(folder, manifestFile), 'utf8')) as Manifest;
+  } catch {
+    return null;
+  }
+}
+
+let ownId: string | undefined;
+
+export const commandVersion = (): string => (ownId ??= readManifest(installationRoot)?.id ?? idOf(installationRoot));
+
+/** A versioned copy has no build cache, so it cannot build images. */
+export const isCommandInCopy = (): boolean => readManifest(installationRoot) !== null;
