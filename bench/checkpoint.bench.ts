@@ -1,8 +1,9 @@
 /** The run time of a pandas notebook with and without checkpoints, in the leader container of a local cluster. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellQuote } from '../src/util/shell.ts';
 import { setTheScene } from '../src/verify/chaos/faults.ts';
-import { inside, shellQuote } from '../src/verify/world.ts';
+import { inside } from '../src/verify/world.ts';
 import { openRigWorld } from '../src/targets/local/chaos/world.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';

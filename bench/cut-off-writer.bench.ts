@@ -1,11 +1,11 @@
 /** How long rewriting a file blocks after the agent of a container that is writing to it is cut off. */
+import { waitUntil } from '../src/util/wait.ts';
 import { setTheScene } from '../src/verify/chaos/faults.ts';
 import { verifyWorld } from '../src/verify/conditions.ts';
 import { holds } from '../src/verify/quickly-whole.ts';
 import { inside, type World } from '../src/verify/world.ts';
 import { openRigWorld } from '../src/targets/local/chaos/world.ts';
 import { wholeMachine } from '../src/targets/local/cut-off.ts';
-import { waitUntil } from '../src/targets/local/services.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

@@ -5,11 +5,11 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shellQuote } from '../src/verify/world.ts';
+import { shellQuote } from '../src/util/shell.ts';
+import { waitUntil } from '../src/util/wait.ts';
 import { readCluster } from '../src/targets/local/access/cluster-files.ts';
 import { agentFolders } from '../src/targets/local/agent-mounts.ts';
 import { isMountPoint } from '../src/targets/local/mounts.ts';
-import { waitUntil } from '../src/targets/local/services.ts';
 import { baseLocks, cacheDirectory } from '../src/provision/image/image.ts';
 import { fetchWheels } from '../src/provision/image/wheels.ts';
 import { endsHere } from './ends.ts';

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hierarchies } from '../src/targets/local/cgroups.ts';
-import { command } from '../src/targets/local/command.ts';
+import { command } from '../src/util/process.ts';
 import { prepareRelease } from '../test/hosts/releases.ts';
 import { TestHost, thisCheckout } from '../test/hosts/test-host.ts';
 import type { Row } from './run.ts';

@@ -2,13 +2,14 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
+import { waitUntil } from '../src/util/wait.ts';
 import { runCell } from '../src/verify/jupyter-probe.ts';
 import type { Outside } from '../src/adapters/outside.ts';
 import { ApiClient } from '../src/api/client.ts';
 import { readCluster, socketPath } from '../src/targets/local/access/cluster-files.ts';
 import { isOperational } from '../src/domain/status.ts';
 import { servicesFolder } from '../src/targets/local/description.ts';
-import { servicePid, waitUntil } from '../src/targets/local/services.ts';
+import { servicePid } from '../src/targets/local/services.ts';
 import { endsHere } from './ends.ts';
 import { steadyLoad, type LoadResult } from './steady-load.ts';
 

@@ -6,10 +6,10 @@ import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chooseNet, formatAddress, parseRoutes } from '../src/targets/local/addresses.ts';
-import { command, tryCommand } from '../src/targets/local/command.ts';
 import { nodeImage } from '../src/provision/image/image.ts';
 import { removeFolder } from '../src/targets/local/mounts.ts';
-import { waitUntil } from '../src/targets/local/services.ts';
+import { command, tryCommand } from '../src/util/process.ts';
+import { waitUntil } from '../src/util/wait.ts';
 import { endsHere } from './ends.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 

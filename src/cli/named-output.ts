@@ -3,7 +3,7 @@ import { nameHints, nameHintsInJson, rewriteHintsInJson, selectInHints } from '.
 import { isClusterName } from '../domain/settings.ts';
 import type { Environment, Options } from '../targets/selection.ts';
 import type { Output } from '../util/output.ts';
-import { shellWord } from '../util/shell-word.ts';
+import { shellQuote } from '../util/shell.ts';
 
 /** Wraps an output. An invalid name or configuration file is left for the command to report. */
 export async function namedOutput(
@@ -27,8 +27,8 @@ export async function namedOutput(
 export async function selectedOutput(output: Output, options: Options, environment: Environment): Promise<Output> {
   const flags = ['name', 'config', 'socket', 'endpoint', 'credentials'].filter((flag) => options[flag] !== undefined);
   if (flags.every((flag) => flag === 'name')) return namedOutput(output, options, environment);
-  const selector = flags.map((flag) => `--${flag} ${shellWord(String(options[flag]))}`).join(' ');
-  const file = typeof options['config'] === 'string' ? shellWord(options['config']) : 'FILE';
+  const selector = flags.map((flag) => `--${flag} ${shellQuote(String(options[flag]))}`).join(' ');
+  const file = typeof options['config'] === 'string' ? shellQuote(options['config']) : 'FILE';
   const select = (text: string): string => selectInHints(text, selector).replace(/(?<=`\.\/regent (?:un)?deploy )FILE/g, () => file);
   const selected: Output = {
     ...output,

@@ -2,9 +2,9 @@
  * Rotates the tokens, and waits until the routed Jupyter has dropped the old one. The write to the store is the commit point: afterwards
  * every daemon corrects a Jupyter that rejects the stored token, before it opens a route and at each health check.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { TokenCommands } from '../adapters/ssh/jupyter-token.ts';
 import { RegentError, wordsOf } from '../domain/errors.ts';
+import { retry } from '../util/wait.ts';
 import type { StoredNode } from './stored-nodes.ts';
 import type { Tokens } from './tokens.ts';
 
@@ -28,7 +28,6 @@ export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_00
     });
   await tokens.rotate();
 
-  const deadlineMs = performance.now() + timeoutMs;
   const updated = new Set<string>();
   const update = async (node: StoredNode): Promise<void> => {
     try {
@@ -39,17 +38,11 @@ export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_00
       if (node.isRouted) throw error;
     }
   };
-  for (;;) {
-    try {
-      await Promise.all((await readNodes()).filter(({ taskId }) => !updated.has(taskId)).map(update));
-      return;
-    } catch (cause) {
-      if (performance.now() >= deadlineMs)
-        throw new RegentError('REGENT_ROTATION_PENDING', `the new token is stored, but Jupyter has not confirmed it: ${wordsOf(cause)}`, {
-          cause,
-          next: 'The old token may work until the daemon reaches Jupyter. Check `./regent status`, then repeat the command.',
-        });
-      await delay(retryMs);
-    }
-  }
+  const updateAll = async (): Promise<unknown> => Promise.all((await readNodes()).filter(({ taskId }) => !updated.has(taskId)).map(update));
+  await retry(updateAll, timeoutMs, retryMs).catch((cause: unknown) => {
+    throw new RegentError('REGENT_ROTATION_PENDING', `the new token is stored, but Jupyter has not confirmed it: ${wordsOf(cause)}`, {
+      cause,
+      next: 'The old token may work until the daemon reaches Jupyter. Check `./regent status`, then repeat the command.',
+    });
+  });
 }

@@ -5,13 +5,14 @@ import { settledLeader } from '../domain/leadership.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';
 import { jupyterPort } from '../domain/exposure.ts';
 import { nameAt } from '../domain/naming.ts';
+import { shellQuote } from '../util/shell.ts';
 import { probeClosed } from './closed-probe.ts';
 import { probeJupyter } from './jupyter-probe.ts';
 import { patient } from './patience.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { look, inside, shellQuote, whyNot, type Sight, type ObservedWorld } from './world.ts';
+import { look, inside, whyNot, type Sight, type ObservedWorld } from './world.ts';
 
 export interface ConditionResult {
   readonly id: string;

@@ -1,5 +1,6 @@
 /** Retries for probes on a busy host, where a timeout may mean that this process stalled and not that the member is down. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { retry } from '../util/wait.ts';
 import type { ObservedWorld } from './world.ts';
 
 const retryIntervalMs = 100;
@@ -26,21 +27,9 @@ export function patient(world: ObservedWorld, retryForMs: number): ObservedWorld
           await pause(retryIntervalMs);
         }
       },
-      members: (endpoints) => retry(retryForMs, () => etcd.members(endpoints)),
+      members: (endpoints) => retry(() => etcd.members(endpoints), retryForMs, retryIntervalMs),
       putThroughOneGetThroughAll: (endpoints, key, value) =>
-        retry(retryForMs, () => etcd.putThroughOneGetThroughAll(endpoints, key, value)),
+        retry(() => etcd.putThroughOneGetThroughAll(endpoints, key, value), retryForMs, retryIntervalMs),
     },
   };
-}
-
-async function retry<T>(durationMs: number, request: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + durationMs;
-  for (;;) {
-    try {
-      return await request();
-    } catch (error) {
-      if (performance.now() > deadlineMs) throw error;
-      await pause(retryIntervalMs);
-    }
-  }
 }

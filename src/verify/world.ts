@@ -137,8 +137,3 @@ export async function inside(world: ObservedWorld, id: string, script: string, o
 export function whyNot(exitCode: number, stderr: string): string {
   return stderr.trim() || (exitCode < 0 ? 'timed out' : `exit status ${exitCode}`);
 }
-
-/** Quotes text as a single POSIX shell word. */
-export function shellQuote(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
-}

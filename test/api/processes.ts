@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
+import { tryCommand, type CommandResult } from '../../src/util/process.ts';
 
 export const main = join(import.meta.dirname, '../../src/cli/main.ts');
 

@@ -10,7 +10,7 @@ import { controlListeners } from '../../src/targets/local/listeners.ts';
 import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
 import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { withLock } from '../../src/util/lock.ts';
-import { quote } from '../../src/targets/local/services.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedRig, clusterName, inside, leader, status, type Ran } from './rig.ts';
 
@@ -45,7 +45,7 @@ const withoutPacketRules = (attack: string): Promise<Ran> =>
   withLock(clusterName(), 30_000, () => asRoot(`nft delete table ip ${tableOf(clusterName())}; ${attack}`));
 
 const asNobodyWithoutRules = (script: string): Promise<Ran> =>
-  withoutPacketRules(`setpriv --reuid=65534 --regid=65534 --clear-groups sh -c ${quote(script)}`);
+  withoutPacketRules(`setpriv --reuid=65534 --regid=65534 --clear-groups sh -c ${shellQuote(script)}`);
 
 describe('from a container into the control plane', { concurrency: 1 }, () => {
   test('1: no port of an agent or of the machine answers, with either of two protections alone', async () => {
@@ -84,7 +84,7 @@ describe('from another account of the machine', { concurrency: 1 }, () => {
 import sys, urllib.request
 headers = {"Content-Type": "application/json", "Accept": "application/json", "Authorization": sys.argv[2]}
 call = urllib.request.Request(sys.argv[1] + "/api/v1", data=b"{\\"type\\":\\"GET_STATE\\"}", headers=headers)
-print(urllib.request.urlopen(call, timeout=4).status)' ${mesosMaster} ${quote(authorization)}`;
+print(urllib.request.urlopen(call, timeout=4).status)' ${mesosMaster} ${shellQuote(authorization)}`;
     try {
       assert.match((await asNobodyWithoutRules(ask(''))).err, /HTTP Error 401/);
       const { authorization = '' } = readOwn(mesosCredentials(runDir).agent);
@@ -110,7 +110,7 @@ headers = {}
 if login:
     name, password = login.split(":")
     headers["Authorization"] = json.load(ask("/v3/auth/authenticate", {"name": name, "password": password}))["token"]
-print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, headers).status)' ${endpoint} ${quote(certificate)} ${quote(login)}`;
+print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, headers).status)' ${endpoint} ${shellQuote(certificate)} ${shellQuote(login)}`;
     const loginOf = (user: 'root' | 'gateway'): string => readFileSync(loginFile(stateDir, user), 'utf8').trim();
     const refused = await asNobodyWithoutRules(write(''));
     assert.notEqual(refused.status, 0);
@@ -211,7 +211,7 @@ ip -n ${netns} link set eth0 up
 ip -n ${netns} route add ${subnet} via 198.18.77.1
 ip -n ${netns} route add ${pool} via 198.18.77.1`);
     try {
-      const attack = `ip netns exec ${netns} sh -c ${quote(knock(targets))}`;
+      const attack = `ip netns exec ${netns} sh -c ${shellQuote(knock(targets))}`;
       assert.deepEqual(answered(await asRoot(attack)), []);
       const reached = answered(await withoutPacketRules(attack));
       assert.ok(reached.some((target) => target.endsWith(':5050')) && reached.some((target) => target.endsWith(':24007')), reached.join());

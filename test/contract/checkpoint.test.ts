@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { tryCommand } from '../../src/targets/local/command.ts';
+import { tryCommand } from '../../src/util/process.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 
 const folder = join(import.meta.dirname, 'checkpoint');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { command } from '../../src/targets/local/command.ts';
+import { command } from '../../src/util/process.ts';
 import { skipUnless } from '../prerequisites.ts';
 
 const dataplane = join(import.meta.dirname, '../../src/embedded/calico/cni/dataplane.ts');

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Finding } from '../../src/targets/doctor/check.ts';
-import { command, tryCommand } from '../../src/targets/local/command.ts';
 import { rigPaths } from '../../src/targets/local/description.ts';
 import { resourcesOf } from '../../src/protocols/calico/resources.ts';
+import { command, tryCommand } from '../../src/util/process.ts';
 import { Cluster } from './mesos/cluster.ts';
 import { listening, OwnEtcd } from './own.ts';
 

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { command } from '../../src/targets/local/command.ts';
+import { command } from '../../src/util/process.ts';
 import { skipUnless } from '../prerequisites.ts';
 
 const enter = join(import.meta.dirname, '../../src/adapters/mesos-containerizer/enter.ts');

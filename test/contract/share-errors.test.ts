@@ -5,7 +5,7 @@ import { createHmac } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { tryCommand } from '../../src/targets/local/command.ts';
+import { tryCommand } from '../../src/util/process.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 
 type Check = (exitCode: number | null, stdout: string) => void;

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperSession } from '../../src/adapters/clients/zookeeper.ts';
 import type { Host } from '../../src/targets/servers/deployment.ts';
-import { writeDurably } from '../../src/targets/servers/durable-file.ts';
 import type { HookContext } from '../../src/targets/servers/part.ts';
 import { zookeeper } from '../../src/targets/servers/parts/zookeeper.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { createRequest, errors, pathRequest } from '../../src/protocols/zookeeper/wire.ts';
+import { installFile } from '../../src/util/files.ts';
 import { until } from '../patience.ts';
 import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
 
@@ -34,7 +34,7 @@ const contextOf = (host: Host, quorumSecret = 'members'): HookContext => ({
 });
 
 function writeFiles(context: HookContext): void {
-  for (const { path, content } of zookeeper.resources(context).files ?? []) writeDurably(path, content);
+  for (const { path, content } of zookeeper.resources(context).files ?? []) installFile(path, content);
 }
 
 async function start(context: HookContext): Promise<void> {

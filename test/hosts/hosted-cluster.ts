@@ -1,8 +1,8 @@
 /** A local cluster on a test host, as its operator and its users see it. */
 import assert from 'node:assert/strict';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import type { CommandResult } from '../../src/targets/local/command.ts';
-import { quote } from '../../src/targets/local/services.ts';
+import { type CommandResult } from '../../src/util/process.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import type { TestHost } from './test-host.ts';
 
 export interface LocalStatus extends ClusterStatus {
@@ -50,6 +50,6 @@ export class HostedCluster {
   download(file: string): Promise<string> {
     const url = new URL(this.jupyterUrl);
     url.pathname = `/files/${file}`;
-    return this.host.sh(`curl --fail --silent --show-error ${quote(url.href)}`);
+    return this.host.sh(`curl --fail --silent --show-error ${shellQuote(url.href)}`);
   }
 }

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, linkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/targets/local/command.ts';
+import { command } from '../../src/util/process.ts';
 import { programEnvironment } from '../../src/util/program-environment.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { thisCheckout } from './test-host.ts';

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFil
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
-import { quote } from '../../src/targets/local/services.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { tasksOf, type HostedCluster } from './hosted-cluster.ts';
@@ -105,7 +105,7 @@ export function rollingUpgradeTests(get: () => HostedCluster): void {
       return existsSync(path) && pattern.test(readFileSync(path, 'utf8'));
     };
     const killUpgradeWhen = async (file: string, pattern: RegExp): Promise<void> => {
-      const pid = await host.sh(`${quote(launcher)} upgrade --name ${name} >/run/upgrade.log 2>&1 & echo $!`);
+      const pid = await host.sh(`${shellQuote(launcher)} upgrade --name ${name} >/run/upgrade.log 2>&1 & echo $!`);
       const hasExited = (): boolean => !existsSync(host.path(`/proc/${Number(pid)}`));
       await until(`${file} matches ${pattern}`, () => contains(file, pattern) || hasExited(), 300_000, 50);
       assert.ok(!hasExited(), readFileSync(host.path('/run/upgrade.log'), 'utf8'));

@@ -8,8 +8,8 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFile
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { command, tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { until, within } from '../patience.ts';
 import { baseArchive, type DebianRelease } from './base.ts';
 

@@ -8,7 +8,7 @@ import type { ClusterStatus } from '../../src/domain/status.ts';
 import type { RigDescription } from '../../src/targets/local/description.ts';
 import { etcdctlOptions } from '../../src/targets/local/infra-etcd-copy.ts';
 import { certifiedInfraEtcdOf } from '../../src/targets/local/infra-etcd.ts';
-import { quote } from '../../src/targets/local/services.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
@@ -69,7 +69,7 @@ for (const { commit, format } of releases) {
     const json = async <T>(launcher: Launcher, ...args: string[]): Promise<T> => JSON.parse(await run(launcher, [...args, '--json'])) as T;
     const asRoot = (script: string): Promise<string> => run(current, ['ssh', '--root', `${name}-1`, '--', script]);
     const asUser = (script: string, input = ''): Promise<string> => run(current, ['ssh', `${name}-0`, '--', script], input);
-    const inKernel = (cell: string): Promise<string> => asUser(`/opt/jupyter/bin/python -c ${quote(runCell)}`, cell);
+    const inKernel = (cell: string): Promise<string> => asUser(`/opt/jupyter/bin/python -c ${shellQuote(runCell)}`, cell);
     const userKeys = (): Promise<string> => asRoot('etcdctl get --prefix app/');
     const cookieSecret = (): Promise<string> => asRoot('cat /etc/regent/jupyter_cookie_secret');
 
@@ -78,7 +78,7 @@ for (const { commit, format } of releases) {
       const description = readFileSync(host.path(`${state}/rig.json`), 'utf8');
       const rig = JSON.parse(description) as RigDescription;
       const access = etcdctlOptions(format === 1 ? rig.infraEtcd : certifiedInfraEtcdOf(rig, 'root'));
-      const get = [`${thisCheckout}/.cache/bin/etcdctl`, ...access, 'get', '--prefix'].map(quote).join(' ');
+      const get = [`${thisCheckout}/.cache/bin/etcdctl`, ...access, 'get', '--prefix'].map(shellQuote).join(' ');
       const keys = await host.sh(`${get} /regent/${name}/secrets/; ${get} /regent/${name}/format`);
       assert.match(keys, /jupyter-token/);
       return [readFileSync(host.path(`${state}/key`), 'hex'), description, keys];
@@ -158,7 +158,7 @@ for (const { commit, format } of releases) {
       await asRoot('etcdctl put app/late 2');
       // The upgrade from the oldest release is killed once the cluster has stopped.
       if (format === 1)
-        await host.sh(`${quote(cluster.launcher)} upgrade --name ${name} &
+        await host.sh(`${shellQuote(cluster.launcher)} upgrade --name ${name} &
           while [ -e /run/regent/${name}/regent.yaml ]; do kill -0 $!; sleep 0.1; done; kill -KILL $!`);
       await run(current, ['upgrade']);
       const { version, commandVersion } = await cluster.status();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { quote } from '../../src/targets/local/services.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
 import { tasksOf, type HostedCluster } from './hosted-cluster.ts';
 import { thisCheckout } from './test-host.ts';
@@ -24,7 +24,7 @@ export function withoutCheckoutTests(get: () => HostedCluster): void {
   test('restarts its services and replaces a killed leader after the checkout is deleted', async () => {
     const cluster = get();
     const { host, name } = cluster;
-    await host.sh(`rm -r ${quote(thisCheckout)}`);
+    await host.sh(`rm -r ${shellQuote(thisCheckout)}`);
     cluster.launcher = `/var/lib/regent/${name}/current/regent`;
     const { containers, leader } = await cluster.status();
     await host.sh(`sv kill /run/regent/${name}/service/{daemon,gateway,upkeep,felix-*,mesos-agent-*}`);
@@ -35,7 +35,7 @@ export function withoutCheckoutTests(get: () => HostedCluster): void {
     };
     await until('the leader is replaced', isRepaired, 90_000, 1_000);
     const inspector = (await cluster.run('inspect')).trim();
-    assert.match(await host.sh(`curl --fail --silent --location --cookie '' ${quote(inspector)}`), /<script/);
+    assert.match(await host.sh(`curl --fail --silent --location --cookie '' ${shellQuote(inspector)}`), /<script/);
   });
 
   test('saves its newest etcd keys at shutdown, and returns at boot with no command typed', async () => {

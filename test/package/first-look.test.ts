@@ -6,7 +6,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import { installationRoot } from '../../src/util/installation.ts';
-import { command, tryCommand } from '../../src/targets/local/command.ts';
+import { command, tryCommand } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { assertPageIsServed, connectToDemo } from './demo-client.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { installationRoot } from '../../src/util/installation.ts';
-import { command } from '../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { command } from '../../src/util/process.ts';
 
 type Source = 'tarball' | 'git';
 

@@ -6,7 +6,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } 
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { installationRoot, version } from '../../src/util/installation.ts';
-import { command, tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
+import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
 import { assertPageIsServed, connectToDemo } from './demo-client.ts';
 import { install, installWith, temporaryFolder, timeoutMs } from './installation.ts';

@@ -1,7 +1,7 @@
 /** An account without root, and the programs that it gets. */
 import { constants, copyFileSync, cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/targets/local/command.ts';
+import { command } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 
 const isRoot = process.getuid?.() === 0;

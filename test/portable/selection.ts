@@ -12,6 +12,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'domain/right-to-serve',
     'ssh/{certificates,scripts}',
     'schedule',
+    'util/*',
   ],
   'need Unix sockets or several loopback addresses': [
     'adapters/{errors,readiness}',

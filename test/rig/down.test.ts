@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { command, tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
 import { rigPaths, servicesFolder } from '../../src/targets/local/description.ts';
 import { leftovers } from '../../src/targets/local/down.ts';
 import { blockReplication } from '../../src/targets/local/replication-block.ts';
-import { quote, stopService } from '../../src/targets/local/services.ts';
+import { stopService } from '../../src/targets/local/services.ts';
+import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
 
 const name = `down${process.pid.toString(36)}`;
@@ -37,7 +38,7 @@ describe('down', () => {
   const sh = async (node: number, script: string): Promise<string> => (await docker('exec', idOf(node), 'sh', '-c', script)).trim();
   const get = (key: string): Promise<string> => sh(0, `etcdctl get --print-value-only ${key}`);
   const purgeOnTerminal = (input: string): Promise<CommandResult> => {
-    const line = [process.execPath, main, 'down', '--purge', '--name', name].map(quote).join(' ');
+    const line = [process.execPath, main, 'down', '--purge', '--name', name].map(shellQuote).join(' ');
     return tryCommand('script', ['--quiet', '--return', '--command', line, '/dev/null'], { ...slow, input });
   };
 

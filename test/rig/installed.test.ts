@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { globSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { command, tryCommand } from '../../src/targets/local/command.ts';
 import { readRig } from '../../src/targets/local/description.ts';
 import { freePort } from '../../src/targets/local/preconditions.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
+import { command, tryCommand } from '../../src/util/process.ts';
 import { install, temporaryFolder, timeoutMs } from '../package/installation.ts';
 
 const source = process.env['TEST_SOURCE'] === 'git' ? 'git' : 'tarball';

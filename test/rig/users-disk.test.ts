@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { command, tryCommand } from '../../src/targets/local/command.ts';
 import { rigPaths } from '../../src/targets/local/description.ts';
 import { downRig, leftovers } from '../../src/targets/local/down.ts';
 import { journalOf } from '../../src/targets/local/journal.ts';
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
+import { command, tryCommand } from '../../src/util/process.ts';
 
 const name = `d${process.pid.toString(36)}`;
 const { state } = rigPaths(name);

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { command } from '../../src/targets/local/command.ts';
+import { command } from '../../src/util/process.ts';
 import { until } from '../patience.ts';
 
 const main = join(import.meta.dirname, '../../src/cli/main.ts');

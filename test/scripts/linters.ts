@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdtempDisposableSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { command, tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
 import { cacheDirectory, pythonLocks, rootfsDirectory } from '../../src/provision/image/image.ts';
 import { pythonOf } from '../../src/provision/image/wheels.ts';
+import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { installFixture } from '../fixtures/install.ts';
 
 export const root: string = resolve(import.meta.dirname, '../..');

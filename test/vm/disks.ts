@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../src/targets/local/command.ts';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { command } from '../../src/util/process.ts';
 import { suites, type DebianRelease } from '../hosts/base.ts';
 import { linkOrCopy, thisCheckout } from '../hosts/test-host.ts';
 

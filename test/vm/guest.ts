@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { tryCommand, type CommandResult } from '../../src/targets/local/command.ts';
+import { tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { until } from '../patience.ts';
 import { diskNames } from './disks.ts';
 

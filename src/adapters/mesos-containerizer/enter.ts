@@ -3,9 +3,9 @@
  * container's user: the command runs as a user without privileges, who can never get one again (no_new_privs), from the first instruction
  * on.
  */
-import { execFile } from 'node:child_process';
 import { RegentError } from '../../domain/errors.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
+import { tryCommand } from '../../util/process.ts';
 
 /** `regent` in the node image. */
 const user = { id: 1000, name: 'regent' };
@@ -18,7 +18,7 @@ const environment = [
   `USER=${user.name}`,
   `LOGNAME=${user.name}`,
 ];
-const longestAnswer = 16 * 1024 * 1024;
+const maxStdout = 16 * 1024 * 1024;
 
 /**
  * A container can write to a program that enters it, through /proc/self/exe, so each command gets its own copy of nsenter. The copy is on
@@ -32,7 +32,7 @@ const withOwnNsenter = `mount --no-mtab -t tmpfs -o mode=700 regent /tmp
  * @param pid a process that sees the container's files as its root
  * @throws {RegentError} `REGENT_MESOS_CONTAINER` where the command did not end by itself
  */
-export function runInside(pid: number, command: readonly string[], timeoutMs: number): Promise<ExecResult> {
+export async function runInside(pid: number, command: readonly string[], timeoutMs: number): Promise<ExecResult> {
   const args = [
     '--mount',
     'sh',
@@ -54,11 +54,7 @@ export function runInside(pid: number, command: readonly string[], timeoutMs: nu
     ...environment,
     ...command,
   ];
-  return new Promise<ExecResult>((resolve, reject) => {
-    execFile('unshare', args, { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: longestAnswer }, (error, stdout, stderr) => {
-      if (error !== null && typeof error.code !== 'number')
-        reject(new RegentError('REGENT_MESOS_CONTAINER', `a command did not finish: ${error.message}`, { cause: error }));
-      else resolve({ exitCode: error === null ? 0 : Number(error.code), stdout, stderr });
-    });
-  });
+  const result = await tryCommand('unshare', args, { timeoutMs, maxStdout, env: process.env });
+  if (result.exitCode === -1) throw new RegentError('REGENT_MESOS_CONTAINER', `a command did not finish: ${result.stderr.slice(-600)}`);
+  return result;
 }

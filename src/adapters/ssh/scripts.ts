@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { singleQuote } from '../../util/shell.ts';
 
 const folder = resolve(import.meta.dirname, '../../../image/commands');
 
@@ -16,13 +17,11 @@ function load(file: string): string {
 
 const scripts = new Map(readdirSync(folder).map((file) => [basename(file, '.sh'), load(file)]));
 
-const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
-
 /** The command for root's Bash that runs image/commands/NAME.sh. Every account can read the arguments: pass secrets on standard input. */
 export function script(name: string, ...args: readonly string[]): string {
   const text = scripts.get(name);
   if (text === undefined) throw new Error(`${name}.sh is missing from ${folder}`);
-  return `set -- ${args.map(quote).join(' ')}\n${text}`;
+  return `set -- ${args.map(singleQuote).join(' ')}\n${text}`;
 }
 
 /** Encodes bytes as one word that `printf %b` decodes. */

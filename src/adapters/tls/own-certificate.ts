@@ -3,9 +3,10 @@
  * therefore keeps the CA that browsers trust, and no file on the host can sign for another site.
  */
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '../../util/files.ts';
 import type { KeyedCertificate } from './authority.ts';
 import { authorityName, createBrowserSeries, isUsable } from './series.ts';
 
@@ -53,8 +54,8 @@ function ensureCertificate(folder: string, clusterName: string, names: readonly 
   if (isUsable({ certificate: readIfPresent(own.cert), privateKey: readIfPresent(own.key) }, authority, names)) return 'unchanged';
   const next = readSeries(folder).find((candidate) => isUsable(candidate, authority, names));
   const { certificate, privateKey } = next ?? createSeries(folder, clusterName, names);
-  replaceFile(own.key, privateKey, 0o600);
-  replaceFile(own.cert, certificate, 0o644);
+  save(own.key, privateKey, 0o600);
+  save(own.cert, certificate, 0o644);
   return next === undefined ? 'replaced' : 'renewed';
 }
 
@@ -63,8 +64,8 @@ function createSeries(folder: string, clusterName: string, required: readonly st
   const names = [...new Set([...required, 'localhost', '127.0.0.1', hostname().toLowerCase(), ...hostAddresses()])];
   const { authority, series } = createBrowserSeries(clusterName, names);
   mkdirSync(folder, { recursive: true, mode: 0o755 });
-  replaceFile(seriesFile(folder), JSON.stringify(series), 0o600);
-  replaceFile(ownCertificate(folder).authority, authority, 0o644);
+  save(seriesFile(folder), JSON.stringify(series), 0o600);
+  save(ownCertificate(folder).authority, authority, 0o644);
   return series[0];
 }
 
@@ -92,8 +93,5 @@ function readIfPresent(path: string): string {
   }
 }
 
-function replaceFile(path: string, text: string, mode: number): void {
-  const staged = `${path}.${process.pid}.new`;
-  writeFileSync(staged, text, { mode, flush: true });
-  renameSync(staged, path);
-}
+const save = (path: string, text: string, mode: number): void =>
+  replaceFile(path, text, { mode, flush: true, suffix: `.${process.pid}.new` });

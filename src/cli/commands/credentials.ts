@@ -5,7 +5,7 @@ import { UsageError, wordsOf } from '../../domain/errors.ts';
 import type { Options } from '../../targets/selection.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
-import { shellWord } from '../../util/shell-word.ts';
+import { shellQuote } from '../../util/shell.ts';
 
 export function credentials(file: string | undefined, options: Options, output: Output): Promise<number> {
   if ((file === undefined) !== (options['revokeAll'] === true))
@@ -36,7 +36,7 @@ async function issue(file: string, options: Options, output: Output): Promise<nu
   const usage =
     listen === null
       ? 'The daemon does not listen on TLS yet: restart it with --api-listen ADDRESS:PORT.'
-      : `Use it with: --endpoint https://${endpoints} --credentials ${shellWord(file)}`;
+      : `Use it with: --endpoint https://${endpoints} --credentials ${shellQuote(file)}`;
   if (output.json) output.out(`${JSON.stringify({ name, file, user, expiresAt, listen })}\n`);
   else output.out(`${file} gives full control of ${name} until ${expiresAt}. Keep it secret.\n${usage}\n`);
   return 0;

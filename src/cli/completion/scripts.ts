@@ -1,23 +1,23 @@
 /** Renders self-contained completion scripts, so that pressing Tab never starts Regent. */
+import { singleQuote } from '../../util/shell.ts';
 import type { Completions, Values, Word } from './model.ts';
 
-const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-const fishQuote = (text: string): string => quote(text.replaceAll('\\', '\\\\'));
+const fishQuote = (text: string): string => singleQuote(text.replaceAll('\\', '\\\\'));
 
 /** The part that Bash and Zsh share. It reads `typed`, `previous` and `current`, and sets `candidates` or `files`. */
 function lookup(commands: readonly Completions[], format: (word: Word) => string): string {
-  const offer = (values: Values): string => (values === 'files' ? 'files=1' : `candidates+=(${values.map(quote).join(' ')})`);
+  const offer = (values: Values): string => (values === 'files' ? 'files=1' : `candidates+=(${values.map(singleQuote).join(' ')})`);
   const cases = commands.flatMap(({ path, options, subcommands, values }) => [
-    ...options.flatMap((option) => (option.values === null ? [] : `${quote(`${path}|${option.name}|`)}*) ${offer(option.values)}`)),
-    `${quote(`${path}|`)}*'|-'*) ${offer(options.map(format))}`,
-    `${quote(`${path}|`)}*) ${offer(subcommands.length > 0 ? subcommands.map(format) : values)}`,
+    ...options.flatMap((option) => (option.values === null ? [] : `${singleQuote(`${path}|${option.name}|`)}*) ${offer(option.values)}`)),
+    `${singleQuote(`${path}|`)}*'|-'*) ${offer(options.map(format))}`,
+    `${singleQuote(`${path}|`)}*) ${offer(subcommands.length > 0 ? subcommands.map(format) : values)}`,
   ]);
   return `  local command=regent word files=
   local -a candidates=()
   for word in "\${typed[@]}"; do
     case "$command $word" in
       *' --') return ;;
-      ${commands.map(({ path }) => quote(path)).join('|')}) command="$command $word" ;;
+      ${commands.map(({ path }) => singleQuote(path)).join('|')}) command="$command $word" ;;
     esac
   done
   case "$command|$previous|$current" in

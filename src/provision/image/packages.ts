@@ -1,18 +1,12 @@
 /** The user's own Python packages: which versions the image gets, or why it cannot have them. */
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MachineError, UsageError, type RegentError } from '../../domain/errors.ts';
+import { tryCommand, type CommandResult } from '../../util/process.ts';
 import { imageSources, pythonLocks, type NotebookPackages } from './image.ts';
 import { constraintsOf } from './requirements-file.ts';
 import { keepWheels, pythonOf } from './wheels.ts';
-
-interface Ran {
-  readonly ok: boolean;
-  readonly out: string;
-  readonly err: string;
-}
 
 /**
  * Writes the versions and hashes that a user's list stands for, beside what the image has anyway.
@@ -38,17 +32,17 @@ export async function resolvePackages(cache: string, { kind, requirements }: Not
     await writeFile(constraints, constraintsOf(requirements));
     await mkdir(wheels);
     const args = [known, '-r', wanted, '-c', constraints];
-    const { ok, out, err } = await run(join(imageSources, 'resolve.sh'), args, { PYTHON: python, KEEP_WHEELS: wheels });
-    if (!ok) {
-      const missing = missingIn(err);
-      const isThere = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).ok;
-      throw whyNot(err, isThere, kind);
+    const { exitCode, stdout, stderr } = await run(join(imageSources, 'resolve.sh'), args, { PYTHON: python, KEEP_WHEELS: wheels });
+    if (exitCode !== 0) {
+      const missing = missingIn(stderr);
+      const isThere = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
+      throw whyNot(stderr || `exit status ${exitCode}`, isThere, kind);
     }
-    await writeFile(locked, out);
+    await writeFile(locked, stdout);
     // The lock does not say which index or folder a wheel came from, so they cannot be fetched by it later.
     await keepWheels(cache, wheels, locked);
     await mkdir(dirname(target), { recursive: true });
-    await writeFile(join(folder, 'locked.txt'), out);
+    await writeFile(join(folder, 'locked.txt'), stdout);
     await rename(join(folder, 'locked.txt'), target);
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -107,10 +101,6 @@ export function whyNot(said: string, isThere: boolean, kind: NotebookPackages['k
   });
 }
 
-function run(program: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<Ran> {
-  return new Promise((resolve) => {
-    execFile(program, args, { env: { ...process.env, ...environment }, maxBuffer: 1 << 24 }, (error, out, err) =>
-      resolve({ ok: error === null, out, err: err === '' && error !== null ? error.message : err }),
-    );
-  });
+function run(program: string, args: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<CommandResult> {
+  return tryCommand(program, args, { env: { ...process.env, ...environment }, timeoutMs: Infinity });
 }

@@ -1,5 +1,5 @@
 /** The steps of a restore that do not depend on the kind of deployment. */
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RepositoryAccess } from '../../adapters/backup/access.ts';
 import { fileFlags, isFile } from '../../adapters/backup/host-files.ts';
@@ -7,6 +7,7 @@ import type { Manifest } from '../../adapters/backup/manifest.ts';
 import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
 import type { Backup } from '../../domain/backups.ts';
+import { replaceFile } from '../../util/files.ts';
 import { Progress, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';
 
@@ -61,8 +62,7 @@ export const hasContent = (path: string, content: Buffer): boolean => isFile(pat
 /** Replaces the file atomically. */
 export function writePrivateFile(path: string, content: Buffer | string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
-  renameSync(`${path}.new`, path);
+  replaceFile(path, content, { mode: 0o600, flush: true });
 }
 
 export function announceRestore({ backup }: RestoreJob, output: Output): void {

@@ -1,4 +1,5 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
+import { shellQuote } from '../../util/shell.ts';
 import type { ObservedWorld } from '../../verify/world.ts';
 import { readEndpoints } from '../../adapters/calico/inventory.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
@@ -7,7 +8,6 @@ import type { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonSettings } from '../../daemon/settings.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
-import { shellWord } from '../../util/shell-word.ts';
 import { controlPlaneOf } from '../../daemon/features/network-policy.ts';
 
 const commandTimeoutMs = 16_000;
@@ -41,7 +41,8 @@ export async function observeOverSsh(
     name: settings.name,
     engine: {
       list: () => Promise.resolve(responding.flat()),
-      exec: (id, command, options) => asRoot(addresses.get(id) ?? id, [...asUser, ...command].map(shellWord).join(' '), options?.timeoutMs),
+      exec: (id, command, options) =>
+        asRoot(addresses.get(id) ?? id, [...asUser, ...command].map(shellQuote).join(' '), options?.timeoutMs),
     },
     asRoot,
     tasks: () => Promise.resolve(tasks),

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
-import { tryCommand } from './command.ts';
+import { tryCommand } from '../../util/process.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { servicePid } from './services.ts';
 

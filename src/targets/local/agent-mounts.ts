@@ -7,9 +7,9 @@
  */
 import { chmodSync, globSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from './command.ts';
+import { writeIfDifferent } from '../../util/files.ts';
+import { command } from '../../util/process.ts';
 import type { RigAgent, RigDescription } from './description.ts';
-import { writeIfDifferent } from './files.ts';
 import type { Journal } from './journal.ts';
 import { isMountPoint } from './mounts.ts';
 

@@ -1,9 +1,9 @@
 /** The systemd unit that starts a local cluster at boot and stops it at shutdown. */
 import { existsSync, rmSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { command, tryCommand } from './command.ts';
+import { writeDurably } from '../../util/files.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import { rigPaths } from './description.ts';
-import { replaceFile } from './files.ts';
 import { launcherOf } from '../../provision/versions/contents.ts';
 import { versions } from './versions/store.ts';
 
@@ -58,7 +58,7 @@ WantedBy=multi-user.target
 
 /** Creates or updates the unit file. */
 export async function writeBootService(name: string): Promise<void> {
-  replaceFile(unitFile(name), unitText(name), 0o644);
+  writeDurably(unitFile(name), unitText(name), 0o644);
   if (hasSystemd()) await systemctl('daemon-reload');
 }
 

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { tryCommand } from './command.ts';
+import { tryCommand } from '../../util/process.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 
 export const etcdPort = 2379;

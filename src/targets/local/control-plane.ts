@@ -6,9 +6,9 @@ import { cniConfig, felixHealthPort, felixProgram, isEmbeddedCalico, type Calico
 import { infraEtcdProgram, infraPeerUrl } from '../../provision/infra-etcd.ts';
 import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../../provision/mesos.ts';
 import { lowMemoryFlags, regentProgram, type Program } from '../../provision/program.ts';
+import { writeIfDifferent } from '../../util/files.ts';
 import { agentFolders } from './agent-mounts.ts';
 import type { RigAgent, RigDescription } from './description.ts';
-import { writeIfDifferent } from './files.ts';
 import { mendInfraEtcd } from './infra-etcd-copy.ts';
 import { guardInfraEtcd, makeLogins } from './infra-etcd-users.ts';
 import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, makeInfraCertificates } from './infra-etcd.ts';

@@ -5,7 +5,7 @@ import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { formats, requireKnownFormat } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
-import { replaceFile } from './files.ts';
+import { writeDurably } from '../../util/files.ts';
 
 export const stateRoot = '/var/lib/regent';
 
@@ -105,7 +105,7 @@ function readDescription(file: string): RigDescription | null {
 export function writeRig(rig: RigDescription): void {
   for (const folder of [rig.runDir, rig.stateDir]) {
     mkdirSync(folder, { recursive: true });
-    replaceFile(join(folder, 'rig.json'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`, 0o644);
+    writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`, 0o644);
   }
 }
 

@@ -2,8 +2,9 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { RegentError } from '../../domain/errors.ts';
+import { tryCommand } from '../../util/process.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { cgroupFolders, membersOf, removeCgroups, rigCgroup } from './cgroups.ts';
-import { tryCommand } from './command.ts';
 import { readFormerRig, readRig, rigPaths, servicesFolder, type RigDescription } from './description.ts';
 import { forgetContainers, removeContainers } from './docker.ts';
 import { tableOf } from './firewall.ts';
@@ -16,7 +17,7 @@ import { removeFolder, removeLargeFolder, unmountUnder } from './mounts.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
 import { endAll, processesIn } from './processes.ts';
 import { preserveSettings, savedSettingsFile } from './saved-settings.ts';
-import { endServices, serviceNames, stopService, waitUntil } from './services.ts';
+import { endServices, serviceNames, stopService } from './services.ts';
 import { versions } from './versions/store.ts';
 
 export { leftovers } from './leftovers.ts';

@@ -6,8 +6,8 @@
  * the error names the chains.
  */
 import { MachineError } from '../../domain/errors.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import { etcdPort, isBridgeOpen } from './bridge-probe.ts';
-import { command, tryCommand } from './command.ts';
 import type { RigDescription } from './description.ts';
 import { admitBetweenAgents, admitToHost, isFirewalldRunning } from './firewalld.ts';
 import type { Journal } from './journal.ts';

@@ -2,7 +2,7 @@
  * Admits a local cluster's traffic through firewalld, whose nftables table no other program may change. Only the runtime configuration
  * is used: a permanent change needs a reload, which would discard the user's own runtime rules.
  */
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import type { Journal } from './journal.ts';
 import { isClusterLink } from './settings.ts';

@@ -3,7 +3,7 @@ import { constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync } fro
 import { copyFile, link } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { cacheDirectory } from '../../provision/image/image.ts';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import { rigPaths, type RigDescription } from './description.ts';
 
 export const keptArchive = (name: string, tag: string): string => join(rigPaths(name).state, 'images', `${encodeURIComponent(tag)}.tar`);

@@ -1,7 +1,7 @@
 /** The images that a running local cluster can launch. During a rollout there are two. */
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import { imageFolder } from './mesos.ts';
 

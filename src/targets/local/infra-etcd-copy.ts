@@ -6,7 +6,7 @@ import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path';
 import { endpointsOf, accessOf, type EtcdServers } from '../../adapters/calico/datastore.ts';
 import { MachineError } from '../../domain/errors.ts';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 
 const copyEveryMs = 60_000;
 /** Changes at every boot (random(4)). */

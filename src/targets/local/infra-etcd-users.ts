@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { isWrongPassword, setEtcdUsers, type EtcdUser } from '../../adapters/store/etcd-users.ts';
 import { infraUsers, permissionsOf, type InfraUser } from '../../provision/infra-etcd.ts';
-import { command } from './command.ts';
+import { command } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import { etcdctlOptions } from './infra-etcd-copy.ts';
 

@@ -4,8 +4,8 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { tryCommand } from '../../util/process.ts';
 import { removeCgroups } from './cgroups.ts';
-import { tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';
 import { removeNftRules } from './firewall.ts';
 import { removeFirewalldSetting, type FirewalldSetting } from './firewalld.ts';

@@ -1,7 +1,7 @@
 /** Finds a local cluster's resources on the host without using its journal. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { tryCommand } from '../../util/process.ts';
 import { cgroupFolders, membersOf, rigCgroup } from './cgroups.ts';
-import { tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';
 import { isOnlyUsersMount, mountPointsUnder } from './mounts.ts';
 import { processesIn } from './processes.ts';

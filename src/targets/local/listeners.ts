@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
+import { command } from '../../util/process.ts';
 import { membersOf } from './cgroups.ts';
-import { command } from './command.ts';
 import { openToContainers } from './control-plane.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 

@@ -3,7 +3,7 @@
  * and restored when the last cluster is removed.
  */
 import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tryCommand } from './command.ts';
+import { tryCommand } from '../../util/process.ts';
 import { isMountPoint } from './mounts.ts';
 
 const root = '/run/regent';

@@ -1,7 +1,8 @@
 /** The credentials with which the agents and the framework authenticate to the embedded Mesos master. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../util/files.ts';
 
 export interface MesosCredentials {
   /** The master's file, which lists all credentials. */
@@ -28,7 +29,6 @@ export function makeMesosCredentials(runDir: string): MesosCredentials {
   writeFileSync(files.agent, JSON.stringify(agent), { mode: 0o600 });
   writeFileSync(files.secretFile, `${framework.secret}\n`, { mode: 0o600 });
   // This file is written last and atomically, because its existence implies that the others are complete.
-  writeFileSync(`${files.all}.new`, JSON.stringify({ credentials: [agent, framework] }), { mode: 0o600 });
-  renameSync(`${files.all}.new`, files.all);
+  replaceFile(files.all, JSON.stringify({ credentials: [agent, framework] }), { mode: 0o600 });
   return files;
 }

@@ -5,11 +5,11 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { containerizerFlags, launcherWithoutSysrq } from '../../provision/apache-mesos.ts';
+import { writeIfDifferent } from '../../util/files.ts';
+import { shellQuote } from '../../util/shell.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { rigCgroup } from './cgroups.ts';
 import type { RigAgent, RigDescription } from './description.ts';
-import { writeIfDifferent } from './files.ts';
-import { quote } from './services.ts';
 import type { RigSettings } from './settings.ts';
 
 /** Where the agents look for image archives: one `repository:tag.tar` each. */
@@ -32,7 +32,12 @@ export function prepareForMesos(rig: RigDescription, settings: Pick<RigSettings,
   const plugins = pluginFolder(rig);
   mkdirSync(plugins, { recursive: true });
   for (const name of ['calico', 'calico-ipam']) {
-    const script = ['#!/bin/sh', `export REGENT_NODE=${quote(settings.nodeProgram)}`, `exec ${quote(join(rig.calicoBinDir, name))}`, ''];
+    const script = [
+      '#!/bin/sh',
+      `export REGENT_NODE=${shellQuote(settings.nodeProgram)}`,
+      `exec ${shellQuote(join(rig.calicoBinDir, name))}`,
+      '',
+    ];
     writeIfDifferent(join(plugins, name), script.join('\n'));
     chmodSync(join(plugins, name), 0o755);
   }
@@ -51,17 +56,17 @@ function writeMounts(rig: RigDescription): void {
   const real = join(rig.runDir, 'mesos-launcher');
   const wrapper = join(rig.runDir, 'mesos-containerizer');
   mkdirSync(real, { recursive: true });
-  writeIfDifferent(wrapper, launcherWithoutSysrq(quote(join(real, 'mesos-containerizer'))));
+  writeIfDifferent(wrapper, launcherWithoutSysrq(shellQuote(join(real, 'mesos-containerizer'))));
   chmodSync(wrapper, 0o755);
   // The `enterMesos` script sources this file, with the agent's command line as its arguments.
   writeIfDifferent(
     join(rig.runDir, 'mesos-mounts'),
     [
-      `if [ ! -e /proc/sysrq-trigger ] && [ ! -e ${quote(join(real, 'mesos-containerizer'))} ]; then`,
+      `if [ ! -e /proc/sysrq-trigger ] && [ ! -e ${shellQuote(join(real, 'mesos-containerizer'))} ]; then`,
       '  launcher=$("$1" --help 2>&1 | sed -n "/--launcher_dir=/,/(default:/s/.*(default: \\(.*\\)).*/\\1/p")',
       '  for word in "$@"; do case $word in --launcher_dir=*) launcher=${word#*=} ;; esac; done',
       '  if [ -x "$launcher/mesos-containerizer" ]; then',
-      `    mount --bind "$launcher" ${quote(real)} && mount --bind ${quote(wrapper)} "$launcher/mesos-containerizer" || exit 111`,
+      `    mount --bind "$launcher" ${shellQuote(real)} && mount --bind ${shellQuote(wrapper)} "$launcher/mesos-containerizer" || exit 111`,
       '  fi',
       'fi',
       'for at in $(sed -n "s#^[^ ]* \\([^ ]*\\) cgroup2 .*#\\1#p" /proc/self/mounts); do',
@@ -130,5 +135,5 @@ export function masterCommand(rig: RigDescription, program = 'mesos-master'): re
 }
 
 export function shellLine(command: readonly string[]): string {
-  return command.map(quote).join(' ');
+  return command.map(shellQuote).join(' ');
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import { isForUsersDisk } from './description.ts';
 
 interface Mount {

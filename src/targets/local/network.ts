@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import { servicesFolder, type RigAgent, type RigDescription } from './description.ts';
 import { letThroughFirewall } from './firewall.ts';
 import type { Journal } from './journal.ts';

@@ -10,7 +10,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import { commentOf, tableOf } from './firewall.ts';
 import type { Journal } from './journal.ts';

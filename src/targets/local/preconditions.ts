@@ -3,8 +3,8 @@ import { accessSync, constants, existsSync, readFileSync, statfsSync } from 'nod
 import { createServer, type AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
+import { tryCommand } from '../../util/process.ts';
 import { cgroupFolders } from './cgroups.ts';
-import { tryCommand } from './command.ts';
 
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
 /** The programs that a local cluster runs, and their Debian packages. */

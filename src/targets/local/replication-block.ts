@@ -5,8 +5,8 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
+import { tryCommand } from '../../util/process.ts';
 import { membersOf } from './cgroups.ts';
-import { tryCommand } from './command.ts';
 import { rigPaths } from './description.ts';
 import { programOf } from './processes.ts';
 

@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { createCalicoDatastore } from '../../adapters/calico/datastore.ts';
 import { ipMonitor, monitorChanges } from '../../util/change-monitor.ts';
-import { command, tryCommand } from './command.ts';
+import { command, tryCommand } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import { linkName } from './settings.ts';
 

@@ -1,9 +1,10 @@
 /** The settings that a local cluster keeps across `down` and power loss, in its state folder. */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { RegentError } from '../../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
+import { writeDurably } from '../../util/files.ts';
 import type { RigDescription, RigPaths } from './description.ts';
 
 const format = 1;
@@ -55,16 +56,7 @@ export function readSavedSettings(folders: Folders, rig: Layout | null): SavedSe
 
 /** Replaces the file atomically and durably. */
 export function writeSavedSettings({ state }: Folders, saved: SavedSettings): void {
-  const file = join(state, savedSettingsFile);
-  const temporary = `${file}.${process.pid}`;
-  writeFileSync(temporary, `${JSON.stringify({ format, ...saved }, null, 2)}\n`, { mode: 0o600, flush: true });
-  renameSync(temporary, file);
-  const folder = openSync(state, 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  writeDurably(join(state, savedSettingsFile), `${JSON.stringify({ format, ...saved }, null, 2)}\n`, 0o600, `.${process.pid}`);
 }
 
 /** Saves the settings of an earlier release's cluster before its run folder, which holds the only copy, is removed. */

@@ -2,8 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
-import { supervisorLogFolder, waitUntil } from './services.ts';
+import { supervisorLogFolder } from './services.ts';
 
 type Logged = Pick<RigDescription, 'runDir' | 'logDir'>;
 

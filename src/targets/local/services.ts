@@ -20,10 +20,11 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError } from '../../domain/errors.ts';
 import type { Program } from '../../provision/program.ts';
-import { replaceFile } from './files.ts';
+import { writeDurably } from '../../util/files.ts';
+import { shellQuote } from '../../util/shell.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { endAll, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
 
 export type Service = { readonly name: string } & (
@@ -102,7 +103,7 @@ export function addService(folder: string, logDir: string, service: Service): vo
   const target = join(folder, service.name);
   const text = scriptOf(service);
   if (existsSync(join(target, 'run'))) {
-    if (readFileSync(join(target, 'run'), 'utf8') !== text) replaceFile(join(target, 'run'), text, 0o755);
+    if (readFileSync(join(target, 'run'), 'utf8') !== text) writeDurably(join(target, 'run'), text, 0o755);
     return;
   }
   // Build the service in a hidden folder and rename it, so that the supervisor never sees it incomplete.
@@ -114,7 +115,7 @@ export function addService(folder: string, logDir: string, service: Service): vo
   writeFileSync(join(logs, 'config'), 's4000000\nn4\n');
   writeExecutable(join(staged, 'run'), text);
   writeExecutable(join(staged, 'finish'), finishScript);
-  writeExecutable(join(staged, 'log/run'), script([`exec svlogd ${quote(logs)}`]));
+  writeExecutable(join(staged, 'log/run'), script([`exec svlogd ${shellQuote(logs)}`]));
   writeFileSync(join(staged, 'down'), '');
   renameSync(staged, target);
 }
@@ -122,18 +123,13 @@ export function addService(folder: string, logDir: string, service: Service): vo
 function scriptOf(service: Service): string {
   if ('run' in service) return script(service.run);
   const { command, env = {}, user, before = [] } = service;
-  const exports = Object.entries(env).map(([key, value]) => `export ${key}=${quote(value)}`);
+  const exports = Object.entries(env).map(([key, value]) => `export ${key}=${shellQuote(value)}`);
   const asUser = user === undefined ? [] : ['chpst', '-u', user];
-  return script([...before, ...exports, `exec ${[...asUser, ...command].map(quote).join(' ')}`]);
+  return script([...before, ...exports, `exec ${[...asUser, ...command].map(shellQuote).join(' ')}`]);
 }
 
 function script(lines: readonly string[]): string {
   return `#!/bin/sh\numask 022\nexec 2>&1\n${lines.join('\n')}\n`;
-}
-
-/** Quotes a word for the shell, if necessary. */
-export function quote(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 function writeExecutable(path: string, text: string): void {
@@ -238,15 +234,5 @@ function write(fifo: string, text: string): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-/** Polls a condition. Resolves to false if it does not hold within `deadlineMs`. */
-export async function waitUntil(condition: () => Promise<boolean> | boolean, deadlineMs: number, everyMs = 15): Promise<boolean> {
-  const endMs = performance.now() + deadlineMs;
-  for (;;) {
-    if (await condition()) return true;
-    if (performance.now() > endMs) return false;
-    await delay(everyMs);
   }
 }

@@ -1,20 +1,21 @@
 /** The share: a GlusterFS volume with a brick on each of up to three agents, mounted on every agent for its containers. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
 import { giveShare } from '../../provision/give-folder.ts';
 import { mountOptions, volumeOptions } from '../../provision/storage.ts';
+import { replaceFile, writeDurably } from '../../util/files.ts';
+import { tryCommand, type CommandResult } from '../../util/process.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
-import { tryCommand, type CommandResult } from './command.ts';
 import type { RigDescription } from './description.ts';
-import { replaceFile } from './files.ts';
 import { isMountPoint } from './mounts.ts';
 import { endAll, processesIn, programOf } from './processes.ts';
 import { awaitReady } from './service-logs.ts';
-import { addService, isRunning, servicePid, startService, stopService, waitUntil } from './services.ts';
+import { addService, isRunning, servicePid, startService, stopService } from './services.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
 interface VolumeConfig {
@@ -50,7 +51,7 @@ export function addStorageServices(rig: RigDescription, services: string): void 
   }
   // A copy, because storage services outlive the version that started them.
   const supervisorScript = join(rig.runDir, 'keep-bricks.sh');
-  replaceFile(supervisorScript, readFileSync(join(import.meta.dirname, '../../provision/keep-bricks.sh'), 'utf8'), 0o644);
+  writeDurably(supervisorScript, readFileSync(join(import.meta.dirname, '../../provision/keep-bricks.sh'), 'utf8'), 0o644);
   for (const agent of bricks) {
     const { glusterRun, enterGluster } = agentFolders(rig, agent);
     addService(services, rig.logDir, {
@@ -297,6 +298,5 @@ function readMarker(rig: RigDescription): VolumeConfig | null {
 }
 
 function writeMarker(rig: RigDescription, config: VolumeConfig): void {
-  writeFileSync(`${markerOf(rig)}.new`, `${JSON.stringify(config)}\n`);
-  renameSync(`${markerOf(rig)}.new`, markerOf(rig));
+  replaceFile(markerOf(rig), `${JSON.stringify(config)}\n`);
 }

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { java, zooKeeperConfig, zooKeeperJars, zooKeeperProgram } from '../../provision/zookeeper.ts';
+import { writeIfDifferent } from '../../util/files.ts';
 import type { RigDescription } from './description.ts';
-import { writeIfDifferent } from './files.ts';
 import type { Service } from './services.ts';
 
 /** The ZooKeeper session timeout, after which an unresponsive master loses leadership. It is long enough for a busy host. */

@@ -1,6 +1,6 @@
 /** Tears down a cluster's Mesos framework through its daemon, and reports how far that got. */
 import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
-import { waitUntil } from '../local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 
 export interface RunningDaemon {
   /** `null` if the daemon does not respond. */

@@ -7,6 +7,7 @@ import { differences, type Change, type ChangePlan, type RolloutStatus } from '.
 import { RegentError } from '../../domain/errors.ts';
 import { isActive } from '../../domain/rollout.ts';
 import { isOperational, type ClusterStatus } from '../../domain/status.ts';
+import { retry } from '../../util/wait.ts';
 import { kernelReporter, type KernelWaitRequest } from './kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 
@@ -86,13 +87,6 @@ export async function followRollout(client: ApiClient, id: number, output: Outpu
 }
 
 async function statusWithRetry(client: ApiClient): Promise<ClusterStatus> {
-  const deadlineMs = performance.now() + daemonAbsenceMs;
-  for (;;) {
-    try {
-      return await client.status();
-    } catch (error) {
-      if (!hasCode(error, 'REGENT_NO_DAEMON') || performance.now() > deadlineMs) throw error;
-      await delay(pollEveryMs);
-    }
-  }
+  const isAbsent = (error: unknown): boolean => hasCode(error, 'REGENT_NO_DAEMON');
+  return retry(() => client.status(), daemonAbsenceMs, pollEveryMs, isAbsent);
 }

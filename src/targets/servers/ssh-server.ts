@@ -7,13 +7,13 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { RegentError } from '../../domain/errors.ts';
+import { exitOf } from '../../util/process.ts';
 import { agentClient } from './agent-protocol.ts';
 import { fromBase64, parseFacts, type Facts } from './facts.ts';
 import type { HostPaths } from './paths.ts';
 import { parseRecord } from './record.ts';
 import type { Archive, Artifact, Call, Server } from './server.ts';
 import type { SshHost } from './ssh.ts';
-import { exitOf } from './subprocess.ts';
 
 const heartbeatMs = 5_000;
 const slowStep = { timeoutMs: 1_800_000 };
@@ -145,6 +145,6 @@ export class SshServer implements Server {
 
   async #succeeded(session: ChildProcessWithoutNullStreams): Promise<void> {
     const exit = await exitOf(session);
-    if (exit.status !== 0) throw this.#connection.explain(exit);
+    if (exit.exitCode !== 0) throw this.#connection.explain(exit);
   }
 }

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { parseHostEntry } from '../../domain/settings/host-list.ts';
-import { outcomeOf, type Outcome } from './subprocess.ts';
+import { resultOf, type CommandResult } from '../../util/process.ts';
+import { singleQuote } from '../../util/shell.ts';
 
 const options = {
   BatchMode: 'yes',
@@ -27,7 +28,8 @@ const asRoot = [
   '[ "$(id -u)" = 0 ] || set -- sudo -n -- "$@"; exec "$@"',
 ].join('; ');
 
-const quote = (word: string): string => (/^[\w/.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+/** Stricter than `shellQuote`, because the remote login shell may be zsh or fish, which expand a leading = or %. */
+const quote = (word: string): string => (/^[\w/.:@-]+$/.test(word) ? word : singleQuote(word));
 
 export class SshHost {
   /** `[USER@]HOST[:PORT]` */
@@ -73,22 +75,21 @@ export class SshHost {
    * @returns standard output
    * @throws {MachineError} that names the host and the fix
    */
-  async run(command: readonly string[], { input = '', timeoutMs = 60_000 }: { input?: string; timeoutMs?: number } = {}): Promise<string> {
-    const child = this.spawn(command);
-    child.stdin.end(input);
-    const outcome = await outcomeOf(child, timeoutMs);
-    if (outcome.status !== 0) throw this.explain(outcome);
-    return outcome.stdout;
+  async run(command: readonly string[], options: { input?: string; timeoutMs?: number } = {}): Promise<string> {
+    const result = await resultOf(this.spawn(command), options);
+    if (result.exitCode !== 0) throw this.explain(result);
+    return result.stdout;
   }
 
-  explain({ status, stderr }: Pick<Outcome, 'status' | 'stderr'>): MachineError {
+  explain({ exitCode, stderr }: Omit<CommandResult, 'stdout'>): MachineError {
     const login = `\`ssh ${this.#destination.map(quote).join(' ')}\``;
     const failure = (problem: string, next: string): MachineError => new MachineError(`${this.label}: ${problem}`, { next });
     const lastLine = stderr.trim().split(/\r?\n/).at(-1) || 'the connection closed';
     if (stderr.includes('spawn ssh ENOENT')) return failure('this machine has no ssh', 'Install the package openssh-client.');
     if (/^sudo: (?!unable to resolve)|sudo: not found|not in the sudoers|is not allowed to execute/m.test(stderr))
       return failure(`cannot become root (${lastLine})`, 'Give the SSH user sudo without a password, or set ssh-user to root.');
-    if (status !== 255) return failure(stderr.trim().slice(-1_500) || `exit status ${status}`, 'Fix the cause, then repeat the command.');
+    if (exitCode !== 255)
+      return failure(stderr.trim().slice(-1_500) || `exit status ${exitCode}`, 'Fix the cause, then repeat the command.');
     if (stderr.includes('IDENTIFICATION HAS CHANGED'))
       return failure(
         'its SSH host key has changed',

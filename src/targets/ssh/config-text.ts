@@ -1,7 +1,7 @@
 /** The OpenSSH client configuration for a cluster. It names no address, so it stays valid when containers are replaced. */
 import { UsageError } from '../../domain/errors.ts';
 import { sizes } from '../../domain/orders.ts';
-import { shellWord } from '../../util/shell-word.ts';
+import { shellQuote } from '../../util/shell.ts';
 
 export interface SshConfig {
   readonly name: string;
@@ -24,7 +24,7 @@ export function sshConfigText({ name, program, selection, folder }: SshConfig): 
     });
   const escape = (text: string): string => text.replaceAll('%', '%%');
   const command = (subcommand: string, ...args: readonly string[]): string =>
-    escape([...program, subcommand, ...selection, ...args].map(shellWord).join(' '));
+    escape([...program, subcommand, ...selection, ...args].map(shellQuote).join(' '));
   const file = (base: string): string => `"${escape(folder)}/${base}"`;
   const hosts = [name, ...Array.from({ length: sizes.most }, (_, k) => `${name}-${k}`)].join(',');
   return `# The Regent cluster ${name}. "ssh ${name}" reaches the leader, "ssh ${name}-1" another container.

@@ -2,7 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
-import { waitUntil } from '../../targets/local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 import type { World } from '../world.ts';
 import type { Done, Fault } from './faults.ts';
 

@@ -5,7 +5,7 @@
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
-import { waitUntil } from '../../targets/local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { verifyWorld } from '../conditions.ts';
 import { watchService } from '../service-watch.ts';
 import { look, type SeenContainer, type World } from '../world.ts';

@@ -1,7 +1,7 @@
 /** Reads the hostname assignment from /etc/hosts in every container. */
 import { parseHostsTable } from '../../domain/hosts-table.ts';
 import { nameAt } from '../../domain/naming.ts';
-import { waitUntil } from '../../targets/local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { inside, look, type World } from '../world.ts';
 
 /** Task id for each hostname NAME-k. */

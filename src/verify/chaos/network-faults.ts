@@ -1,7 +1,7 @@
 /** Network faults of the leader's host or container. If the leader is unreachable, Jupyter must fail over to another container. */
 import { RegentError } from '../../domain/errors.ts';
 import { wholeMachine, type Cut } from '../../targets/local/cut-off.ts';
-import { waitUntil } from '../../targets/local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { inside, type SeenContainer, type World } from '../world.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 

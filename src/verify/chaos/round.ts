@@ -1,6 +1,6 @@
 /** One chaos round: injects a fault, measures the downtime, then checks all conditions and the guarantees that apply during recovery. */
 import { RegentError } from '../../domain/errors.ts';
-import { waitUntil } from '../../targets/local/services.ts';
+import { waitUntil } from '../../util/wait.ts';
 import { verifyWorld, type ConditionResult } from '../conditions.ts';
 import { holds, isQuicklyWhole, quickConditions } from '../quickly-whole.ts';
 import { watchService, type ServiceWatch } from '../service-watch.ts';

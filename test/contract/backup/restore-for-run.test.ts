@@ -9,7 +9,7 @@ import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
 import { exportSecrets } from '../../../src/adapters/backup/stored-secrets.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
-import { tryCommand } from '../../../src/targets/local/command.ts';
+import { tryCommand } from '../../../src/util/process.ts';
 import { OwnEtcd } from '../own.ts';
 import { archiveOf, cluster, newFolder, sampleFiles } from './fixtures.ts';
 

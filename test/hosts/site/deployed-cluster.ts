@@ -7,7 +7,7 @@ import type { Verification } from '../../../src/api/routes/diagnostics.ts';
 import { defaultSocketPath } from '../../../src/api/socket-path.ts';
 import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
-import type { CommandResult } from '../../../src/targets/local/command.ts';
+import { type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
 import { daemonStatus } from '../daemon-status.ts';
 import { thisCheckout } from '../test-host.ts';

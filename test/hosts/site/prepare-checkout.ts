@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { command, tryCommand } from '../../../src/targets/local/command.ts';
+import { command, tryCommand } from '../../../src/util/process.ts';
 import { thisCheckout } from '../test-host.ts';
 
 /** Builds the node image, because a site is offline. `./regent test` does this itself. */

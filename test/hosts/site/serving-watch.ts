@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { jupyterPort } from '../../../src/domain/exposure.ts';
-import { tryCommand } from '../../../src/targets/local/command.ts';
+import { tryCommand } from '../../../src/util/process.ts';
 import { readIfAlive } from './container-processes.ts';
 import type { Server, Site } from './site.ts';
 

@@ -1,7 +1,7 @@
 /** Listing and deleting through Jupyter's contents API. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shellQuote } from '../../../src/verify/world.ts';
+import { shellQuote } from '../../../src/util/shell.ts';
 import { api } from '../files-cluster.ts';
 import { login, type GetWorld } from './context.ts';
 

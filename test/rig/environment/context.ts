@@ -1,9 +1,10 @@
 /** What the environment tests need of a running, healthy cluster whose `base-url` is `baseUrl`. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
+import { shellQuote } from '../../../src/util/shell.ts';
 import { setTheScene } from '../../../src/verify/chaos/faults.ts';
-import { inside, shellQuote, type World } from '../../../src/verify/world.ts';
-import { tryCommand, type CommandResult } from '../../../src/targets/local/command.ts';
+import { inside, type World } from '../../../src/verify/world.ts';
 import { until } from '../../patience.ts';
 
 export const baseUrl = '/team/nb/';

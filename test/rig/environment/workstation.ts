@@ -7,11 +7,11 @@ import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, statSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { tryCommand } from '../../../src/util/process.ts';
 import { faults, setTheScene } from '../../../src/verify/chaos/faults.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { readStatus } from '../../../src/targets/local/access/daemon-client.ts';
-import { tryCommand } from '../../../src/targets/local/command.ts';
 import { freePort } from '../../../src/targets/local/preconditions.ts';
 import { until } from '../../patience.ts';
 import { baseUrl, login, main, outputOf, tryRegent, type GetWorld } from './context.ts';

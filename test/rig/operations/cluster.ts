@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isOperational, type ClusterStatus } from '../../../src/domain/status.ts';
-import { tryCommand, type CommandResult } from '../../../src/targets/local/command.ts';
+import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
 
 export const name = `ops${process.pid.toString(36)}`;

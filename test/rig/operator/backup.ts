@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
-import { command } from '../../../src/targets/local/command.ts';
+import { command } from '../../../src/util/process.ts';
 import { regent } from '../../api/processes.ts';
 import { until } from '../../patience.ts';
 import { apiListen, config, daemon, name, scratch, site, startDaemon } from './cluster.ts';

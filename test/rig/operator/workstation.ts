@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type NetConnectOpts, type Server } from 'node:net';
 import { pipeline } from 'node:stream';
-import { tryCommand, type CommandResult } from '../../../src/targets/local/command.ts';
+import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 
 const relayTo = (target: NetConnectOpts): Server => createServer((socket) => pipeline(socket, connect(target), socket, () => {}));
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { command } from '../../../src/targets/local/command.ts';
+import { command } from '../../../src/util/process.ts';
 import { closeInput } from '../../hosts/site/namespace.ts';
 import { siteAddress } from '../../hosts/site/network.ts';
 import { until } from '../../patience.ts';

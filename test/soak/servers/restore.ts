@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defaultSocketPath } from '../../../src/api/socket-path.ts';
-import { command } from '../../../src/targets/local/command.ts';
+import { command } from '../../../src/util/process.ts';
 import type { DeployedCluster, DeployResult } from '../../hosts/site/deployed-cluster.ts';
 
 export async function purgeAndRestore(cluster: DeployedCluster): Promise<void> {

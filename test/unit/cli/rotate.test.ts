@@ -5,7 +5,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { tryCommand, type CommandResult } from '../../../src/targets/local/command.ts';
+import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 const line = (value: object): string => `${JSON.stringify(value)}\n`;

@@ -64,7 +64,7 @@ test('errors of ssh and sudo name the host and the fix', () => {
     [127, 'sh: 1: exec: sudo: not found', /ssh-user to root/],
   ] as const;
   for (const [status, stderr, fix] of cases) {
-    const { message, next = '' } = ssh.explain({ status, stderr });
+    const { message, next = '' } = ssh.explain({ exitCode: status, stderr });
     assert.match(message, /^a:2222: /);
     assert.match(next, fix);
   }

@@ -1,7 +1,7 @@
 /** Sets up the veth pair between a container and its agent as Calico does: a /32 address, a virtual gateway and proxy ARP. */
-import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { CniFailure, failureCode } from '../../../protocols/cni/call.ts';
+import { tryCommand } from '../../../util/process.ts';
 
 /** Every container's gateway; the agent answers ARP for it (Calico documentation, "Why can't I see the 169.254.1.1 address"). */
 const gateway = '169.254.1.1';
@@ -10,15 +10,10 @@ const commandTimeoutMs = 5_000;
 /** A namespace inherits the host's `arp_ignore`. With 2, a /32 address answers no ARP request. */
 const answerArp = 'for scope in all default; do echo 0 >/proc/sys/net/ipv4/conf/$scope/arp_ignore; done';
 
-function run(program: string, args: readonly string[], input?: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = execFile(program, args, { timeout: commandTimeoutMs, killSignal: 'SIGKILL' }, (error, stdout, stderr) => {
-      if (error === null) resolve(stdout);
-      else reject(new CniFailure(failureCode.other, `${program} ${args.join(' ')}: ${stderr.trim() || error.message}`));
-    });
-    child.stdin?.on('error', () => undefined);
-    child.stdin?.end(input);
-  });
+async function run(program: string, args: readonly string[], input?: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await tryCommand(program, args, { input, timeoutMs: commandTimeoutMs, env: process.env });
+  if (exitCode === 0) return stdout;
+  throw new CniFailure(failureCode.other, `${program} ${args.join(' ')}: ${stderr.trim() || `exit status ${exitCode}`}`);
 }
 
 const batch = (lines: readonly string[]): string => `${lines.join('\n')}\n`;

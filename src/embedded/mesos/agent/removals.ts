@@ -2,8 +2,9 @@
  * Removes containers and releases their addresses. A removal is checkpointed first and retried until it succeeds, so that an outage of the
  * datastore or of Docker, or a crash of the agent, cannot leak an address.
  */
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../../util/files.ts';
 import { log } from '../http.ts';
 import { readCheckpoints } from './checkpoints.ts';
 import type { Cni } from './cni.ts';
@@ -81,8 +82,7 @@ export class Removals {
     const file = this.#file(removal);
     try {
       mkdirSync(this.#folder, { recursive: true });
-      writeFileSync(`${file}.new`, JSON.stringify(removal));
-      renameSync(`${file}.new`, file);
+      replaceFile(file, JSON.stringify(removal));
     } catch (error) {
       log('cannot checkpoint the pending removal', { taskId: removal.taskId, error: String(error) });
     }

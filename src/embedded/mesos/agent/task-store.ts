@@ -1,8 +1,9 @@
 /** Checkpoints the agent's tasks, one file each, so that they survive a restart. */
 import { createHash } from 'node:crypto';
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Message } from '../../../protocols/mesos/codec.ts';
+import { replaceFile } from '../../../util/files.ts';
 import { readCheckpoints } from './checkpoints.ts';
 
 export interface StoredTask {
@@ -47,8 +48,7 @@ export class TaskStore {
     const file = this.#file(task);
     // Another program may have deleted the folder.
     mkdirSync(this.#folder, { recursive: true });
-    writeFileSync(`${file}.new`, JSON.stringify(task));
-    renameSync(`${file}.new`, file);
+    replaceFile(file, JSON.stringify(task));
   }
 
   remove(task: StoredTask): void {

@@ -6,8 +6,8 @@ import { parse, stringify } from 'yaml';
 import { ApiClient } from '../../../api/client.ts';
 import { toSpec, type ContainerSettings } from '../../../domain/changes.ts';
 import { isActive } from '../../../domain/rollout.ts';
+import { writeDurably } from '../../../util/files.ts';
 import { readRig, rigPaths, writeRig } from '../description.ts';
-import { replaceFile } from '../files.ts';
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
 import { withLock } from '../../../util/lock.ts';
@@ -34,7 +34,7 @@ const startsWithinMs = 60_000;
 const locked = <T>(name: string, work: () => Promise<T>): Promise<T> => withLock(`the settings of ${name}`, 60_000, work);
 
 export function recordPendingChange(name: string, change: PendingChange): Promise<void> {
-  return locked(name, () => Promise.resolve(replaceFile(pendingChangeFile(name), JSON.stringify(change), 0o600)));
+  return locked(name, () => Promise.resolve(writeDurably(pendingChangeFile(name), JSON.stringify(change), 0o600)));
 }
 
 /** Saves or discards the pending change. Resolves to false while its outcome is open. */
@@ -70,7 +70,7 @@ function write(name: string, { saved, daemon, imageInputs }: SettingsUpdate): vo
   const before = readSavedSettings(folders, readRig(name));
   writeSavedSettings(folders, { ...before, settings: patched(before.settings, saved), ...(imageInputs && { imageInputs }) });
   const config = join(folders.run, 'regent.yaml');
-  replaceFile(config, stringify(patched(parse(readFileSync(config, 'utf8')) as Record<string, unknown>, daemon)), 0o600);
+  writeDurably(config, stringify(patched(parse(readFileSync(config, 'utf8')) as Record<string, unknown>, daemon)), 0o600);
 }
 
 function patched<T>(values: Readonly<Record<string, T>>, patch: Patch): Record<string, T | string> {

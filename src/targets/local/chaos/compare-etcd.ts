@@ -2,7 +2,7 @@
 import { RegentError } from '../../../domain/errors.ts';
 import type { Leader } from '../../../domain/leadership.ts';
 import { play, type Frame, type Scenario } from '../../../labs/kernel/scenario.ts';
-import { waitUntil } from '../services.ts';
+import { waitUntil } from '../../../util/wait.ts';
 import { endpointOf, faults, setTheScene } from '../../../verify/chaos/faults.ts';
 import { watchLeaders } from '../../../verify/chaos/leaders-watch.ts';
 import { table } from '../../../util/output.ts';

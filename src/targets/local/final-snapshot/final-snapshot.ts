@@ -2,7 +2,7 @@
 import { RegentError } from '../../../domain/errors.ts';
 import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/snapshot-source.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
-import { waitUntil } from '../services.ts';
+import { waitUntil } from '../../../util/wait.ts';
 import type { Members } from './members.ts';
 
 const wakeTimeoutMs = 10_000;

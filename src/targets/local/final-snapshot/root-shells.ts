@@ -1,10 +1,10 @@
 /** Root access to a local cluster's containers that does not depend on the daemon. */
 import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
-import { tryCommand, type CommandResult } from '../command.ts';
+import { tryCommand, type CommandResult } from '../../../util/process.ts';
+import { shellQuote } from '../../../util/shell.ts';
 import type { RigDescription } from '../description.ts';
 import { containerPids } from '../replication-block.ts';
-import { quote } from '../services.ts';
 import { openReadOnlyStore, readAuthority } from '../access/store.ts';
 
 export interface RootShell {
@@ -47,7 +47,7 @@ async function throughSsh(rig: RigDescription): Promise<readonly RootShell[]> {
     const run: RootShell['run'] = async (command, { input, timeoutMs }) => {
       const connection = await connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint });
       try {
-        return await connection.run(command.map(quote).join(' '), { stdin: input, signal: AbortSignal.timeout(timeoutMs) });
+        return await connection.run(command.map(shellQuote).join(' '), { stdin: input, signal: AbortSignal.timeout(timeoutMs) });
       } finally {
         connection.close();
       }

@@ -4,8 +4,8 @@ import { callOperator } from '../../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
 import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/task-info.ts';
+import { waitUntil } from '../../../util/wait.ts';
 import type { RigDescription } from '../description.ts';
-import { waitUntil } from '../services.ts';
 import { agentsOf, type MesosAgent } from '../../../adapters/mesos/agents.ts';
 
 /** How long to wait for newly started agents to register. */

@@ -10,8 +10,8 @@ import {
   type SettingSpec,
 } from '../../../domain/settings.ts';
 import { excerpt, suggestSetting } from '../../../domain/settings/messages.ts';
+import { shellQuote } from '../../../util/shell.ts';
 import { savedSpecs, type SettingValues } from '../saved-settings.ts';
-import { quote } from '../services.ts';
 
 export interface ExistingSettings {
   readonly saved: SettingValues;
@@ -104,5 +104,5 @@ function changeRefused(name: string, place: string, { flag, fallback }: SettingS
 export function howToChange(name: string, flag: string, wanted: string | undefined): string {
   const restart = `${hint('down', name)} and then ${hint('up', name)} with this change. Data and other settings are kept.`;
   const canRoll = wanted !== undefined && savedSpecs.some((spec) => spec.flag === flag && spec.commands.includes('apply'));
-  return canRoll ? `Run ${hint(`apply --${flag} ${quote(wanted)}`, name)}, or ${restart}` : `Run ${restart}`;
+  return canRoll ? `Run ${hint(`apply --${flag} ${shellQuote(wanted)}`, name)}, or ${restart}` : `Run ${restart}`;
 }

@@ -1,6 +1,7 @@
 /** What `up` and `rig up` start: the settings, and the inputs of the image. */
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, type SettingSource } from '../../../domain/settings.ts';
+import { shellQuote } from '../../../util/shell.ts';
 import { membersOf } from '../cgroups.ts';
 import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../description.ts';
 import {
@@ -12,7 +13,6 @@ import {
   type SavedSettings,
   type SettingValues,
 } from '../saved-settings.ts';
-import { quote } from '../services.ts';
 import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
@@ -150,7 +150,7 @@ function asOptions(values: SettingValues): string {
       const value = values[flag];
       if (value === undefined || value === String(fallback)) return [];
       if (placeholder === '') return value === 'true' ? `--${flag}` : `--no-${flag}`;
-      return `--${flag} ${quote(value.replace(/\/\/.*@/, '//'))}`;
+      return `--${flag} ${shellQuote(value.replace(/\/\/.*@/, '//'))}`;
     })
     .join(' ');
 }

@@ -9,13 +9,14 @@ import { MachineError, RegentError, UsageError } from '../../../domain/errors.ts
 import { metricsPorts } from '../../../domain/metrics-ports.ts';
 import { defaultMemoryMib, parseInspect, parseListen, type Settings } from '../../../domain/settings.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
+import { waitUntil } from '../../../util/wait.ts';
 import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
 import { readRig, rigPaths, type RigDescription } from '../description.ts';
 import { checkMachine, isPortFree } from '../preconditions.ts';
 import { logTail } from '../service-logs.ts';
-import { addService, isRunning, startService, waitUntil } from '../services.ts';
+import { addService, isRunning, startService } from '../services.ts';
 import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
 import { measureStalls } from '../stalls.ts';

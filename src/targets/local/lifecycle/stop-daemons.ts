@@ -1,7 +1,7 @@
 /** Stops a local cluster's daemons, and has them tear down the framework. */
 import { join } from 'node:path';
 import { RegentError } from '../../../domain/errors.ts';
-import { tryCommand } from '../command.ts';
+import { tryCommand } from '../../../util/process.ts';
 import { servicesFolder, type RigDescription } from '../description.ts';
 import { daemonServices, servicePid, startService, stopService } from '../services.ts';
 import { readConfig, socketPath } from '../access/cluster-files.ts';

@@ -1,4 +1,4 @@
-import { command } from '../command.ts';
+import { command } from '../../../util/process.ts';
 import type { RigDescription } from '../description.ts';
 import { keepImageArchive } from '../image-archives.ts';
 import { addImage } from '../images.ts';

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeDurably } from '../../../util/files.ts';
 import { rigPaths } from '../description.ts';
-import { replaceFile } from '../files.ts';
 
 export interface UpgradeRecord {
   /** Ids of the versioned copies. */
@@ -29,7 +29,7 @@ export function readUpgradeRecord(name: string): UpgradeRecord | null {
 /** `null` deletes the record. */
 export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): void {
   if (record === null) rmSync(upgradeRecordFile(name), { force: true });
-  else replaceFile(upgradeRecordFile(name), JSON.stringify(record), 0o600);
+  else writeDurably(upgradeRecordFile(name), JSON.stringify(record), 0o600);
 }
 
 /** Exists from the moment that an upgrade by restart stops the cluster until the cluster has started again. */

@@ -1,9 +1,10 @@
 /** Restarts services from their current scripts. A service is never marked as down, so an interruption leaves none stopped. */
 import { readlinkSync, realpathSync } from 'node:fs';
 import { RegentError } from '../../../domain/errors.ts';
+import { waitUntil } from '../../../util/wait.ts';
 import { servicesFolder, type RigDescription } from '../description.ts';
 import { logTail } from '../service-logs.ts';
-import { servicePid, signalService, startService, waitUntil } from '../services.ts';
+import { servicePid, signalService, startService } from '../services.ts';
 import { nodeOf } from '../../../provision/versions/contents.ts';
 
 const readyWithinMs = 90_000;

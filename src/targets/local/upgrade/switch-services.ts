@@ -2,11 +2,11 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isEmbeddedCalico } from '../../../provision/calico.ts';
+import { writeDurably } from '../../../util/files.ts';
+import { tryCommand } from '../../../util/process.ts';
 import { agentFolders } from '../agent-mounts.ts';
-import { tryCommand } from '../command.ts';
 import { awaitControlPlane, localInfraEtcd } from '../control-plane.ts';
 import { servicesFolder, type RigDescription } from '../description.ts';
-import { replaceFile } from '../files.ts';
 import { isDaemon, serviceNames, servicePid } from '../services.ts';
 import type { RigSettings } from '../settings.ts';
 import type { UpgradeRecord } from './record.ts';
@@ -39,7 +39,7 @@ export function readServiceFiles(rig: RigDescription): UpgradeRecord['previousFi
 }
 
 export function restoreServiceFiles(files: UpgradeRecord['previousFiles']): void {
-  for (const [file, text] of Object.entries(files)) if (readFileSync(file, 'utf8') !== text) replaceFile(file, text, statSync(file).mode);
+  for (const [file, text] of Object.entries(files)) if (readFileSync(file, 'utf8') !== text) writeDurably(file, text, statSync(file).mode);
 }
 
 export interface Switch {

@@ -11,7 +11,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync
 import { join } from 'node:path';
 import { MachineError, wordsOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
-import { command } from '../command.ts';
+import { command } from '../../../util/process.ts';
 import { stateRoot } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { addPage, copyInstallation, idOf, type Installation } from '../../../provision/versions/contents.ts';

@@ -1,7 +1,8 @@
 /** What a workstation remembers of the deployments that it has used. All of it can be fetched again over SSH. */
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { replaceFile } from '../../../util/files.ts';
 import type { Deployment } from '../deployment.ts';
 import type { Settings } from '../../../domain/settings.ts';
 
@@ -45,8 +46,7 @@ export function saveKnown(known: KnownDeployment): KnownDeployment {
   attempt(() => {
     const file = join(folderOf(name), `${encodeURIComponent(id)}.json`);
     mkdirSync(folderOf(name), { recursive: true, mode: 0o700 });
-    writeFileSync(`${file}.${process.pid}`, JSON.stringify({ ...known, format }), { mode: 0o600 });
-    renameSync(`${file}.${process.pid}`, file);
+    replaceFile(file, JSON.stringify({ ...known, format }), { mode: 0o600, suffix: `.${process.pid}` });
   });
   return known;
 }

@@ -1,12 +1,12 @@
 /** What `verify` needs from each host: the containers that really run there (C1), and the ports that they must not reach (C9). */
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { runProgram } from '../run-program.ts';
 import { hostServicePort } from './mesh-channel.ts';
 import type { Inventory } from './protocol.ts';
 import { installedUnits } from './units.ts';
 import type { Placement } from '../part.ts';
 import { containersCgroup, dockerHost } from '../parts/engines/layout.ts';
-import { runProgram } from '../subprocess.ts';
 import { Canary, listeningPorts } from '../../local/listeners.ts';
 
 export async function takeInventory(placement: Placement, signal: AbortSignal): Promise<Inventory> {

@@ -1,7 +1,7 @@
 /** Reads the logs of a deployment's services from this host's journal. */
 import { spawn } from 'node:child_process';
 import { MachineError, UsageError } from '../../../domain/errors.ts';
-import { exitOf } from '../subprocess.ts';
+import { exitOf } from '../../../util/process.ts';
 import type { LogEntry, LogQuery, Reply } from './protocol.ts';
 import type { InstalledUnit } from './units.ts';
 
@@ -45,8 +45,8 @@ export async function* readJournal(
     const records = complete.map((line) => JSON.parse(line) as JournalRecord);
     yield { entries: records.map((record) => entryOf(record, units)), cursor: records.at(-1)?.__CURSOR };
   }
-  const { status, stderr } = await exited;
-  if (status !== 0) throw new MachineError(`journalctl failed: ${stderr.trim()}`);
+  const { exitCode, stderr } = await exited;
+  if (exitCode !== 0) throw new MachineError(`journalctl failed: ${stderr.trim()}`);
 }
 
 function entryOf({ __REALTIME_TIMESTAMP, MESSAGE, UNIT, _SYSTEMD_UNIT }: JournalRecord, units: readonly InstalledUnit[]): LogEntry {

@@ -1,9 +1,9 @@
 /** Connects a workstation to the host service, by starting it over SSH. This also works while the mesh is down. */
 import { Duplex } from 'node:stream';
 import { regentProgram, type Program } from '../../../provision/program.ts';
+import { exitOf } from '../../../util/process.ts';
 import { hostPaths } from '../paths.ts';
 import type { SshHost } from '../ssh.ts';
-import { exitOf } from '../subprocess.ts';
 
 export function hostServiceProgram(name: string, transport: 'stdio' | 'socket'): Program {
   return regentProgram(hostPaths(name).runtime, 'src/cli/host-service/main.ts', [name, transport]);
@@ -29,6 +29,6 @@ export function sshStream(ssh: SshHost, { command, env = {} }: Program): Duplex 
     },
   });
   child.stdout.on('data', (chunk: Buffer) => stream.push(chunk) || child.stdout.pause());
-  void exitOf(child).then((exit) => (exit.status === 0 ? stream.push(null) : stream.destroy(ssh.explain(exit))));
+  void exitOf(child).then((exit) => (exit.exitCode === 0 ? stream.push(null) : stream.destroy(ssh.explain(exit))));
   return stream;
 }

@@ -4,7 +4,7 @@ import type { ServiceStatus } from '../../../domain/host-health.ts';
 import { readLedger } from '../host/ledger.ts';
 import type { Placement } from '../part.ts';
 import { readIfPresent } from '../parts/support.ts';
-import { runProgram } from '../subprocess.ts';
+import { runProgram } from '../run-program.ts';
 
 export type InstalledUnit = Omit<ServiceStatus, 'state'>;
 

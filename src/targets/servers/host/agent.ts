@@ -7,8 +7,8 @@ import { tearDown } from '../../../api/routes/cluster.ts';
 import { defaultSocketPath } from '../../../api/socket-path.ts';
 import { wordsOf } from '../../../domain/errors.ts';
 import type { NotebookPackages } from '../../../provision/image/image.ts';
+import { installFile, syncFolder } from '../../../util/files.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
-import { syncFolder, writeDurably } from '../durable-file.ts';
 import { reportedBy, type Obstacle } from '../obstacle.ts';
 import type { Hook, HookContext, Part } from '../part.ts';
 import { glusterLayout } from '../parts/gluster/layout.ts';
@@ -49,8 +49,8 @@ export class Agent {
 
   store(record: HostRecord, secrets: Secrets): void {
     this.open(record, secrets);
-    if (isControlHost(this.#context().host)) writeDurably(this.#paths.secrets, JSON.stringify(secrets));
-    writeDurably(this.#paths.record, `${JSON.stringify(record, null, 2)}\n`);
+    if (isControlHost(this.#context().host)) installFile(this.#paths.secrets, JSON.stringify(secrets));
+    installFile(this.#paths.record, `${JSON.stringify(record, null, 2)}\n`);
   }
 
   /** What applying all parts would change, apart from their hooks. */

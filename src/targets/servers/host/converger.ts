@@ -1,7 +1,7 @@
 /** Applies and removes a part on this host. After an interruption at any point, the ledger shows what is still due. */
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder, writeDurably } from '../durable-file.ts';
+import { installFile, syncFolder } from '../../../util/files.ts';
 import type { HookContext, Part } from '../part.ts';
 import type { Difference } from './difference.ts';
 import { readLedger, writeLedger, type Fingerprints } from './ledger.ts';
@@ -16,7 +16,7 @@ export async function installPart(part: Part, context: HookContext, { paths, toW
     { restart: isOutdated ? '' : wanted.restart, reload: action === 'reload' ? '' : wanted.reload },
   ]);
   writeLedger(context.paths, part.name, { files: paths, units: Object.fromEntries(due) });
-  for (const { path, content, mode } of toWrite) writeDurably(path, content, mode);
+  for (const { path, content, mode } of toWrite) installFile(path, content, mode);
   if (units.some(({ isOutdated }) => isOutdated)) await new Systemd(context.run).reloadUnitFiles();
   await part.prepare?.(context);
 }

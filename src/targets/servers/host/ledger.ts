@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { writeDurably } from '../durable-file.ts';
+import { installFile } from '../../../util/files.ts';
 import type { HostPaths } from '../paths.ts';
 
 /** Hashes of what a unit was last started and reloaded with. Empty while that action is due. */
@@ -26,5 +26,5 @@ export function readLedger(paths: HostPaths): Readonly<Record<string, LedgerEntr
 /** `undefined` removes the entry. */
 export function writeLedger(paths: HostPaths, part: string, entry: LedgerEntry | undefined): void {
   const ledger = readLedger(paths);
-  if (!isDeepStrictEqual(ledger[part], entry)) writeDurably(ledgerPath(paths), JSON.stringify({ ...ledger, [part]: entry }));
+  if (!isDeepStrictEqual(ledger[part], entry)) installFile(ledgerPath(paths), JSON.stringify({ ...ledger, [part]: entry }));
 }

@@ -4,7 +4,7 @@ import { bypassProxy } from '../../../util/program-environment.ts';
 import { serveAgent } from '../agent-protocol.ts';
 import { parts } from '../parts.ts';
 import type { HostPaths } from '../paths.ts';
-import { runProgram } from '../subprocess.ts';
+import { runProgram } from '../run-program.ts';
 import { Agent } from './agent.ts';
 
 process.umask(0o022);

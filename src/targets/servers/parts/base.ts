@@ -2,7 +2,7 @@
 import { lstatSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { newKeyFile } from '../../../adapters/store/key-file.ts';
-import { syncFolder } from '../durable-file.ts';
+import { syncFolder } from '../../../util/files.ts';
 import type { Part } from '../part.ts';
 
 const command = '/usr/local/bin/regent';

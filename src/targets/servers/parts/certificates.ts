@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { makeTlsAuthority, type CertificateRequest, type KeyedCertificate } from '../../../adapters/tls/authority.ts';
 import { issueSeries, isUsable } from '../../../adapters/tls/series.ts';
 import { regentProgram } from '../../../provision/program.ts';
+import { installFile } from '../../../util/files.ts';
 import { isControlHost } from '../deployment.ts';
-import { writeDurably } from '../durable-file.ts';
 import type { Part, PartContext, Placement } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import { commandLine, unitFile } from '../unit-file.ts';
@@ -97,7 +97,7 @@ export const certificates: Part = {
       const isCurrent = readSeries(pem)
         .slice(0, -1)
         .some((pair) => isUsable(pair, authority.certificate, request.names ?? []));
-      if (!isCurrent) writeDurably(seriesFile(pem), JSON.stringify(issueSeries(authority, request)));
+      if (!isCurrent) installFile(seriesFile(pem), JSON.stringify(issueSeries(authority, request)));
     }
     if (installCurrentCertificates(context.paths).length > 0) context.report('installed certificates');
   },

@@ -7,7 +7,7 @@ import { controlHosts, type Host } from '../deployment.ts';
 import type { HookContext } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import { tlsFiles } from './certificates.ts';
-import { otherControlHosts, retry, succeeds } from './support.ts';
+import { otherControlHosts, retryMembershipChange, succeeds } from './support.ts';
 
 const failure = 'cannot change the members of the infra etcd';
 
@@ -36,7 +36,7 @@ async function findMember(context: HookContext, servers: readonly Host[], host: 
 
 export async function removeDeparted(context: HookContext): Promise<void> {
   for (const departed of context.deployment.departed)
-    await retry(failure, async () => {
+    await retryMembershipChange(failure, async () => {
       const member = await findMember(context, [context.host], departed);
       if (member === undefined) return;
       await etcdctl(context, [context.host], ['member', 'remove', member.id]);
@@ -56,7 +56,7 @@ export async function joinCluster(context: HookContext): Promise<'new' | 'existi
   const areRunning = (await Promise.all(others.map(({ meshAddress }) => accepts(meshAddress, 2379)))).every(Boolean);
   if (!areRunning && controlHosts(deployment).every(({ isInitial }) => isInitial)) return 'new';
   await succeeds(run('systemctl', ['stop', unitName(deployment.name, 'infra-etcd')]));
-  await retry(failure, async () => {
+  await retryMembershipChange(failure, async () => {
     const member = await findMember(context, others, host);
     if (member?.hasStarted === false) return;
     if (member !== undefined) await etcdctl(context, others, ['member', 'remove', member.id]);

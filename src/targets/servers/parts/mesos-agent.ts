@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { containerizerFlags } from '../../../provision/apache-mesos.ts';
 import { mesosAgentPort, mesosAgentProgram } from '../../../provision/mesos.ts';
 import type { Program } from '../../../provision/program.ts';
-import { writeDurably } from '../durable-file.ts';
+import { installFile } from '../../../util/files.ts';
 import type { HostFile, Part, PartContext, Placement, Unit } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile, unitFile } from '../unit-file.ts';
@@ -157,7 +157,7 @@ export const mesosAgent: Part = {
 
   async prepare(context) {
     mkdirSync(workFolder(context), { recursive: true, mode: 0o700 });
-    writeDurably(capacityFile(context), JSON.stringify(capacityOf(context)));
+    installFile(capacityFile(context), JSON.stringify(capacityOf(context)));
   },
 
   async health(context) {

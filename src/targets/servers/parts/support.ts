@@ -1,10 +1,10 @@
 /** Helpers that several parts use. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { installFile } from '../../../util/files.ts';
+import { retry } from '../../../util/wait.ts';
 import { controlHosts, type Host, type Secrets } from '../deployment.ts';
-import { writeDurably } from '../durable-file.ts';
 import type { Placement } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 
@@ -29,7 +29,7 @@ export const readIfPresent = (path: string): string => (existsSync(path) ? readF
 /** @returns whether the file changed */
 export function writeIfChanged(path: string, content: string, mode?: number): boolean {
   if (readIfPresent(path) === content) return false;
-  writeDurably(path, content, mode);
+  installFile(path, content, mode);
   return true;
 }
 
@@ -54,18 +54,11 @@ export const seeLog = ({ deployment }: Placement, unit: string): string => `see 
 const changeTimeoutMs = 40_000;
 
 /** Retries a membership change. It must read the state itself, because a request that timed out may have been applied. */
-export async function retry(failure: string, change: () => Promise<void>): Promise<void> {
-  const deadlineMs = performance.now() + changeTimeoutMs;
-  for (;;) {
-    try {
-      return await change();
-    } catch (cause) {
-      if (performance.now() > deadlineMs)
-        throw new MachineError(`${failure}: ${wordsOf(cause)}`, {
-          cause,
-          next: 'Bring the other two control hosts online, then deploy again.',
-        });
-      await delay(1_000);
-    }
-  }
+export function retryMembershipChange(failure: string, change: () => Promise<void>): Promise<void> {
+  return retry(change, changeTimeoutMs, 1_000).catch((cause: unknown) => {
+    throw new MachineError(`${failure}: ${wordsOf(cause)}`, {
+      cause,
+      next: 'Bring the other two control hosts online, then deploy again.',
+    });
+  });
 }

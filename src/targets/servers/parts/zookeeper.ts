@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { restrictEnsemble } from '../../../adapters/zookeeper/restrict.ts';
 import { java, zooKeeperConfig, zooKeeperJars, zooKeeperMode, zooKeeperProgram } from '../../../provision/zookeeper.ts';
+import { installFile } from '../../../util/files.ts';
 import { controlHosts, isControlHost, settingsOf, type Host } from '../deployment.ts';
-import { writeDurably } from '../durable-file.ts';
 import type { Part, PartContext, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { serviceFile } from '../unit-file.ts';
@@ -90,7 +90,7 @@ export const zookeeper: Part = {
 
   async prepare(context) {
     const idFile = join(dataFolder(context), 'myid');
-    if (!existsSync(idFile)) writeDurably(idFile, `${String(context.host.seat)}\n`);
+    if (!existsSync(idFile)) installFile(idFile, `${String(context.host.seat)}\n`);
   },
   configure: (context) => restrictEnsemble(ensembleOf(context)),
   health,

@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { exitOf } from '../../../util/process.ts';
 import { etcdArtifactPath, etcdPrograms, imageArtifactPath, imageFile } from '../artifact-paths.ts';
 import type { Target } from '../plan/target.ts';
 import type { Archive, Artifact } from '../server.ts';
-import { exitOf } from '../subprocess.ts';
 import { MachineError } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
@@ -23,9 +23,9 @@ function pack(folder: string, files: readonly string[], options: readonly string
   const args = ['--create', '--file=-', '--directory', folder, ...normalized, ...options, '--null', '--files-from=-'];
   const tar = spawn('tar', args, { env: { PATH: process.env['PATH'] } });
   tar.stdin.on('error', () => undefined).end(files.join('\0'));
-  const finished = exitOf(tar).then(({ status, stderr }) => {
+  const finished = exitOf(tar).then(({ exitCode, stderr }) => {
     // Status 1 is a warning that even a new hard link to a file causes.
-    if (status !== 0 && status !== 1) throw new MachineError(`cannot read ${folder}: ${stderr.trim()}`);
+    if (exitCode !== 0 && exitCode !== 1) throw new MachineError(`cannot read ${folder}: ${stderr.trim()}`);
   });
   return { stream: tar.stdout, finished };
 }

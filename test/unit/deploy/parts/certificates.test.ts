@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { issueCertificate, makeTlsAuthority } from '../../../../src/adapters/tls/authority.ts';
 import type { Deployment, Host, Secrets } from '../../../../src/targets/servers/deployment.ts';
-import { writeDurably } from '../../../../src/targets/servers/durable-file.ts';
 import { installCurrentCertificates, seriesFile } from '../../../../src/targets/servers/parts/certificate-files.ts';
 import { certificates, tlsFiles } from '../../../../src/targets/servers/parts/certificates.ts';
 import { browserAuthority, createGatewaySecrets, gatewayPem } from '../../../../src/targets/servers/parts/gateway-certificate.ts';
 import { hostPaths, type HostPaths } from '../../../../src/targets/servers/paths.ts';
+import { installFile } from '../../../../src/util/files.ts';
 import { deploymentOf, hostOf } from '../engine-fixtures.ts';
 
 const dayMs = 86_400_000;
@@ -29,7 +29,7 @@ async function apply(
 ): Promise<readonly string[]> {
   const changes: string[] = [];
   const context = { deployment, host, paths, secrets };
-  for (const { path, content, mode } of certificates.resources(context).files ?? []) writeDurably(path, content, mode);
+  for (const { path, content, mode } of certificates.resources(context).files ?? []) installFile(path, content, mode);
   await certificates.prepare?.({
     ...context,
     run: () => assert.fail('no command is needed'),

@@ -1,6 +1,6 @@
 import { lstatSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { syncFolder } from '../../durable-file.ts';
+import { syncFolder } from '../../../../util/files.ts';
 
 /** Makes `path` a symbolic link to `target`, atomically and durably. */
 export function ensureLink(path: string, target: string): void {

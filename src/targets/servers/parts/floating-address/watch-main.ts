@@ -1,8 +1,9 @@
 /** `watch-main.ts FAULT_FILE FLOATING_ADDRESS OWN_GATEWAY PEER_GATEWAY…`: tells keepalived whether this host may hold the address. */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { restartIfCompiled } from '../../../../util/compile-cache.ts';
+import { replaceFile } from '../../../../util/files.ts';
 import { compareWithPeers, nextEligibility } from './eligibility.ts';
 import { probeReadiness, probeRoute } from './probe.ts';
 
@@ -35,8 +36,7 @@ for (;;) {
   const next = nextEligibility({ isEligible, worseSinceMs }, own, peers, performance.now());
   worseSinceMs = next.worseSinceMs;
   if (next.isEligible !== isEligible) {
-    writeFileSync(`${faultFile}.partial`, next.isEligible ? '0\n' : '1\n');
-    renameSync(`${faultFile}.partial`, faultFile);
+    replaceFile(faultFile, next.isEligible ? '0\n' : '1\n', { suffix: '.partial' });
     const others = peers.length > 0 ? `, the others are ${peers.join(' and ')}` : '';
     process.stdout.write(`${next.isEligible ? 'eligible' : 'not eligible'} for the floating address: this gateway is ${own}${others}\n`);
   }

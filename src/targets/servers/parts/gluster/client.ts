@@ -3,7 +3,7 @@
  * list, and it stays with the last one permanently, even if that host has left the cluster.
  */
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { waitUntil } from '../../../../util/wait.ts';
 import { controlHosts, type Host } from '../../deployment.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { unitName } from '../../paths.ts';
@@ -45,13 +45,7 @@ async function usesReplacedBrick(context: HookContext): Promise<boolean> {
 
 /** Remounts the share if its client has missed the replacement of a brick. */
 export async function restartOutdatedClient(context: HookContext): Promise<void> {
-  const deadlineMs = performance.now() + followMs;
-  while (await usesReplacedBrick(context)) {
-    if (performance.now() > deadlineMs) {
-      await context.run('systemctl', ['restart', unitName(context.deployment.name, 'share')]);
-      context.report('remounted the share, whose client still used a replaced brick');
-      return;
-    }
-    await delay(1_000);
-  }
+  if (await waitUntil(async () => !(await usesReplacedBrick(context)), followMs, 1_000)) return;
+  await context.run('systemctl', ['restart', unitName(context.deployment.name, 'share')]);
+  context.report('remounted the share, whose client still used a replaced brick');
 }

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { volume } from '../../../../provision/bricks.ts';
-import { writeDurably } from '../../durable-file.ts';
+import { installFile } from '../../../../util/files.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { unitName } from '../../paths.ts';
 import { readIfPresent } from '../support.ts';
@@ -14,7 +14,7 @@ const legacyOption = 'nfs.disable=on\n';
 /** A new glusterd uses its newest protocol, which would keep version 10 out of the pool. */
 export function pinProtocolVersion({ paths }: Placement): void {
   const file = join(glusterLayout(paths).data, 'glusterd/glusterd.info');
-  if (!existsSync(file)) writeDurably(file, `UUID=${randomUUID()}\noperating-version=100000\n`);
+  if (!existsSync(file)) installFile(file, `UUID=${randomUUID()}\noperating-version=100000\n`);
 }
 
 /**
@@ -27,6 +27,6 @@ export async function dropLegacyOption({ deployment, paths, run }: HookContext):
   if (!readIfPresent(file).includes(legacyOption) || existsSync(join(brick, 'notebooks'))) return;
   const units = ['bricks', 'glusterd'].map((unit) => unitName(deployment.name, unit));
   await run('systemctl', ['stop', ...units]);
-  writeDurably(file, readIfPresent(file).replace(legacyOption, ''));
+  installFile(file, readIfPresent(file).replace(legacyOption, ''));
   await run('systemctl', ['start', ...units]);
 }

@@ -8,7 +8,7 @@ import { controlHosts, type Host } from '../../deployment.ts';
 import type { HookContext, Placement } from '../../part.ts';
 import { unitName } from '../../paths.ts';
 import { hostSubject } from '../certificates.ts';
-import { otherControlHosts, retry } from '../support.ts';
+import { otherControlHosts, retryMembershipChange } from '../support.ts';
 import { gluster, glusterLayout } from './layout.ts';
 
 /** The fields of `gluster volume info`, such as `Status`, `Brick1` and each option. Empty without a volume. */
@@ -96,7 +96,7 @@ export async function resetEmptiedBrick(context: HookContext): Promise<void> {
   const { data, brick: folder } = glusterLayout(paths);
   if (!existsSync(join(data, 'glusterd/vols', volume)) || (existsSync(folder) && readdirSync(folder).length > 0)) return;
   await run('systemctl', ['start', unitName(deployment.name, 'glusterd')]);
-  await retry(`cannot refill the empty brick ${folder}`, async () => {
+  await retryMembershipChange(`cannot refill the empty brick ${folder}`, async () => {
     const brick = brickOf(context, host);
     const info = await readVolume(context);
     if (info['Status'] !== 'Started' || info[`Brick${host.seat}`] !== brick) return;

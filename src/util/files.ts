@@ -1,0 +1,60 @@
+/** Writes files that other processes may be reading, or that must survive a power loss. */
+import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+export interface ReplaceOptions {
+  /** The exact mode, whatever the umask. Default: 0o666 less the umask. */
+  readonly mode?: number;
+  /** Whether to fsync the content before the rename. */
+  readonly flush?: boolean;
+  /** Appended to the path of the temporary file. Concurrent writers need different suffixes. Default: `.new`. */
+  readonly suffix?: string;
+}
+
+/** Replaces a file atomically. A symbolic link, at the path or in place of the temporary file, is replaced and not followed. */
+export function replaceFile(path: string, content: string | Uint8Array, { mode, flush, suffix = '.new' }: ReplaceOptions = {}): void {
+  const temporary = path + suffix;
+  rmSync(temporary, { force: true });
+  writeFileSync(temporary, content, { mode, flush, flag: 'wx' });
+  if (mode !== undefined) chmodSync(temporary, mode);
+  renameSync(temporary, path);
+}
+
+/** Replaces a file atomically, and returns once the new content would survive a power loss. */
+export function writeDurably(path: string, content: string | Uint8Array, mode: number, suffix = '.new'): void {
+  replaceFile(path, content, { mode, flush: true, suffix });
+  syncFolder(dirname(path));
+}
+
+/** Like `writeDurably`, but also creates missing folders, durably. */
+export function installFile(path: string, content: string | Uint8Array, mode = 0o600): void {
+  const topmost = mkdirSync(dirname(path), { recursive: true, mode: 0o755 }) ?? path;
+  writeDurably(path, content, mode, '.partial');
+  for (let folder = dirname(path); folder.length >= topmost.length; folder = dirname(folder)) syncFolder(dirname(folder));
+}
+
+export function syncFolder(folder: string): void {
+  const descriptor = openSync(folder, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/**
+ * Writes a file in place, because a bind mount would not see a rename. An unchanged file is not written, so that its readers never see it
+ * truncated.
+ */
+export function writeIfDifferent(path: string, text: string): void {
+  if (tryRead(path) !== text) writeFileSync(path, text);
+}
+
+/** The text of a file; `null` if it cannot be read for any reason. */
+export function tryRead(path: string): string | null {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return null;
+  }
+}
