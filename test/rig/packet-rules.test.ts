@@ -1,7 +1,8 @@
-/** A rig's own packet rules, alone: a machine, its agents and a neighbour as namespaces, and which reaches which. */
+/** A local cluster's packet rules, with namespaces for the host, its agents and a neighbour. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
 import { packetRules } from '../../src/targets/local/packet-rules.ts';
 import { sh, World, type Container } from './felix/agents.ts';
 
@@ -18,7 +19,7 @@ const rig = {
   agents: [1, 2, 3].map((k) => ({ name: `agent${k}`, address: `10.50.0.1${k}`, netns: '', storageDir: '', workDir: '', cniConfigDir: '' })),
 };
 
-describe('what reaches a rig', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
+describe("a local cluster's packet rules", { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const world = new World();
   const outside = `${world.prefix}-out`;
   let ask: Record<'machine' | 'agent' | 'neighbour', Container['ask']>;
@@ -29,9 +30,9 @@ describe('what reaches a rig', { skip: process.getuid?.() === 0 ? false : 'needs
     sh('ip', ['-n', world.hub, 'link', 'add', 'out', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', outside]);
     const lines = ['addr add 192.0.2.1/30 dev out', 'link set out up', 'link set lo up', `route add ${rig.pool} via ${agent}`];
     sh('ip', ['-n', world.hub, '-batch', '-'], `${lines.join('\n')}\n`);
-    // A neighbour that found out where the rig is.
+    // The neighbour routes the cluster's networks through the host.
     sh('ip', ['-n', outside, '-batch', '-'], 'addr add 192.0.2.2/30 dev eth0\nlink set eth0 up\nroute add default via 192.0.2.1\n');
-    // What a container sends, had it got past its agent's rules.
+    // This address stands for a container whose packets have passed its agent's rules.
     sh('ip', ['-n', world.agentNamespace(1), 'addr', 'add', `${workload}/32`, 'dev', 'lo']);
     for (const netns of [world.hub, world.agentNamespace(1)]) world.in(netns, 'sh', ['-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward']);
     const [onMachine, onAgent, onNeighbour] = await Promise.all(
@@ -42,36 +43,30 @@ describe('what reaches a rig', { skip: process.getuid?.() === 0 ? false : 'needs
   });
   after(() => world.end());
 
+  /** Generous while a connection must succeed, so that a slow machine does not look like a firewall. */
+  let timeoutMs = 20_000;
   const reaches = (from: keyof typeof ask, host: string, localAddress?: string): Promise<boolean> =>
-    ask[from]({ do: 'connect', host, port, timeoutMs: 700, ...(localAddress === undefined ? {} : { localAddress }) }).then(
+    ask[from]({ do: 'connect', host, port, timeoutMs, ...(localAddress === undefined ? {} : { localAddress }) }).then(
       () => true,
       () => false,
     );
-  const accountReaches = (uid: number, host: string): boolean =>
-    spawnSync(
-      'nsenter',
-      [
-        `--net=/run/netns/${world.hub}`,
-        'setpriv',
-        `--reuid=${uid}`,
-        '--clear-groups',
-        'bash',
-        '--norc',
-        '-c',
-        `exec 3<>/dev/tcp/${host}/${port}`,
-      ],
-      { timeout: 2_000 },
-    ).status === 0;
+  const accountReaches = (uid: number, host: string): Promise<boolean> => {
+    const connect = ['setpriv', `--reuid=${uid}`, '--clear-groups', 'bash', '--norc', '-c', `exec 3<>/dev/tcp/${host}/${port}`];
+    return promisify(execFile)('nsenter', [`--net=/run/netns/${world.hub}`, ...connect], { timeout: timeoutMs }).then(
+      () => true,
+      () => false,
+    );
+  };
 
-  const welcome = async (): Promise<readonly boolean[]> => [
+  const allowed = async (): Promise<readonly boolean[]> => [
     await reaches('agent', machine),
     await reaches('machine', agent),
     await reaches('machine', workload),
     await reaches('neighbour', '192.0.2.1'),
-    accountReaches(0, machine),
-    accountReaches(65_534, '127.0.0.1'),
+    await accountReaches(0, machine),
+    await accountReaches(65_534, '127.0.0.1'),
   ];
-  const attacks: Readonly<Record<string, () => boolean | Promise<boolean>>> = {
+  const attacks: Readonly<Record<string, () => Promise<boolean>>> = {
     'a neighbour reaches an agent': () => reaches('neighbour', agent),
     'a neighbour reaches a container': () => reaches('neighbour', workload),
     "a neighbour reaches the machine's address on the bridge": () => reaches('neighbour', machine),
@@ -83,19 +78,19 @@ describe('what reaches a rig', { skip: process.getuid?.() === 0 ? false : 'needs
     'another account reaches a container': () => accountReaches(65_534, workload),
   };
   const succeeded = async (): Promise<readonly string[]> => {
-    const found: string[] = [];
-    for (const [what, attack] of Object.entries(attacks)) if (await attack()) found.push(what);
-    return found;
+    const results = await Promise.all(Object.values(attacks).map((attack) => attack()));
+    return Object.keys(attacks).filter((_, k) => results[k]);
   };
 
-  test('without rules every sender does', async () => {
-    assert.ok((await welcome()).every(Boolean));
+  test('without them, every sender reaches the cluster', async () => {
+    assert.ok((await allowed()).every(Boolean));
     assert.deepEqual(await succeeded(), Object.keys(attacks));
   });
 
-  test('with them only the rig and root do', async () => {
+  test('with them, only the agents and root do', async () => {
     world.in(world.hub, 'nft', ['-f', '-'], packetRules(rig));
+    assert.ok((await allowed()).every(Boolean));
+    timeoutMs = 2_000;
     assert.deepEqual(await succeeded(), []);
-    assert.ok((await welcome()).every(Boolean));
   });
 });

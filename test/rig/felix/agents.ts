@@ -1,6 +1,6 @@
 /**
- * A small world for Felix alone: a bridge and three agents as namespaces, an etcd, and containers as namespaces wired by hand the
- * way Calico's CNI plugin wires them. Nothing of it touches the machine's own namespace; `end` takes all of it away.
+ * A network for Felix alone: a bridge, three agents and their containers as namespaces, and an etcd. Containers are wired as Calico's CNI
+ * plugin wires them. The host's own namespace stays unchanged, and `end` removes everything.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -36,7 +36,6 @@ export interface Container {
     readonly host: string;
     readonly port: number;
     readonly timeoutMs?: number;
-    readonly forMs?: number;
     readonly localAddress?: string;
   }): Promise<unknown>;
 }
@@ -52,7 +51,7 @@ export class World {
   #etcd: ChildProcess | undefined;
   readonly #calicoBin: string;
 
-  /** @param calicoBin folder with the Calico programs to be tried */
+  /** @param calicoBin the folder with the Calico programs under test */
   constructor(calicoBin = embeddedBin) {
     this.#calicoBin = calicoBin;
   }
@@ -77,10 +76,10 @@ export class World {
     sh('ip', ['-n', name, 'link', 'set', 'lo', 'up']);
   }
 
-  /** Bridge and agents. */
+  /** Creates the bridge and the agents. */
   beginNetwork(): void {
-    process.once('exit', this.#endNow);
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, this.#leave);
+    process.once('exit', this.#cleanUp);
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, this.#exit);
     this.addNamespace(this.hub);
     sh('ip', ['-n', this.hub, '-batch', '-'], 'link add br0 type bridge\naddr add 10.50.0.1/24 dev br0\nlink set br0 up\n');
     for (const agent of [1, 2, 3]) {
@@ -95,13 +94,13 @@ export class World {
     }
   }
 
-  /** The same with an empty etcd. */
+  /** Creates the network and an empty etcd. */
   async beginEmpty(): Promise<void> {
     this.beginNetwork();
     await this.startEtcd();
   }
 
-  /** The same with what Felix needs to find in the datastore. */
+  /** Creates the network, and an etcd with the resources that Felix requires. */
   async begin(): Promise<void> {
     await this.beginEmpty();
     this.put(resource('clusterinformations', 'default'), { spec: { datastoreReady: true } });
@@ -146,7 +145,7 @@ export class World {
           return false;
         }
       },
-      10_000,
+      60_000,
     );
   }
 
@@ -155,7 +154,7 @@ export class World {
   }
 
   etcdctl(args: readonly string[], input?: string): string {
-    return this.in(this.hub, join(cacheBin, 'etcdctl'), ['--endpoints=http://10.50.0.1:2379', '--command-timeout=2s', ...args], input);
+    return this.in(this.hub, join(cacheBin, 'etcdctl'), ['--endpoints=http://10.50.0.1:2379', '--command-timeout=10s', ...args], input);
   }
 
   put(key: string, value: unknown): void {
@@ -166,9 +165,8 @@ export class World {
     this.etcdctl(['del', key]);
   }
 
-  /** Starts Felix; resolves with the milliseconds until it was ready. */
-  async startFelix(agent: number, extra: Readonly<Record<string, string>> = {}): Promise<number> {
-    const startMs = performance.now();
+  /** Resolves once Felix is ready. */
+  async startFelix(agent: number, extra: Readonly<Record<string, string>> = {}): Promise<void> {
     const child = this.spawnIn(this.agentNamespace(agent), join(this.#calicoBin, 'calico-felix'), [], {
       ...process.env,
       REGENT_NODE: process.execPath,
@@ -183,7 +181,7 @@ export class World {
       FELIX_LOGSEVERITYSCREEN: process.env['FELIX_TEST_LOG'] ?? 'Fatal',
       FELIX_PROGRAMCLUSTERROUTES: 'Enabled',
       FELIX_DEFAULTENDPOINTTOHOSTACTION: 'ACCEPT',
-      // What only Calico's own minds: no log files, no BPF (one built without cgo ends where it is not told so), no IPv6.
+      // Only the real Felix reads these: no log files, no IPv6, and no BPF, which makes a build without cgo exit.
       FELIX_LOGFILEPATH: 'none',
       FELIX_LOGSEVERITYFILE: 'none',
       FELIX_LOGSEVERITYSYS: 'none',
@@ -200,7 +198,6 @@ export class World {
     this.felixes.set(agent, child);
     child.once('exit', (code) => this.exits.set(agent, code));
     await until(`Felix of agent${agent} is ready`, () => this.isReady(agent));
-    return performance.now() - startMs;
   }
 
   isReady(agent: number): boolean {
@@ -230,7 +227,7 @@ export class World {
     return this.in(this.agentNamespace(agent), 'nft', ['list', 'table', 'ip', 'calico']);
   }
 
-  /** All packet rules, in whatever form: Calico's own Felix writes iptables rules. */
+  /** The nftables and iptables rules. The real Felix writes the latter. */
   rules(agent: number): string {
     return this.in(this.agentNamespace(agent), 'sh', ['-c', 'nft list ruleset 2>/dev/null; iptables-nft-save 2>/dev/null']);
   }
@@ -277,7 +274,7 @@ export class World {
     });
   }
 
-  /** A namespace with an address, its endpoint written down, serving ports 8888 and 9000. */
+  /** Creates a namespace that serves ports 8888 and 9000, and stores its endpoint. */
   async addContainer(
     id: string,
     agent: number,
@@ -303,7 +300,7 @@ export class World {
     return container;
   }
 
-  /** Serves ports in a namespace; returns how to ask for connections from there. */
+  /** Serves ports in a namespace, and returns a function that opens connections from there. */
   async serve(netns: string, ports: readonly number[]): Promise<Container['ask']> {
     const child = this.spawnIn(netns, process.execPath, [join(import.meta.dirname, 'workload.ts'), ...ports.map(String)]);
     const waiting = new Map<number, (answer: { readonly value?: unknown; readonly error?: string }) => void>();
@@ -316,14 +313,14 @@ export class World {
       });
     const started = new Promise<void>((resolve) => waiting.set(0, () => resolve()));
     createInterface({ input: child.stdout ?? process.stdin }).on('line', (line) => {
-      const said = JSON.parse(line) as { id: number; value?: unknown; error?: string };
-      waiting.get(said.id)?.(said);
+      const reply = JSON.parse(line) as { id: number; value?: unknown; error?: string };
+      waiting.get(reply.id)?.(reply);
     });
     await started;
     return answer;
   }
 
-  /** `seen as <address>` or why not, for each ordered pair. */
+  /** Connects each ordered pair. The result is `seen as <address>` or the error message. */
   async reach(containers: readonly Container[], port = 9000, timeoutMs = 400): Promise<Record<string, string>> {
     const pairs = containers.flatMap((from) => containers.filter((to) => to !== from).map((to) => [from, to] as const));
     return Object.fromEntries(
@@ -333,7 +330,7 @@ export class World {
             [
               `${from.id} -> ${to.id}`,
               await from.ask({ do: 'connect', host: to.address, port, timeoutMs }).then(
-                (said) => `seen as ${String(said)}`,
+                (reply) => `seen as ${String(reply)}`,
                 (error: Error) => error.message,
               ),
             ] as const,
@@ -344,15 +341,15 @@ export class World {
 
   async end(): Promise<void> {
     await Promise.all(this.#processes.map((child) => stop(child)));
-    this.#endNow();
-    process.off('exit', this.#endNow);
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.off(signal, this.#leave);
+    this.#cleanUp();
+    process.off('exit', this.#cleanUp);
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.off(signal, this.#exit);
   }
 
-  /** The test runner ends a test at its deadline: nothing may be left behind then, either. */
-  readonly #leave = (): never => process.exit(1);
+  /** The runner signals a test that has timed out. Exiting runs the cleanup. */
+  readonly #exit = (): never => process.exit(1);
 
-  readonly #endNow = (): void => {
+  readonly #cleanUp = (): void => {
     for (const child of this.#processes) child.kill('SIGKILL');
     for (const netns of this.#namespaces) spawnSync('ip', ['netns', 'del', netns]);
     rmSync(this.folder, { recursive: true, force: true });

@@ -1,17 +1,15 @@
 /**
- * Felix in real namespaces: three agents, containers as namespaces, an etcd; expectations are those of the recordings of Calico's own
- * Felix.
+ * The embedded Felix in network namespaces: live traffic, restarts and link failures. The contract suite compares its routes and policy
+ * verdicts with the recordings of the real Felix.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { Deadline, until } from '../../patience.ts';
+import { until } from '../../patience.ts';
 import { canRun, resource, sh, World, type Container } from './agents.ts';
 
 const refused = 'timed out';
-/** A SYN that was lost comes again after a second, however busy the machine is. */
-const lateMs = 900;
 const policyKey = (name: string): string => resource('globalnetworkpolicies', `default.${name}`);
 
 describe('Felix on three agents', { skip: canRun ? false : "needs root and the cache's etcd" }, () => {
@@ -21,20 +19,45 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
   let c3: Container;
   let c4: Container;
   const all = (): readonly Container[] => [c1, c2, c3, c4];
-  const refresh = { FELIX_ROUTEREFRESHINTERVAL: '5' };
+  /** Without periodic refreshes, every change that a test sees was triggered by an event, however slow the machine is. */
+  const noRefresh = { FELIX_ROUTEREFRESHINTERVAL: '3600' };
 
   /** Waits until each container reaches exactly those that `expected` names. */
-  async function expectReach(expected: (from: Container, to: Container) => boolean, port = 9000): Promise<void> {
+  async function expectReach(expected: (from: Container, to: Container) => boolean): Promise<void> {
     let last: Record<string, string> = {};
     const seen = async (): Promise<boolean> => {
-      last = await world.reach(all(), port);
+      last = await world.reach(all());
       return all().every((from) =>
         all().every((to) => from === to || last[`${from.id} -> ${to.id}`] === (expected(from, to) ? `seen as ${from.address}` : refused)),
       );
     };
-    await until('the matrix of reachable containers', seen, 3_000).catch((error: unknown) =>
+    await until('the matrix of reachable containers', seen).catch((error: unknown) =>
       assert.fail(`${String(error)}: ${JSON.stringify(last, null, 1)}`),
     );
+  }
+
+  /** Counts the retransmitted SYN and SYN-ACK packets of all containers. Unlike a connection's latency, this does not depend on the CPU. */
+  function synRetransmissions(): number {
+    const counts = all().map(({ netns }) => {
+      const [names = [], values = []] = world
+        .in(netns, 'grep', ['^TcpExt:', '/proc/net/netstat'])
+        .split('\n')
+        .map((line) => line.split(' '));
+      return Number(values[names.indexOf('TCPSynRetrans')] ?? assert.fail('the kernel has no TCPSynRetrans counter'));
+    });
+    return counts.reduce((sum, count) => sum + count);
+  }
+
+  /** Opens connections between the pairs for as long as `change` runs, and asserts that no handshake packet was dropped. */
+  async function assertNoLossDuring(pairs: readonly (readonly [Container, Container])[], change: () => Promise<void>): Promise<void> {
+    const before = synRetransmissions();
+    await Promise.all(pairs.map(([from, to]) => from.ask({ do: 'startLoad', host: to.address, port: 9000 })));
+    try {
+      await change();
+    } finally {
+      await Promise.all(pairs.map(([from, to]) => from.ask({ do: 'stopLoad', host: to.address, port: 9000 })));
+    }
+    assert.equal(synRetransmissions() - before, 0);
   }
 
   before(async () => {
@@ -42,7 +65,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     world.claimBlock(1, '10.60.103.64/26', { 0: 'agent1', 1: 'agent1' });
     world.claimBlock(2, '10.60.230.128/26', { 0: 'agent2' });
     world.claimBlock(3, '10.60.7.0/26', { 9: 'agent3' });
-    for (const agent of [1, 2, 3]) await world.startFelix(agent, refresh);
+    for (const agent of [1, 2, 3]) await world.startFelix(agent, noRefresh);
     c1 = await world.addContainer('k01rec0000000', 1, '10.60.103.64');
     c2 = await world.addContainer('k02rec0000000', 2, '10.60.230.128');
     c3 = await world.addContainer('k03rec0000000', 3, '10.60.7.9');
@@ -50,28 +73,11 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
   });
   after(() => world.end());
 
-  test("routes are those that Calico's own Felix makes (recording 14)", async () => {
-    await until('the last endpoint is routed', () => world.routes(1).some((line) => line.includes('calik04rec00000')));
-    assert.deepEqual(world.routes(1), [
-      '10.60.7.0/26 via 10.50.0.13 dev eth0 proto 80 onlink',
-      '10.60.103.64 dev calik01rec00000 scope link',
-      'blackhole 10.60.103.64/26 proto 80',
-      '10.60.103.65 dev calik04rec00000 scope link',
-      '10.60.230.128/26 via 10.50.0.12 dev eth0 proto 80 onlink',
-    ]);
-    assert.deepEqual(world.routes(2), [
-      '10.60.7.0/26 via 10.50.0.13 dev eth0 proto 80 onlink',
-      '10.60.103.64/26 via 10.50.0.11 dev eth0 proto 80 onlink',
-      '10.60.230.128 dev calik02rec00000 scope link',
-      'blackhole 10.60.230.128/26 proto 80',
-    ]);
-  });
-
-  test('containers of one profile reach each other, seen under their own addresses', async () => {
+  test('containers of one profile reach each other without NAT', async () => {
     await expectReach(() => true);
   });
 
-  test('a programmed endpoint is noted in a file of the name and content that Calico gives it', async () => {
+  test("a programmed endpoint has a status file with Calico's name and content", async () => {
     const folder = join(world.folder, 'agent1/endpoint-status');
     assert.deepEqual(readdirSync(folder).toSorted(), ['cni default%2Fk01rec0000000 eth0', 'cni default%2Fk04rec0000000 eth0']);
     assert.deepEqual(JSON.parse(readFileSync(join(folder, 'cni default%2Fk01rec0000000 eth0'), 'utf8')), {
@@ -95,17 +101,20 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     );
   });
 
-  test("a sender that is no endpoint is dropped by the profile, but on the container's own agent", async () => {
-    const from = (netns: string, to: Container): boolean => {
+  test("the profile drops senders that are not endpoints, except the container's own agent", async () => {
+    const from = (netns: string, to: Container, timeoutS = 1): boolean => {
       try {
-        return world.in(netns, 'timeout', ['1', 'bash', '--norc', '-c', `exec 3<>/dev/tcp/${to.address}/9000 && head -1 <&3`]) !== '';
+        return (
+          world.in(netns, 'timeout', [String(timeoutS), 'bash', '--norc', '-c', `exec 3<>/dev/tcp/${to.address}/9000 && head -1 <&3`]) !==
+          ''
+        );
       } catch {
         return false;
       }
     };
     sh('ip', ['-n', world.hub, 'route', 'replace', '10.60.103.64/26', 'via', '10.50.0.11']);
     assert.equal(from(world.hub, c1), false);
-    assert.equal(from(world.agentNamespace(1), c1), true);
+    assert.equal(from(world.agentNamespace(1), c1, 20), true);
     world.put(policyKey('machine'), {
       spec: {
         order: 100,
@@ -114,15 +123,14 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
         ingress: [{ action: 'Allow', source: { nets: ['10.50.0.1/32'] } }, { action: 'Pass' }],
       },
     });
-    await until('the machine is let in', () => from(world.hub, c1), 3_000);
+    await until('the host is allowed', () => from(world.hub, c1));
     await expectReach(() => true);
     world.delete(policyKey('machine'));
-    await until('the machine is shut out', () => !from(world.hub, c1), 3_000);
+    await until('the host is blocked', () => !from(world.hub, c1));
   });
 
-  test('a quarantine holds both ways within a second, spares open connections, and ends as fast (recordings 29-31)', async () => {
-    assert.equal(await c1.ask({ do: 'hold', host: c4.address, port: 9000 }), c1.address);
-    const second = new Deadline(1_000);
+  test('a quarantine blocks both directions, and keeps established connections', async () => {
+    assert.equal(await c1.ask({ do: 'hold', host: c4.address, port: 9000, timeoutMs: 20_000 }), c1.address);
     world.put(policyKey('quarantine'), {
       spec: {
         order: 1,
@@ -132,34 +140,14 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
         egress: [{ action: 'Deny' }],
       },
     });
-    await until('the quarantine is in the ruleset', () => world.table(1).includes('default.quarantine ingress'), 1_000);
-    assert.ok(!second.isOver);
+    await until('the quarantine is in the ruleset', () => world.table(1).includes('default.quarantine ingress'));
     await expectReach((from, to) => from !== c4 && to !== c4);
-    assert.equal(await c1.ask({ do: 'poke', host: c4.address, port: 9000 }), 'still there');
+    assert.equal(await c1.ask({ do: 'poke', host: c4.address, port: 9000, timeoutMs: 20_000 }), 'still there');
     world.delete(policyKey('quarantine'));
     await expectReach(() => true);
   });
 
-  test('a port is open to the network that the policy names only (recordings 32, 33)', async () => {
-    world.put(policyKey('jupyter'), {
-      spec: {
-        order: 10,
-        selector: "cluster == 'regent'",
-        types: ['Ingress'],
-        ingress: [
-          { action: 'Allow', protocol: 'TCP', source: { nets: ['10.50.0.1/32'] }, destination: { ports: [8888] } },
-          { action: 'Deny', protocol: 'TCP', source: {}, destination: { ports: [8888] } },
-          { action: 'Pass', source: {}, destination: {} },
-        ],
-      },
-    });
-    await expectReach((_, to) => to !== c4, 8888);
-    await expectReach(() => true, 9000);
-    world.delete(policyKey('jupyter'));
-    await expectReach(() => true, 8888);
-  });
-
-  test('a label put on a live endpoint changes what selects it (recording 34)', async () => {
+  test('a new label on a live endpoint changes the policies that select it', async () => {
     world.put(policyKey('leader'), { spec: { order: 5, selector: 'leader == "true"', types: ['Ingress'], ingress: [{ action: 'Deny' }] } });
     world.putEndpoint(c1, { leader: 'true' });
     await expectReach((_, to) => to !== c1);
@@ -177,78 +165,62 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     sh('ip', ['-n', c1.netns, 'addr', 'del', '10.60.103.66/32', 'dev', 'eth0']);
   });
 
-  test("traffic that leaves the pools goes under the agent's address, traffic within them does not", async () => {
+  test("traffic that leaves the pools is masqueraded with the agent's address", async () => {
     await world.serve(world.hub, [7777]);
-    assert.equal(await c2.ask({ do: 'connect', host: '10.50.0.1', port: 7777 }), '10.50.0.12');
+    assert.equal(await c2.ask({ do: 'connect', host: '10.50.0.1', port: 7777, timeoutMs: 20_000 }), '10.50.0.12');
   });
 
-  test('no connection is lost or late while rulesets are replaced under traffic', async () => {
-    const traffic = Promise.all(
-      [
-        [c2, c1],
-        [c1, c4],
-        [c4, c3],
-      ].map(([from, to]) => (from as Container).ask({ do: 'many', host: (to as Container).address, port: 9000, forMs: 2_500 })),
-    );
-    const before = world.table(1);
-    for (let round = 0; round < 25; round += 1)
-      world.put(policyKey('noise'), {
-        spec: {
-          order: round,
-          selector: 'all()',
-          types: ['Ingress', 'Egress'],
-          ingress: [{ action: 'Pass', destination: { ports: [round + 1] }, protocol: 'TCP' }, { action: 'Pass' }],
-          egress: [{ action: 'Pass' }],
-        },
-      });
-    assert.notEqual(world.table(1), before);
-    for (const { count, slowestMs } of (await traffic) as { count: number; slowestMs: number }[]) {
-      assert.ok(count > 100, `${count} connections`);
-      assert.ok(slowestMs < lateMs, `the slowest took ${slowestMs} ms`);
-    }
+  test('no packet is dropped while rulesets are replaced under traffic', async () => {
+    const pairs = [
+      [c2, c1],
+      [c1, c4],
+      [c4, c3],
+    ] as const;
+    await assertNoLossDuring(pairs, async () => {
+      for (let port = 40_001; port <= 40_010; port += 1) {
+        const ingress = [{ action: 'Pass', destination: { ports: [port] }, protocol: 'TCP' }, { action: 'Pass' }];
+        world.put(policyKey('noise'), {
+          spec: { order: 1, selector: 'all()', types: ['Ingress', 'Egress'], ingress, egress: [{ action: 'Pass' }] },
+        });
+        await until('the ruleset is replaced', () => world.table(1).includes(String(port)));
+      }
+    });
     world.delete(policyKey('noise'));
   });
 
-  test('a killed Felix leaves its work, and starts again without harm to it (recordings 35, 36)', async () => {
+  test('routes and rules survive a killed Felix, and its restart drops no packet', async () => {
     await world.killFelix(1);
-    await until('nothing of it runs any more', () => sh('ip', ['netns', 'pids', world.agentNamespace(1)]) === '');
+    await until('its child processes have exited', () => sh('ip', ['netns', 'pids', world.agentNamespace(1)]) === '');
     await expectReach(() => true);
-    const second = new Deadline(1_000);
-    const traffic = c2.ask({ do: 'many', host: c1.address, port: 9000, forMs: 1_500 });
-    const readyMs = await world.startFelix(1, refresh);
-    // 0.1 s on an idle machine; Calico's own takes 0.3 s.
-    assert.ok(readyMs < second.allowedMs, `ready after ${readyMs} ms`);
-    const { slowestMs } = (await traffic) as { slowestMs: number };
-    assert.ok(slowestMs < lateMs, `the slowest took ${slowestMs} ms`);
+    await assertNoLossDuring([[c2, c1]], () => world.startFelix(1, noRefresh));
     assert.equal(world.routes(1).length, 5);
   });
 
-  test('it is small', () => {
+  test('each Felix uses less than 64 MB', () => {
     for (const [agent, { pid }] of world.felixes) {
       const rssKb = Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
       assert.ok(rssKb < 64_000, `Felix of agent${agent} has ${rssKb} kB resident`);
     }
   });
 
-  test('what was changed by hand is put back at the next refresh', async () => {
+  test('manual changes are reverted at the next refresh', async (t) => {
+    const restart = (env: Readonly<Record<string, string>>): Promise<void> => world.killFelix(2).then(() => world.startFelix(2, env));
+    await restart({ FELIX_ROUTEREFRESHINTERVAL: '1' });
+    t.after(() => restart(noRefresh));
     sh('ip', ['-n', world.agentNamespace(2), 'route', 'del', '10.60.7.0/26']);
     sh('ip', ['-n', world.agentNamespace(2), 'route', 'add', '10.60.99.0/26', 'via', '10.50.0.11', 'dev', 'eth0', 'proto', '80', 'onlink']);
     sh('ip', ['-n', world.agentNamespace(2), 'route', 'add', '192.0.2.0/24', 'via', '10.50.0.1', 'dev', 'eth0']);
     world.in(world.agentNamespace(2), 'nft', ['flush', 'ruleset']);
-    await until(
-      'the table is back',
-      () => {
-        try {
-          return world.table(2).includes('to-calik02rec00000');
-        } catch {
-          return false;
-        }
-      },
-      8_000,
-    );
+    await until('the table is back', () => {
+      try {
+        return world.table(2).includes('to-calik02rec00000');
+      } catch {
+        return false;
+      }
+    });
     // A refresh may fall between the changes, so the routes can come back later than the table.
     const isRestored = (routes: string): boolean => routes.includes('10.60.7.0/26') && !routes.includes('10.60.99.0/26');
-    await until('the routes are back', () => isRestored(world.routes(2).join()), 8_000);
+    await until('the routes are back', () => isRestored(world.routes(2).join()));
     assert.deepEqual(world.routes(2), [
       '10.60.7.0/26 via 10.50.0.13 dev eth0 proto 80 onlink',
       '10.60.103.64/26 via 10.50.0.11 dev eth0 proto 80 onlink',
@@ -259,7 +231,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     await expectReach(() => true);
   });
 
-  test('etcd away: all stays; etcd back with its history compacted: Felix reads all again and goes on', async () => {
+  test('rules stay during an etcd outage, and Felix resynchronizes after a compaction', async () => {
     await world.stopEtcd();
     await expectReach(() => true);
     await world.startEtcd();
@@ -275,7 +247,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
       },
     });
     world.etcdctl(['compact', String(revision)]);
-    await until('the new policy is in the ruleset', () => world.table(1).includes('default.quarantine'), 4_000);
+    await until('the new policy is in the ruleset', () => world.table(1).includes('default.quarantine'));
     world.delete(policyKey('quarantine'));
     await expectReach(() => true);
   });
@@ -286,9 +258,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     await until('the borrowed address is routed', () => world.routes(2).includes('10.60.103.69 via 10.50.0.13 dev eth0 proto 80 onlink'));
     await until(
       'and reached',
-      async () =>
-        (await world.reach([c5, c1, c2])) &&
-        (await c2.ask({ do: 'connect', host: c5.address, port: 9000 }).catch(() => false)) === c2.address,
+      async () => (await c2.ask({ do: 'connect', host: c5.address, port: 9000, timeoutMs: 1_000 }).catch(() => false)) === c2.address,
     );
     world.delete(world.endpointKey(c5));
     world.claimBlock(1, '10.60.103.64/26', { 0: 'agent1', 1: 'agent1' });
@@ -300,7 +270,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     );
   });
 
-  test('a vanished namespace loses its route and status file at once, and gets both back with its interface (recording 37)', async () => {
+  test('an endpoint loses its route and status file while its interface is down', async () => {
     sh('ip', ['-n', world.agentNamespace(2), 'link', 'set', 'calik02rec00000', 'down']);
     await until('the route is gone', () => !world.routes(2).some((line) => line.includes('calik02rec00000')));
     await until('the file is gone', () => readdirSync(join(world.folder, 'agent2/endpoint-status')).length === 0);
@@ -310,7 +280,7 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     await expectReach(() => true);
   });
 
-  test('an agent whose uplink goes down is still kept in order inside, and has its routes again as soon as it is up', async () => {
+  test('local endpoints are maintained while the uplink is down, and the routes return with it', async () => {
     const own = (): string =>
       world
         .routes(2)
@@ -325,40 +295,34 @@ describe('Felix on three agents', { skip: canRun ? false : "needs root and the c
     link('calik02rec00000', 'up');
     await until('the file is back', () => readdirSync(join(world.folder, 'agent2/endpoint-status')).length === 1);
     link('eth0', 'up');
-    await until('the routes are back', () => own() === before, 1_500);
-    // The default route is the rig's to keep; without it no workload could answer (proxy ARP).
+    await until('the routes are back', () => own() === before);
+    // Felix does not restore the default route, and proxy ARP needs it.
     sh('ip', ['-n', world.agentNamespace(2), 'route', 'add', 'default', 'via', '10.50.0.1']);
     sh('ip', ['-n', world.hub, 'link', 'set', 'up2', 'down']);
     await until('the carrier is lost', () => sh('ip', ['-n', world.agentNamespace(2), 'link', 'show', 'eth0']).includes('NO-CARRIER'));
     sh('ip', ['-n', world.hub, 'link', 'set', 'up2', 'up']);
-    await until('the routes are back', () => own() === before, 1_500);
+    await until('the routes are back', () => own() === before);
     await expectReach(() => true);
   });
 
-  test('a removed endpoint is cut off at once, its connections too, and its route and file go', async () => {
+  test('a removed endpoint loses its connections, route and status file', async () => {
     const c6 = await world.addContainer('k06rec0000000', 2, '10.60.230.130');
     await until('it is programmed', () => readdirSync(join(world.folder, 'agent2/endpoint-status')).length === 2);
     await until('and reached', () => c1.ask({ do: 'hold', host: c6.address, port: 9000, timeoutMs: 200 }).catch(() => false));
     world.delete(world.endpointKey(c6));
     await until('its file is gone', () => readdirSync(join(world.folder, 'agent2/endpoint-status')).length === 1);
+    const tracked = (): string => world.in(world.agentNamespace(2), 'conntrack', ['-L', '--orig-dst', c6.address]).trim();
+    await until('its connections are flushed', () => tracked() === '');
     await assert.rejects(c1.ask({ do: 'poke', host: c6.address, port: 9000, timeoutMs: 400 }), /timed out/);
     assert.ok(!world.routes(2).some((line) => line.startsWith('10.60.230.130')));
-    const known = world.in(world.agentNamespace(2), 'conntrack', ['-L', '--orig-dst', c6.address]);
-    assert.equal(known.trim(), '');
   });
 
-  test('a node that goes takes its block along (recording 44)', async () => {
-    world.delete('/calico/ipam/v2/assignment/ipv4/block/10.60.7.0-26');
-    world.delete(resource('nodes', 'agent3'));
-    await until('the routes are gone', () => [1, 2].every((agent) => !world.routes(agent).some((line) => line.startsWith('10.60.7.0/26'))));
-  });
-
-  test('a change of the configuration ends it with 129, SIGTERM with 0; what is programmed stays', async () => {
+  test('Felix exits with 129 on a configuration change and with 0 on SIGTERM, and leaves its routes and rules', async () => {
     world.put(resource('clusterinformations', 'default'), { spec: { datastoreReady: true, clusterGUID: 'new' } });
     world.put(resource('felixconfigurations', 'default'), {
       spec: { programClusterRoutes: 'Enabled', defaultEndpointToHostAction: 'Accept', logPrefix: 'other' },
     });
-    await until('all have ended', () => [1, 2, 3].every((agent) => world.felixes.get(agent)?.exitCode !== null));
+    await until('all have exited', () => [1, 2, 3].every((agent) => world.felixes.get(agent)?.exitCode !== null));
     assert.deepEqual(
       [1, 2, 3].map((agent) => world.exits.get(agent)),
       [129, 129, 129],

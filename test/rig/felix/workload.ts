@@ -1,19 +1,18 @@
 /**
- * Stands in a container's namespace: serves TCP on some ports, telling each caller the address that it came from, and does what
- * its standard input asks, one JSON line each, answered by one JSON line.
+ * Runs in a container's namespace. It serves TCP on the given ports, and greets each client with the client's address. It also executes
+ * requests from standard input: one JSON line each, answered by one JSON line.
  *
  *     node workload.ts 8888 9000
  */
 import { createConnection, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
-interface Ask {
+interface Request {
   readonly id: number;
-  readonly do: 'connect' | 'many' | 'hold' | 'poke' | 'spoof';
+  readonly do: 'connect' | 'hold' | 'poke' | 'startLoad' | 'stopLoad';
   readonly host: string;
   readonly port: number;
   readonly timeoutMs?: number;
-  readonly forMs?: number;
   readonly localAddress?: string;
 }
 
@@ -30,8 +29,13 @@ await Promise.all(
   ),
 );
 
-/** The first thing the far end says, or what went wrong. */
-function connect({ host, port, timeoutMs = 1_000, localAddress }: Ask): Promise<{ readonly socket: Socket; readonly said: string }> {
+/** Resolves with the server's greeting. */
+function connect({
+  host,
+  port,
+  timeoutMs = 1_000,
+  localAddress,
+}: Request): Promise<{ readonly socket: Socket; readonly greeting: string }> {
   return new Promise((resolve, reject) => {
     const socket = createConnection({ host, port, ...(localAddress === undefined ? {} : { localAddress }) });
     const deadline = setTimeout(() => socket.destroy(new Error('timed out')), timeoutMs);
@@ -41,54 +45,57 @@ function connect({ host, port, timeoutMs = 1_000, localAddress }: Ask): Promise<
     });
     socket.once('data', (data) => {
       clearTimeout(deadline);
-      resolve({ socket, said: String(data).trim() });
+      resolve({ socket, greeting: String(data).trim() });
     });
   });
 }
 
 const held = new Map<string, Socket>();
+let isLoading = false;
+let load = Promise.resolve();
 
-async function answer(ask: Ask): Promise<unknown> {
-  const at = `${ask.host}:${ask.port}`;
-  if (ask.do === 'connect') {
-    const { socket, said } = await connect(ask);
+/** Opens one connection after another until `stopLoad`, which reports a failure. */
+async function keepConnecting(request: Request): Promise<void> {
+  while (isLoading) (await connect({ ...request, timeoutMs: 60_000 })).socket.resetAndDestroy();
+}
+
+async function answer(request: Request): Promise<unknown> {
+  const at = `${request.host}:${request.port}`;
+  if (request.do === 'connect') {
+    const { socket, greeting } = await connect(request);
     socket.destroy();
-    return said;
+    return greeting;
   }
-  if (ask.do === 'hold') {
-    const { socket, said } = await connect(ask);
+  if (request.do === 'hold') {
+    const { socket, greeting } = await connect(request);
     held.set(at, socket);
-    return said;
+    return greeting;
   }
-  if (ask.do === 'poke') {
-    const socket = held.get(at);
-    return await new Promise((resolve, reject) => {
-      setTimeout(() => reject(new Error('timed out')), ask.timeoutMs ?? 1_000).unref();
-      socket?.once('data', (data) => resolve(String(data)));
-      socket?.write('still there');
-    });
+  if (request.do === 'startLoad') {
+    (await connect({ ...request, timeoutMs: 60_000 })).socket.resetAndDestroy();
+    isLoading = true;
+    load = keepConnecting(request);
+    return void load.catch(() => undefined);
   }
-  // One new connection after the other, as fast as they go; a lost packet shows as a second's wait for the next try.
-  const endMs = performance.now() + (ask.forMs ?? 1_000);
-  let count = 0;
-  let slowestMs = 0;
-  while (performance.now() < endMs) {
-    const startMs = performance.now();
-    const { socket } = await connect({ ...ask, timeoutMs: 5_000 });
-    slowestMs = Math.max(slowestMs, performance.now() - startMs);
-    socket.resetAndDestroy();
-    count += 1;
+  if (request.do === 'stopLoad') {
+    isLoading = false;
+    return load;
   }
-  return { count, slowestMs };
+  const socket = held.get(at);
+  return await new Promise((resolve, reject) => {
+    setTimeout(() => reject(new Error('timed out')), request.timeoutMs ?? 1_000).unref();
+    socket?.once('data', (data) => resolve(String(data)));
+    socket?.write('still there');
+  });
 }
 
 process.stdout.write('{"id":0}\n');
 for await (const line of createInterface({ input: process.stdin })) {
-  const ask = JSON.parse(line) as Ask;
-  answer(ask).then(
-    (value) => process.stdout.write(`${JSON.stringify({ id: ask.id, value })}\n`),
+  const request = JSON.parse(line) as Request;
+  answer(request).then(
+    (value) => process.stdout.write(`${JSON.stringify({ id: request.id, value })}\n`),
     (error: unknown) =>
-      process.stdout.write(`${JSON.stringify({ id: ask.id, error: error instanceof Error ? error.message : String(error) })}\n`),
+      process.stdout.write(`${JSON.stringify({ id: request.id, error: error instanceof Error ? error.message : String(error) })}\n`),
   );
 }
 process.exit(0);
