@@ -1,4 +1,4 @@
-/** Regent as npm installs it. test/rig/installed.test.ts runs a cluster from it. */
+/** Regent as npm installs it. test/rig/cluster.test.ts runs a cluster from it. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

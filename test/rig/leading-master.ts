@@ -1,6 +1,6 @@
 import type { RigDescription } from '../../src/targets/local/description.ts';
 
-/** Its URL: `fetch` follows a redirect from one port to another without the principal and its secret. */
+/** The leading master's URL. `fetch` would drop the credentials if it followed the redirect to another port. */
 export async function leadingMaster({ masters: [master] }: RigDescription): Promise<string> {
   const { headers } = await fetch(`${master}/redirect`, { redirect: 'manual' });
   return `http:${headers.get('location')}`;

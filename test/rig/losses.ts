@@ -1,7 +1,4 @@
-/**
- * What a cluster loses one after the other, its followers, or all at once, by its power or its framework. Played on the rig that
- * `cluster.test.ts` has brought up.
- */
+/** Repeated and total losses: of followers, of power and of the Mesos framework. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
@@ -20,32 +17,32 @@ export interface Node {
   readonly leader: boolean;
 }
 
-export interface LosingCluster {
+export interface Cluster {
   readonly name: string;
-  /** The same `up` again. */
+  /** Repeats the first `up`. */
   readonly up: () => Promise<{ readonly nodes: readonly Node[] }>;
   /** Resolves when all conditions hold. */
-  readonly mended: () => Promise<void>;
+  readonly repaired: () => Promise<void>;
   readonly kill: (containerId: string) => Promise<unknown>;
-  /** What a script printed that ran in a container as the user of notebooks. */
+  /** Runs a script in a container as the notebook user, and returns its output. */
   readonly inside: (containerId: string, script: string) => Promise<string>;
-  /** The same of one that ran as root: etcd answers no other user. */
+  /** The same as root. */
   readonly asRoot: (containerId: string, script: string) => Promise<string>;
 }
 
-/** `REGENT_KILLS=30 REGENT_LOSSES=5 ./regent test rig --full`: so many followers, and so often all at once. */
+/** `REGENT_KILLS=30 REGENT_LOSSES=5 ./regent test rig --full` sets the number of killed followers, and of total losses. */
 const kills = Number(process.env['REGENT_KILLS'] ?? 3);
 const times = Number(process.env['REGENT_LOSSES'] ?? 1);
 
-/** The look at the storage writes them and takes them away. */
+/** The storage probe creates and deletes these files. */
 const notProbes = '-not -name ".probe-*"';
 
-export function loseEverything({ name, up, mended, kill, inside, asRoot }: LosingCluster): void {
+export function lossTests({ name, up, repaired, kill, inside, asRoot }: Cluster): void {
   const leaderOf = (nodes: readonly Node[]): string => nodes.find(({ leader }) => leader)?.containerId ?? assert.fail('there is no leader');
   const shared = (id: string): Promise<string> =>
     inside(id, `cd /shared/notebooks && find . -type f ${notProbes} | sort | xargs -d "\\n" sha256sum`);
   const etcdClusterOf = async (id: string): Promise<string> =>
-    /"cluster_id":(\d+)/.exec(await asRoot(id, 'etcdctl endpoint status -w json'))?.[1] ?? assert.fail('etcd does not say its cluster');
+    /"cluster_id":(\d+)/.exec(await asRoot(id, 'etcdctl endpoint status -w json'))?.[1] ?? assert.fail('etcd reports no cluster id');
 
   slowTest(`${kills} followers killed one after the other leave no address behind`, async () => {
     for (let killed = 0; killed < kills; killed += 1) {
@@ -54,20 +51,20 @@ export function loseEverything({ name, up, mended, kill, inside, asRoot }: Losin
       const isReplaced = async (): Promise<boolean> => (await up()).nodes.every(({ containerId }) => containerId !== victim);
       await until(`${victim}, the ${killed + 1}th, is replaced`, isReplaced, 60_000);
     }
-    // C2 compares what Calico keeps with what runs.
-    await mended();
+    // C2 compares Calico's allocations with the running containers.
+    await repaired();
   });
 
   const powerLosses = [
     ['a power loss', () => Promise.resolve()],
-    ['a power loss after which the machine starts anew', startMachineAnew],
+    ['a power loss and a reboot', rebootHost],
   ] as const;
 
   for (let time = 1; time <= times; time += 1) {
     const which = times === 1 ? '' : ` (${time} of ${times})`;
 
     for (const [loss, afterwards] of powerLosses) {
-      slowTest(`${loss}: the same up ends whole, with the files as they were${which}`, async () => {
+      slowTest(`${loss}: up makes the cluster healthy again, with the same files${which}`, async () => {
         const { nodes: before } = await up();
         const text = createHash('sha256').update(`${loss}${which}`).digest('hex');
         await inside(leaderOf(before), `mkdir -p /shared/notebooks/kept && echo ${text} > "/shared/notebooks/kept/${text}.txt"`);
@@ -75,9 +72,9 @@ export function loseEverything({ name, up, mended, kill, inside, asRoot }: Losin
         await losePower(name);
         await afterwards(name);
         const { nodes } = await up();
-        assertOthers(nodes, before);
+        assertAllReplaced(nodes, before);
         assert.equal(await shared(leaderOf(nodes)), files);
-        await mended();
+        await repaired();
       });
     }
 
@@ -95,37 +92,37 @@ export function loseEverything({ name, up, mended, kill, inside, asRoot }: Losin
         body: new URLSearchParams({ frameworkId: frameworks[0]?.id ?? '' }),
       });
       assert.equal(answer.status, 200, await answer.text());
-      await mended();
+      await repaired();
       const { nodes } = await up();
-      assertOthers(nodes, before);
+      assertAllReplaced(nodes, before);
       assert.notEqual(await etcdClusterOf(leaderOf(nodes)), cluster);
     });
   }
 }
 
-function assertOthers(nodes: readonly Node[], before: readonly Node[]): void {
+function assertAllReplaced(nodes: readonly Node[], before: readonly Node[]): void {
   assert.equal(nodes.length, before.length);
   for (const { containerId } of nodes) assert.ok(!before.some((former) => former.containerId === containerId), `${containerId} lives`);
 }
 
-/** Every process of the rig and of its containers at once; what forks meanwhile, too. */
+/** Kills every process of the cluster and its containers, including those that are forked meanwhile. */
 export async function losePower(name: string): Promise<void> {
-  const isDark = (): boolean => {
+  const killAll = (): boolean => {
     const left = membersOf(name);
     for (const pid of left) {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It has ended meanwhile.
+        // It has already exited.
       }
     }
     return left.length === 0;
   };
-  await until('no process of the rig lives', isDark);
+  await until('no process of the cluster is left', killAll);
 }
 
-/** Takes away what no machine has after its start: mounts, namespaces, links, control groups and what was in /run. */
-export async function startMachineAnew(name: string): Promise<void> {
+/** Removes what a reboot would: the cluster's mounts, namespaces, links, cgroups and files in /run. */
+export async function rebootHost(name: string): Promise<void> {
   const { run, state } = rigPaths(name);
   for (const folder of [run, state]) await unmountUnder(folder);
   for (const namespace of namespacesOf(name)) await tryCommand('ip', ['netns', 'delete', namespace]);

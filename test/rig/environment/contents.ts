@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shellQuote } from '../../../src/util/shell.ts';
-import { api } from '../files-cluster.ts';
+import { api } from '../lifecycle/notebook-user.ts';
 import { login, type GetWorld } from './context.ts';
 
 interface Listing {

@@ -1,7 +1,5 @@
 /** What the environment tests need of a running, healthy cluster whose `base-url` is `baseUrl`. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { setTheScene } from '../../../src/verify/chaos/faults.ts';
 import { inside, type World } from '../../../src/verify/world.ts';
@@ -10,12 +8,6 @@ import { until } from '../../patience.ts';
 export const baseUrl = '/team/nb/';
 
 export type GetWorld = () => World;
-
-export const main = join(import.meta.dirname, '../../../src/cli/main.ts');
-
-export function tryRegent({ name }: World, command: string, ...args: readonly string[]): Promise<CommandResult> {
-  return tryCommand(process.execPath, [main, command, '--name', name, ...args], { timeoutMs: 600_000 });
-}
 
 /** The output of a command that must succeed. */
 export async function outputOf(running: Promise<{ exitCode: number | null; stdout: string; stderr: string }>): Promise<string> {

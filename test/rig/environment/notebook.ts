@@ -11,8 +11,9 @@ import { type World } from '../../../src/verify/world.ts';
 import { cacheDirectory, imageSources } from '../../../src/provision/image/image.ts';
 import { pythonOf } from '../../../src/provision/image/wheels.ts';
 import { slowTest } from '../../extent.ts';
-import { api } from '../files-cluster.ts';
-import { login, outputOf, tryRegent, type GetWorld } from './context.ts';
+import { api } from '../lifecycle/notebook-user.ts';
+import { login, type GetWorld } from './context.ts';
+import { regent } from '../test-cluster.ts';
 
 async function kernel(world: World, t: TestContext): Promise<(code: string) => Promise<string>> {
   const { id } = await api<{ id: string }>(world, 'POST', 'kernels', { name: 'python3' });
@@ -89,7 +90,7 @@ shutil.rmtree("${folder}"); print(type(changing.__loader__).__module__)`;
     using wheels = mkdtempDisposableSync(join(tmpdir(), 'regent-dask-'));
     const download = ['-I', join(imageSources, 'download_wheels.py'), `--dest=${wheels.path}`, 'distributed', 'asyncssh'];
     await command(pythonOf(cacheDirectory()), download, { timeoutMs: 600_000 });
-    await outputOf(tryRegent(world(), 'cp', wheels.path, ':/tmp'));
+    await regent('cp', wheels.path, ':/tmp');
     await login(world(), 0, `pip install --quiet --no-index --find-links /tmp/${basename(wheels.path)} distributed asyncssh`);
     const hosts = [0, 0, 1, 2].map((k) => `${world().name}-${k}`);
     const job = `import socket

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { startDaemons, stopDaemons } from '../../../src/targets/local/lifecycle/stop-daemons.ts';
 import { checkedRequest } from '../../api/conformance.ts';
-import { healthy, name, regent, tryRegent } from './cluster.ts';
+import { healthy, name, regent, tryRegent } from '../test-cluster.ts';
 
 export function accessTests(): void {
   test("the daemon verifies a local cluster for remote clients, except for Calico's datastore", async () => {

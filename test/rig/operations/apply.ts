@@ -14,7 +14,7 @@ import type { ChangePlan } from '../../../src/domain/changes.ts';
 import { rigPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { until } from '../../patience.ts';
-import { healthy, listen, main, name, regent, scratch, tryRegent } from './cluster.ts';
+import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const api = new ApiClient({ socket: socketPath(name) });
 const docker = (...args: string[]) => command('docker', ['-H', readCluster(name).rig.dockerHost, ...args]);

@@ -11,7 +11,7 @@ import { readRig, rigPaths } from '../../../src/targets/local/description.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { start } from '../../contract/own.ts';
 import { until } from '../../patience.ts';
-import { healthy, listen, main, name, regent, scratch, tryRegent } from './cluster.ts';
+import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const password = 'correct horse battery staple';
 const passwordFile = join(scratch, 'backup-password');

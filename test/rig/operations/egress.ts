@@ -17,7 +17,7 @@ import { isOperational, type ClusterStatus } from '../../../src/domain/status.ts
 import { rigPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { until } from '../../patience.ts';
-import { name, regent, tryRegent } from './cluster.ts';
+import { name, regent, tryRegent } from '../test-cluster.ts';
 
 const subnet = `198.19.${process.pid % 256}`;
 const address = `${subnet}.2`;

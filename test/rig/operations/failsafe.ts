@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { infraOutage } from '../../../bench/infra-outage.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
-import { healthy, listen, name, regent } from './cluster.ts';
+import { healthy, listen, name, regent } from '../test-cluster.ts';
 
 export function failsafeTests(): void {
   test('a frozen infra etcd costs no request, kernel or WebSocket', async (t) => {

@@ -8,7 +8,7 @@ import { rigPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
-import { healthy, listen, name, regent, tryRegent } from './cluster.ts';
+import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 
 const api = new ApiClient({ socket: socketPath(name) });
 

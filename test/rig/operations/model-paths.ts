@@ -13,7 +13,8 @@ import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { drivePath, nameTransitions, Run, shortestPath, type Move, type Path, type PathOptions, type Step } from '#model-tests';
 import { until } from '../../patience.ts';
-import { healthy, name, regent } from './cluster.ts';
+import { healthy, name, regent } from '../test-cluster.ts';
+import { slowTest } from '../../extent.ts';
 
 /** The transitions of the last moves, on a live machine with held actors. */
 function modelled(machine: AnyStateMachine, input: unknown, lead: readonly Move[], path: readonly Move[]): readonly string[] {
@@ -38,7 +39,7 @@ const inOrder: readonly (readonly [state: object, types: readonly string[]])[] =
   [leader('demoting'), ['jupyter.withdrawn']],
 ];
 
-/** What a container's environment does when nothing fails but the container itself. */
+/** The events and actor results that occur if nothing but the container fails. */
 const environment: PathOptions = {
   inputs: [{ clusterName: 'c', slot: 0, adopt: null, generation: '1', replaces: null, keepsJupyter: false }],
   events: ({ snapshot }) => [
@@ -62,7 +63,7 @@ function containerPath(first: unknown, ...others: readonly unknown[]): Pick<Path
   return { steps: others.reduce((from: Path, state) => to(state, from), lead).steps.slice(lead.steps.length) };
 }
 
-/** From a Jupyter that is exposed on one leader to one on the next. */
+/** The gateway chart's transitions when Jupyter moves to the next leader. */
 function move(): readonly string[] {
   const open: Exposure = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
   const closed = closing(open, true);
@@ -85,7 +86,7 @@ function move(): readonly string[] {
   );
 }
 
-/** What each actor took after a moment, by its id. */
+/** Reads the transitions that each actor has taken from the daemon's recording. */
 class Inspector {
   readonly #url: URL;
 
@@ -125,7 +126,7 @@ class Inspector {
   }
 }
 
-/** Names of transitions as the models have them; fails where the daemon took one that no model knows. */
+/** The models' names for these transitions. Fails if the daemon took a transition that no model has. */
 function named(machine: AnyStateMachine, taken: readonly TakenTransition[]): readonly string[] {
   const places = new Map<string, string>();
   const counts = new Map<string, number>();
@@ -141,8 +142,8 @@ function named(machine: AnyStateMachine, taken: readonly TakenTransition[]): rea
   );
 }
 
-/** Whether one list goes through the other in its order; what comes between does not matter. */
-function goesThrough(path: readonly string[], all: readonly string[]): boolean {
+/** Whether `path` is a subsequence of `all`. */
+function isSubsequence(path: readonly string[], all: readonly string[]): boolean {
   let place = 0;
   for (const one of all) if (one === path[place]) place += 1;
   return place === path.length;
@@ -166,7 +167,7 @@ export function modelPathTests(): void {
       [...taken].filter(([id]) => /^container-\d+$/.test(id)).map(([, list]) => named(containerMachine, list));
     for (const path of paths) {
       const expected: string[] = [];
-      const matching = (): number => containers().filter((list) => goesThrough(expected, list)).length;
+      const matching = (): number => containers().filter((list) => isSubsequence(expected, list)).length;
       const isTaken = async (): Promise<true | null> => {
         if (matching() === 0) taken = await inspector.takenSince(since);
         return matching() > 0 || null;
@@ -183,7 +184,7 @@ export function modelPathTests(): void {
     return inspector.takenSince(since);
   }
 
-  test('a killed follower is replaced as in the model', async () => {
+  slowTest('a killed follower is replaced as in the model', async () => {
     await walk('kill-follower', containerPath(follower, 'wanted', follower));
   });
 
@@ -196,9 +197,9 @@ export function modelPathTests(): void {
     const seen = named(gatewayMachine, taken.get('gateway') ?? []);
     const path = move();
     assert.ok(path.length >= 7);
-    // What comes about side by side ends in any order.
+    // Parallel regions finish in any order.
     const lanes = Map.groupBy(path, (step) => /^gateway\.ending\.\w+/.exec(step)?.[0]);
     assert.equal(lanes.size, 5);
-    for (const lane of lanes.values()) assert.ok(goesThrough(lane, seen), `wanted: ${lane.join('; ')}\nseen: ${seen.join('; ')}`);
+    for (const lane of lanes.values()) assert.ok(isSubsequence(lane, seen), `wanted: ${lane.join('; ')}\nseen: ${seen.join('; ')}`);
   });
 }

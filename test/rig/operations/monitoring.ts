@@ -20,7 +20,7 @@ import { rules } from '../../alert-rules.ts';
 import { ask, type Answer } from '../../contract/gateway/rig.ts';
 import { until, within } from '../../patience.ts';
 import { freePorts } from '../free-ports.ts';
-import { healthy, listen, name, regent, tryRegent } from './cluster.ts';
+import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 import { startPrometheus, type Prometheus } from './prometheus.ts';
 
 const metricsPorts = await freePorts(3);

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { rulesFile } from '../../alert-rules.ts';
 import { start } from '../../contract/own.ts';
 import { until } from '../../patience.ts';
-import { freePort, scratch } from './cluster.ts';
+import { scratch } from '../test-cluster.ts';
+import { freePort } from '../free-ports.ts';
 
 export interface Prometheus {
   /** Waits until the PromQL expression has a result. */

@@ -17,16 +17,16 @@ import { infraEtcdOf } from '../../../src/targets/local/infra-etcd.ts';
 import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
 import { runQuietly } from '../../../src/util/phase.ts';
 import { upRig } from '../../../src/targets/local/up.ts';
-import { freeAddress, regent, startRegent, type Background } from '../../api/processes.ts';
+import { regent, startRegent, type Background } from '../../api/processes.ts';
 import { until } from '../../patience.ts';
-import { freePorts } from '../free-ports.ts';
+import { freePort, freePorts } from '../free-ports.ts';
 
 export const name = `api${process.pid.toString(36)}`;
 const siteName = `${name}s`;
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-operator-'));
 export const config = join(scratch, 'regent.yaml');
 export const socket = defaultSocketPath(name);
-export const apiListen = await freeAddress();
+export const apiListen = `127.0.0.1:${await freePort()}`;
 export const metricsPorts = await freePorts(2);
 export const api = new ApiClient({ socket });
 const programs: Background[] = [];
@@ -45,6 +45,8 @@ export async function startCluster(): Promise<void> {
     'mesos-secret-file': mesos.secretFile,
     image: rig.image,
     mem: 512,
+    // No test here measures a failover, and each new container would preload Jupyter.
+    standby: 'cold',
     network: rig.network,
     'infra-etcd': etcd.endpoints,
     'infra-etcd-ca': etcd.ca,
@@ -52,7 +54,7 @@ export async function startCluster(): Promise<void> {
     'infra-etcd-key': etcd.key,
     'infra-etcd-login': etcd.login,
     'key-file': join(scratch, 'key'),
-    listen: await freeAddress(),
+    listen: `127.0.0.1:${await freePort()}`,
     'api-listen': apiListen,
     metrics: `127.0.0.1:${metricsPorts[0]}`,
     'on-quorum-loss': 'ask',

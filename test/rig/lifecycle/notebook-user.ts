@@ -1,22 +1,11 @@
-/** A cluster for the file tests, accessed as its notebook user. */
+/** The test cluster's files and kernels, accessed as its notebook user. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { setTheScene } from '../../src/verify/chaos/faults.ts';
-import { verifyWorld } from '../../src/verify/conditions.ts';
-import { runCell } from '../../src/verify/jupyter-probe.ts';
-import { holds, isQuicklyWhole } from '../../src/verify/quickly-whole.ts';
-import { inside, type SeenContainer, type World } from '../../src/verify/world.ts';
-import { patiently, until } from '../patience.ts';
-
-export const name = `files${process.pid.toString(36)}`;
-
-export function regent(...args: readonly string[]): Promise<{ ok: boolean; out: string; err: string }> {
-  const main = join(import.meta.dirname, '../../src/cli/main.ts');
-  return new Promise((resolve) => {
-    execFile(process.execPath, [main, ...args, '--name', name], (error, out, err) => resolve({ ok: error === null, out, err }));
-  });
-}
+import { setTheScene } from '../../../src/verify/chaos/faults.ts';
+import { verifyWorld } from '../../../src/verify/conditions.ts';
+import { runCell } from '../../../src/verify/jupyter-probe.ts';
+import { holds, isQuicklyWhole } from '../../../src/verify/quickly-whole.ts';
+import { inside, type SeenContainer, type World } from '../../../src/verify/world.ts';
+import { patiently, until } from '../../patience.ts';
 
 /** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */
 export async function healthyContainers(world: World): Promise<readonly [SeenContainer, SeenContainer, SeenContainer]> {

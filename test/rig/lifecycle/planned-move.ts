@@ -1,8 +1,8 @@
-/** Saves during a planned move, on a cluster that another test file has started. */
+/** Saves during a planned move of Jupyter. */
 import assert from 'node:assert/strict';
-import { faults, setTheScene } from '../../src/verify/chaos/faults.ts';
-import type { World } from '../../src/verify/world.ts';
-import { Deadline, until } from '../patience.ts';
+import { faults, setTheScene } from '../../../src/verify/chaos/faults.ts';
+import type { World } from '../../../src/verify/world.ts';
+import { Deadline, until } from '../../patience.ts';
 
 /**
  * Saves three files in a loop until the next Jupyter serves. Every save must succeed and read back.

@@ -1,10 +1,10 @@
-/** What code in a notebook tries on the etcd of its own cluster. */
+/** Attacks from a notebook on its cluster's etcd. */
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
-import { follower, inside, leader } from './rig.ts';
+import { test } from 'node:test';
+import { follower, inside, leader } from './shells.ts';
 
-/** A shell script that says which paths etcd answers to who has no certificate: on the port for clients, and on that of its peers. */
-const askWithout = `python3 -c '
+/** A script that prints the paths that etcd serves without a client certificate, on its client and peer ports. */
+const probeWithoutCertificate = `python3 -c '
 import http.client, ssl
 for port, path in ((2379, "/version"), (2380, "/members")):
     for scheme in ("https", "http"):
@@ -22,8 +22,8 @@ link.request("POST", "/v3/kv/range", json.dumps({"key": "AA==", "range_end": "AA
 print(link.getresponse().read())
 '`;
 
-describe('from a container into its own etcd', { concurrency: 1 }, () => {
-  test("10: the notebook user changes neither the members nor Regent's keys, and needs a login for that port", async () => {
+export function etcdAttacks(): void {
+  test("the notebook user changes neither the members nor Regent's keys, and needs a login for that port", async () => {
     const id = await leader();
     const [member] = (await inside(id, 'etcdctl member list')).out.split(',');
     const asWriter = 'export ETCDCTL_USER=$(etcd-login);';
@@ -56,7 +56,7 @@ describe('from a container into its own etcd', { concurrency: 1 }, () => {
     assert.match((await inside(id, asServer, '0:0')).err, /etcdserver: permission denied/);
     const asUpkeep = `cd /usr/lib/regent/python && python3 -Bc 'import regent_etcd_client as c; print(c.Client().call("maintenance/status"))'`;
     for (const each of [id, await follower()]) assert.match((await inside(each, asUpkeep, '0:0')).out, /dbSizeInUse/);
-    assert.equal((await inside(id, askWithout)).out, '');
-    assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'root of the container does');
+    assert.equal((await inside(id, probeWithoutCertificate)).out, '');
+    assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'control: root may read the key');
   });
-});
+}

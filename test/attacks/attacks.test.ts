@@ -1,0 +1,16 @@
+/** The guarantees of docs/security.md, on one local cluster. Select a topic with --test-name-pattern. */
+import { after, describe } from 'node:test';
+import { removeCluster, topic } from '../rig/test-cluster.ts';
+import { containerAttacks } from './containers.ts';
+import { etcdAttacks } from './etcd.ts';
+import { networkAttacks } from './network.ts';
+
+describe('attacks', () => {
+  // No test here fails over, so preloading Jupyter would only cost CPU time.
+  const options = ['--standby', 'cold'];
+  after(removeCluster);
+
+  topic('on the host', options, containerAttacks);
+  topic('on etcd', options, etcdAttacks);
+  topic('over the network', options, networkAttacks);
+});

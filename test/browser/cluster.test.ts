@@ -1,0 +1,147 @@
+/**
+ * JupyterLab and the inspector on a real cluster, which the commands of docs/tutorial.md start and remove. `REGENT_PICTURES=1` saves the
+ * tutorial's screenshots.
+ */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import type { Browser } from 'playwright-core';
+import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
+import { faults, setTheScene, type Scene } from '../../src/verify/chaos/faults.ts';
+import { isFullRun, slowTest } from '../extent.ts';
+import { freePort } from '../rig/free-ports.ts';
+import { countThrough, type Fault } from './counting.ts';
+import { walkThroughJupyterLab } from './jupyterlab.ts';
+import { watchReplacement, type Node } from './replacement.ts';
+import { useWidgetsAndExtension } from './widgets.ts';
+import { until } from '../patience.ts';
+import { awaitLastNumber, awaitMoreNumbers, openLeaderChart, replayFailover, screenshot, startCell } from './tutorial-steps.ts';
+import { openBrowser, Visitor } from './visitor.ts';
+
+const root = join(import.meta.dirname, '../..');
+const tutorial = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
+/** The screenshots show the name. */
+const name = process.env['REGENT_PICTURES'] === undefined ? `tu${process.pid.toString(36)}` : 'tutorial';
+
+/** Runs a command as the reader does, but on the test's cluster. Returns both output streams. */
+async function run(command: string): Promise<string> {
+  const script = `exec ${command.replaceAll(/\bregent-(?=\d)/g, `${name}-`)} </dev/null 2>&1`;
+  const { stdout } = await promisify(execFile)('sh', ['-c', script], { cwd: root, env: { ...process.env, REGENT_NAME: name } }).catch(
+    (error: { stdout?: string }) => assert.fail(`${command} failed:\n${error.stdout ?? ''}`),
+  );
+  return stdout;
+}
+
+const capture = (pattern: RegExp, text: string): string => pattern.exec(text)?.[1] ?? assert.fail(`no ${pattern.source} in:\n${text}`);
+
+const commands = tutorial.match(/(?<=^ {4})\.\/regent .+/gm) ?? [];
+const stateDir = `/var/lib/regent/${name}`;
+const viewport = { width: 1440, height: 900 };
+
+function expectVerb(command: string | undefined, verb: string): string {
+  assert.equal(command?.split(' ')[1], verb, `the tutorial's next command is "${command}"`);
+  return command ?? '';
+}
+
+describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, () => {
+  let browser: Browser;
+  let isOurs = false;
+  let jupyterUrl = '';
+  let inspectorUrl = '';
+
+  before(async () => {
+    assert.ok(!existsSync(stateDir), `a cluster named ${name} exists, and this test would purge it`);
+    isOurs = true;
+    const started = await run(`${expectVerb(commands[0], 'up')} --listen 127.0.0.1:${await freePort()}`);
+    jupyterUrl = capture(/^Jupyter +(http\S+)/m, started);
+    inspectorUrl = capture(/^Inspector +(http\S+)/m, started);
+    browser = await openBrowser();
+  });
+  after(async () => {
+    await browser?.close();
+    if (isOurs && existsSync(stateDir)) await run('./regent down --purge --force');
+  });
+
+  test('a cell that follows the tutorial survives the killed leader', async () => {
+    const remaining = commands.slice(1, -1);
+    const next = (verb: string): string => expectVerb(remaining.shift(), verb);
+    await using lab = await browser.newPage({ viewport: { width: 1100, height: 560 } });
+    await startCell(lab, jupyterUrl, capture(/```python\n([^`]+)\n```/, tutorial));
+    await awaitMoreNumbers(lab);
+
+    // The daemon polls the kernels, so its status lags behind the page.
+    const status = next('status');
+    const report = await until('status shows a busy kernel', async () => /^.*1 \(1 busy\)/ms.exec(await run(status))?.[0], 60_000, 500);
+    assert.match(report, new RegExp(`^Cluster +${name}: healthy$`, 'm'));
+    assert.match(report, new RegExp(`^${name}-[12] .*1 \\(1 busy\\)`, 'm'));
+
+    await using inspector = await Visitor.open(browser, inspectorUrl, { reducedMotion: 'reduce' });
+    await openLeaderChart(inspector, name);
+    assert.match(await run(next('chaos')), /downtime \d+ ms.* failed requests/);
+    const logLines =
+      tutorial.match(/^\| .*\*.*/gm)?.map((row) => capture(/\*([^*]+)\*[^*]*$/, row)) ?? assert.fail('no table of log lines');
+    await replayFailover(inspector, logLines);
+    inspector.assertClean();
+
+    await awaitMoreNumbers(lab);
+    await run(next('ssh'));
+    const last = await awaitLastNumber(lab);
+    assert.match(await run(next('ssh')), new RegExp(`^counted to ${last}$`, 'm'));
+    await screenshot(lab, 'notebook');
+    assert.deepEqual(remaining, [], 'every command of the page has run');
+  });
+
+  describe('with kernels on the leader', () => {
+    before(() => run('./regent apply --unset kernels'));
+
+    test('notebooks, files and terminals work in JupyterLab', async () => {
+      await using context = await browser.newContext({ viewport, acceptDownloads: true });
+      // The default workspace would reopen the tutorial's notebook.
+      await walkThroughJupyterLab(await context.newPage(), jupyterUrl.replace('/lab?', '/lab/workspaces/walk?'));
+    });
+
+    test('after %pip install, a slider works and a prebuilt extension loads', async () => {
+      await using context = await browser.newContext({ viewport });
+      await useWidgetsAndExtension(await context.newPage(), jupyterUrl);
+    });
+
+    test('a cell counts to 600 through a leader move and a killed Jupyter', async (t) => {
+      const world = await openRigWorld(name);
+      t.after(() => world.close());
+      const page = await browser.newPage({ viewport });
+      t.after(() => page.close());
+      const epoch = async (): Promise<number> => {
+        const exposure = await world.exposure();
+        return exposure?.container ? exposure.epoch : -1;
+      };
+      const fault = (title: string, inject: (scene: Scene) => Promise<unknown>): Fault => ({
+        name: title,
+        async inject() {
+          const before = await epoch();
+          await inject(await until('etcd has a leader', () => setTheScene(world, Math.random).catch(() => null)));
+          await until('another Jupyter serves', async () => (await epoch()) > before, 120_000, 200);
+        },
+      });
+      const move = fault('a leader move', faults['move-leader'].inject);
+      const crash = fault('a killed Jupyter', ({ leader }) => world.asRoot(leader.address ?? '', 'sv kill jupyter'));
+      await countThrough(page, jupyterUrl, 'moves', [...Array<Fault>(isFullRun ? 5 : 1).fill(move), crash]);
+      if (!isFullRun) return;
+      await run('./regent apply --kernels spread');
+      await countThrough(page, jupyterUrl, 'spread', [fault('a killed leader', faults['kill-leader'].inject)]);
+    });
+  });
+
+  slowTest('the inspector shows a killed follower as lost and replaced, and goes back to that moment', async () => {
+    const { nodes } = JSON.parse(await run('./regent up --json --quiet')) as { nodes: readonly Node[] };
+    await using visitor = await Visitor.open(browser, inspectorUrl);
+    await watchReplacement(visitor, nodes, (containerId) => run(`./regent docker kill ${containerId}`));
+  });
+
+  test("the tutorial's last command deletes the cluster", async () => {
+    await run(expectVerb(commands.at(-1), 'down'));
+    assert.ok(!existsSync(stateDir));
+  });
+});
