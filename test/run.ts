@@ -16,23 +16,23 @@ const root = join(import.meta.dirname, '..');
 
 interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly folders: readonly string[];
-  /** Suites that own the machine's namespaces and engines run one file at a time. */
+  /** Number of test files that run at once. */
   readonly concurrency: number;
   /** Longest time for one test file, so that nothing hangs in silence. */
   readonly timeoutMs: number;
-  /** A file whose `globalSetup` and `globalTeardown` are called before the first test file and after the last. */
-  readonly setup?: string;
   /** A program that goes on after the test files, with the options that are its own. */
   readonly program?: string;
-  /** Only computes: such suites that follow each other run as one, because the longest file of each would leave the other CPUs idle. */
-  readonly isPure?: boolean;
+  /** Consecutive suites of one pool run as one step, because the longest file of each would leave the other CPUs idle. */
+  readonly pool?: 'pure' | 'clusters';
 }
 
 /** Half of their time they wait for timers and for other programs. */
 const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
 const patient = { concurrency: availableParallelism(), timeoutMs: 30 * 60_000, mode: 'background' } as const;
-const pure = { ...patient, isPure: true };
+const pure = { ...patient, pool: 'pure' } as const;
 const onTheMachine = { concurrency: 1, timeoutMs: 20 * 60_000, mode: 'shared' } as const;
+/** Each file has a cluster of its own, and waits for much of its time. A third cluster would starve the others. */
+const withClusters = { concurrency: 2, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
 
 /** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
 const prepareHosts: ScheduledStep = { name: 'host images', args: ['test/runner/prepare-hosts.ts'], mode: 'alone' };
@@ -48,10 +48,10 @@ const suites = new Map<string, Suite>([
   ['lab', { ...pure, folders: ['labs'] }],
   ['sim', { ...pure, folders: ['sim'], program: 'sim/run-histories.ts' }],
   ['package', { ...patient, folders: ['package'] }],
-  ['rig', { ...onTheMachine, folders: ['rig'] }],
-  ['attacks', { ...onTheMachine, folders: ['attacks'], setup: 'attacks/rig.ts' }],
+  ['rig', { ...withClusters, folders: ['rig'], pool: 'clusters' }],
+  ['attacks', { ...withClusters, folders: ['attacks'], pool: 'clusters' }],
   ['hosts', { ...onTheMachine, folders: ['hosts'] }],
-  ['browser', { ...onTheMachine, folders: ['browser'], mode: 'alone' }],
+  ['browser', { ...withClusters, folders: ['browser'], mode: 'alone' }],
   ['soak', { ...onTheMachine, folders: ['soak'], mode: 'alone' }],
   // Each guest occupies one CPU.
   ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
@@ -108,7 +108,7 @@ function joined(): Map<string, Suite> {
   for (const [name, suite] of suites) {
     if (!isSelected(name)) continue;
     const before = turns.at(-1);
-    if (before?.suite.isPure === true && suite.isPure === true)
+    if (suite.pool !== undefined && before?.suite.pool === suite.pool)
       turns.splice(-1, 1, {
         name: `${before.name}+${name}`,
         suite: { ...before.suite, ...suite, folders: [...before.suite.folders, ...suite.folders] },
@@ -137,8 +137,8 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
         '--test-reporter=spec',
         `--test-concurrency=${suite.concurrency}`,
         `--test-timeout=${suite.timeoutMs}`,
-        // A test that failed may leave a server that would keep its file's process for ever. With this, Node calls no teardown.
-        ...(suite.setup === undefined ? ['--test-force-exit'] : [`--test-global-setup=${join(root, 'test', suite.setup)}`]),
+        // A test that failed may leave a server that would keep its file's process for ever.
+        '--test-force-exit',
         ...files,
       ],
       // For `unit` alone, the launcher installs no tools.
