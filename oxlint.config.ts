@@ -5,33 +5,36 @@ import { defineConfig, type OxlintOverride } from 'oxlint';
 const mayImport: Record<string, readonly string[]> = {
   domain: [],
   protocols: [],
-  clients: ['protocols'],
+  util: ['domain'],
+  config: ['domain', 'util'],
   labs: ['domain', 'machines'],
   ports: ['domain'],
   machines: ['domain'],
   actors: ['ports', 'domain'],
-  adapters: ['ports', 'domain', 'protocols', 'clients'],
+  adapters: ['ports', 'domain', 'protocols', 'util'],
   composition: ['machines', 'actors', 'ports'],
   sim: ['ports', 'domain', 'composition'],
-  embedded: ['protocols', 'clients'],
-  serving: ['domain'],
-  gateway: ['serving', 'domain', 'protocols', 'clients'],
-  inspector: ['domain', 'protocols'],
-  api: ['domain'],
-  provision: ['adapters', 'domain'],
-  local: ['provision', 'api', 'ports', 'adapters', 'domain'],
-  deploy: ['provision', 'api', 'ports', 'adapters', 'machines', 'domain', 'protocols', 'clients'],
-  // Only the entry points of earlier releases.
-  rig: ['local', 'provision'],
-  acceptance: ['api', 'ports', 'adapters', 'machines', 'local', 'domain'],
-  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'serving', 'ports', 'domain'],
+  embedded: ['protocols', 'util'],
+  gateway: ['domain', 'protocols', 'util'],
+  inspector: ['domain', 'protocols', 'util'],
+  api: ['domain', 'util'],
+  provision: ['adapters', 'domain', 'util'],
+  verify: ['api', 'ports', 'adapters', 'machines', 'domain', 'util'],
+  daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'provision', 'ports', 'domain', 'util'],
+  targets: ['provision', 'verify', 'daemon', 'config', 'api', 'labs', 'machines', 'ports', 'adapters', 'protocols', 'domain', 'util'],
+  cli: ['targets', 'provision', 'verify', 'daemon', 'config', 'api', 'inspector', 'labs', 'sim', 'machines', 'ports', 'domain', 'util'],
 };
 /** For each module, the further modules from which it may import types only. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'] };
+/** For each module, the single files or folders that it may import from other modules. */
+const mayImportPaths: Record<string, string> = {
+  domain: 'util/ipv4.ts',
+  protocols: 'util/ipv4.ts',
+  embedded: 'adapters/clients',
+  gateway: 'adapters/clients',
+};
 /** The modules that may import the inspector package. */
 const knowInspector = ['inspector', 'daemon', 'cli'];
-/** cli may import every module, and no module may import cli. */
-const rooms = [...Object.keys(mayImport), 'cli'];
 
 /** Deterministic modules without I/O: the same input always gives the same output. */
 const pure = ['domain', 'machines', 'labs'];
@@ -39,8 +42,8 @@ const pure = ['domain', 'machines', 'labs'];
 const clockless = [...pure, 'protocols', 'ports', 'actors', 'sim', 'inspector'];
 
 const clocks = ['setTimeout', 'setInterval', 'setImmediate', 'performance', 'Date', 'globalThis', 'global'];
-const worlds = ['process', 'fetch', 'console', 'crypto', 'WebSocket', 'Buffer'];
-const chance = [{ object: 'Math', property: 'random', message: 'Chance comes from a seeded generator.' }];
+const ioGlobals = ['process', 'fetch', 'console', 'crypto', 'WebSocket', 'Buffer'];
+const randomness = [{ object: 'Math', property: 'random', message: 'Randomness comes from a seeded generator.' }];
 
 const only = (message: string) => (name: string) => ({ name, message });
 
@@ -50,74 +53,87 @@ const only = (message: string) => (name: string) => ({ name, message });
  */
 const noCalico = {
   regex: '/(adapters|protocols)/calico/',
-  message: "A daemon writes nothing into Calico's datastore: the rig does, or the guard of `run`.",
+  message: "The daemon's core must not use Calico's datastore.",
 };
 const hasNoCalico = ['daemon', 'actors', 'composition', 'gateway'];
 
-function forRoom(room: string, allowed: readonly string[]): OxlintOverride {
-  const foreign = rooms.filter((other) => other !== room && !allowed.includes(other));
-  const types = mayImportTypes[room] ?? [];
+type Pattern = { readonly message: string; readonly allowTypeImports?: boolean; readonly importNames?: string[] } & (
+  | { readonly regex: string }
+  | { readonly group: string[] }
+);
+
+function importPatterns(module: string): Pattern[] {
+  const allowed = mayImport[module] ?? [];
+  const types = mayImportTypes[module] ?? [];
+  const path = mayImportPaths[module];
+  const partly = path?.replace(/\/.*/, '');
+  const forbidden = Object.keys(mayImport).filter((other) => ![module, partly, ...allowed, ...types].includes(other));
   // A subfolder may share a module's name (a statechart's `./gateway/setup.ts`), so match only imports that start with `../`.
-  const up = room === 'composition' ? '^(\\.\\.?/)+' : '^(\\./)?(\\.\\./)+';
-  const modules = pure.includes(room)
-    ? [{ regex: '^(node:|fs$|os$|net$|http$|timers)', message: `src/${room} decides; what touches the world is an actor.` }]
-    : clockless.includes(room)
-      ? [{ regex: '^node:(timers|perf_hooks)', message: 'Time comes from the injected clock.' }]
-      : [];
-  return {
-    files: [`src/${room}/**`, `src/${room}.ts`],
-    rules: {
-      'no-restricted-imports': [
-        'error',
-        {
-          patterns: [
-            {
-              regex: `${up}(${foreign.filter((other) => !types.includes(other)).join('|')})(/|\\.ts$)`,
-              message: `src/${room} may import only: ${[...allowed, 'itself'].join(', ')}.`,
-            },
-            ...types.map((other) => ({
-              regex: `^(\\.\\.?/)+${other}/`,
-              allowTypeImports: true,
-              message: `src/${room} may import only types of src/${other}.`,
-            })),
-            ...(knowInspector.includes(room)
-              ? []
-              : [{ regex: '^#inspector/', allowTypeImports: room === 'machines', message: `src/${room} does without the inspector.` }]),
-            ...modules,
-            ...(hasNoCalico.includes(room) ? [noCalico] : []),
-          ],
-        },
-      ],
-      ...(clockless.includes(room) && {
-        'no-restricted-globals': [
-          'error',
-          ...clocks.map(only('Time comes from the injected clock.')),
-          ...(pure.includes(room) ? worlds.map(only('I/O is done by actors.')) : []),
-        ],
-        'no-restricted-properties': ['error', ...chance],
-      }),
-    },
-  };
+  const up = module === 'composition' ? '^(\\.\\.?/)+' : '^(\\./)?(\\.\\./)+';
+  const message = `src/${module} may import only: ${[...allowed, ...(path === undefined ? [] : [path]), 'itself'].join(', ')}.`;
+  return [
+    { regex: `${up}(${forbidden.join('|')})(/|\\.ts$)`, message },
+    ...(path === undefined ? [] : [{ group: [`**/${partly}/**`, `!**/${path}`, `!**/${path}/**`], message }]),
+    ...types.map((other) => ({ regex: `${up}${other}/`, allowTypeImports: true, message: `Import only types of src/${other}.` })),
+    ...(knowInspector.includes(module) ? [] : [{ regex: '^#inspector/', allowTypeImports: module === 'machines', message }]),
+    ...(pure.includes(module) ? [{ regex: '^(node:|fs$|os$|net$|http$|timers)', message: 'I/O is done by actors.' }] : []),
+    ...(clockless.includes(module) ? [{ regex: '^node:(timers|perf_hooks)', message: 'Time comes from the injected clock.' }] : []),
+  ];
 }
 
-/** Commands that manage this machine or need no cluster. Every other command is an operator command. */
-const hostCommands = ['up', 'down', 'rig', 'upgrade', 'restore', 'service', 'doctor', 'image', 'docker', 'chaos', 'demo', 'lab'];
+/** For a file that several overrides match, the last one's patterns replace the others. */
+function restrict(files: readonly string[], module: string, ...further: readonly Pattern[]): OxlintOverride {
+  return { files: [...files], rules: { 'no-restricted-imports': ['error', { patterns: [...importPatterns(module), ...further] }] } };
+}
 
-const operatorCommands: OxlintOverride[] = [
-  {
-    files: ['src/cli/commands/**', 'src/cli/run-features/**'],
+const filesOf = (module: string): readonly string[] => [`src/${module}/**`, `src/${module}.ts`];
+
+const layers: OxlintOverride[] = [
+  ...Object.keys(mayImport).map((module) => restrict(filesOf(module), module, ...(hasNoCalico.includes(module) ? [noCalico] : []))),
+  restrict(['src/daemon/features/{network-policy,address-collection,closed-networks}.ts'], 'daemon'),
+  ...clockless.map((module): OxlintOverride => ({
+    files: [...filesOf(module)],
     rules: {
-      'no-restricted-imports': [
+      'no-restricted-globals': [
         'error',
-        {
-          patterns: [
-            { regex: '^(\\.\\./){2,}(local|sim|labs)/', message: 'Use the API; put extras for a local cluster in src/cli/local-cluster.' },
-          ],
-        },
+        ...clocks.map(only('Time comes from the injected clock.')),
+        ...(pure.includes(module) ? ioGlobals.map(only('I/O is done by actors.')) : []),
       ],
+      'no-restricted-properties': ['error', ...randomness],
     },
-  },
-  { files: hostCommands.map((command) => `src/cli/commands/${command}.ts`), rules: { 'no-restricted-imports': 'off' } },
+  })),
+];
+
+const modes = ['local', 'servers', 'external'];
+/** The files that decide which mode a command line or a daemon is in. */
+const dispatchers = ['selection', 'find-target', 'daemon-mode'];
+/** Commands that exist for one mode only. Every other command uses the `Target` interface. */
+const commandsOfMode: Record<string, readonly string[]> = {
+  local: ['up', 'rig', 'service', 'docker', 'chaos', 'lab'],
+  servers: ['deploy', 'undeploy', 'image'],
+  external: ['gateway'],
+};
+
+const noModeBut = (own?: string): Pattern => ({
+  regex: `^(\\.\\.?/)+(targets/)?(${modes.filter((mode) => mode !== own).join('|')})/`,
+  message: 'Use the Target interface, or move shared code out of that mode.',
+});
+const noSelection: Pattern = { regex: '/selection\\.ts$', importNames: ['selectCluster'], message: 'Use the Target interface.' };
+
+const targets: OxlintOverride[] = [
+  restrict(['src/targets/**'], 'targets', noModeBut(), noSelection),
+  restrict([`src/targets/{${dispatchers.join(',')}}.ts`], 'targets'),
+  restrict(['src/cli/**'], 'cli', noModeBut()),
+  restrict(['src/cli/commands/**'], 'cli', noModeBut(), noSelection),
+  restrict(['src/cli/host-service/main.ts'], 'cli', noModeBut('servers')),
+  ...Object.entries(commandsOfMode).flatMap(([mode, commands]) => [
+    restrict([`src/targets/${mode}/**`], 'targets', noModeBut(mode), noSelection),
+    restrict(
+      commands.map((command) => `src/cli/commands/${command}.ts`),
+      'cli',
+      noModeBut(mode),
+    ),
+  ]),
 ];
 
 /** The packages are reusable: they import nothing from Regent, and only published entry points from each other. */
@@ -129,12 +145,12 @@ const packages: OxlintOverride = {
       { patterns: [{ regex: '^(#|(\\.\\./)+(src|packages)/)', message: 'A package knows only itself and what it depends on.' }] },
     ],
     'no-restricted-globals': ['error', ...clocks.map(only('Time comes from the injected clock.'))],
-    'no-restricted-properties': ['error', ...chance],
+    'no-restricted-properties': ['error', ...randomness],
   },
 };
 
 /** The inspector's entry points create the real clock that is injected everywhere else. */
-const beginnings: OxlintOverride = {
+const entryPoints: OxlintOverride = {
   files: ['packages/inspector/src/real-clock.ts', 'packages/inspector/src/client/{node,browser}.ts'],
   rules: { 'no-restricted-globals': 'off' },
 };
@@ -175,11 +191,5 @@ export default defineConfig({
     'typescript/no-misused-promises': 'error',
     'unicorn/prefer-node-protocol': 'error',
   },
-  overrides: [
-    ...Object.entries(mayImport).map(([room, allowed]) => forRoom(room, allowed)),
-    ...operatorCommands,
-    packages,
-    beginnings,
-    page,
-  ],
+  overrides: [...layers, ...targets, packages, entryPoints, page],
 });

@@ -19,7 +19,7 @@ const failoverMs = 30_000;
 /** Bounds the retries, in case a request crashes every daemon that receives it. */
 const maxAttempts = 4;
 
-interface ClientOptions {
+export interface ClientOptions {
   /** Fills in what a daemon of an earlier release does not report. */
   readonly completeStatus?: (status: ClusterStatus) => ClusterStatus;
   /** Creates the error for a route that the daemon lacks. */

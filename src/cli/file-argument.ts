@@ -1,5 +1,5 @@
 import { UsageError } from '../domain/errors.ts';
-import type { Options } from '../targets/selection.ts';
+import type { Options } from '../config/options.ts';
 
 /** The cluster file of `deploy` and `undeploy`, which also accept `--config` like the other commands. */
 export function fileArgument([file]: readonly string[], { config }: Options): string {

@@ -1,9 +1,14 @@
-/** Makes every hint that a command prints name the cluster that the command acts on. */
-import { nameHints, nameHintsInJson, rewriteHintsInJson, selectInHints } from '../domain/hint.ts';
+/** Creates a command's output, in which every hint names the cluster that the command acts on. */
+import { rewriteHintsInJson, selectInHints } from '../domain/hint.ts';
 import { isClusterName } from '../domain/settings.ts';
-import type { Environment, Options } from '../targets/selection.ts';
-import type { Output } from '../util/output.ts';
+import type { Environment, Options } from '../config/options.ts';
+import { withClusterName, createOutput, type Output } from '../util/output.ts';
 import { shellQuote } from '../util/shell.ts';
+
+export function outputOf(options: Options): Output {
+  const terminal = process.stderr.isTTY === true && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb';
+  return createOutput({ json: options['json'] === true, quiet: options['quiet'] === true, redraw: terminal });
+}
 
 /** Wraps an output. An invalid name or configuration file is left for the command to report. */
 export async function namedOutput(
@@ -11,16 +16,8 @@ export async function namedOutput(
   options: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<Output> {
-  const fromEnvironment = environment['REGENT_NAME'];
-  const name = options['name'] ?? fromEnvironment ?? (await nameInFile(options['config']));
-  if (typeof name !== 'string' || !isClusterName(name)) return output;
-  // Even the default cluster needs --name while the environment selects another.
-  const defaultName = fromEnvironment === name ? undefined : fromEnvironment;
-  return {
-    ...output,
-    out: (text) => output.out((output.json ? nameHintsInJson : nameHints)(text, name, defaultName)),
-    err: (text) => output.err(nameHints(text, name, defaultName)),
-  };
+  const name = options['name'] ?? environment['REGENT_NAME'] ?? (await nameInFile(options['config']));
+  return typeof name === 'string' && isClusterName(name) ? withClusterName(output, name, environment) : output;
 }
 
 /** For an operator command: hints repeat the options with which the user selected the cluster. */

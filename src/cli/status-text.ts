@@ -2,35 +2,12 @@
 import type { ContainerSettings } from '../domain/changes.ts';
 import { formatEventLogEntry } from '../domain/decisions.ts';
 import { hint } from '../domain/hint.ts';
-import type { DeploymentStatus } from '../domain/host-health.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/status.ts';
-import { daysSince } from './commands/image.ts';
+import { daysSince } from '../provision/image/age.ts';
 import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
 import { describeKernelWait } from '../targets/operations/kernel-wait.ts';
 import { table } from '../util/output.ts';
-import type { VersionReport } from '../targets/status/versions.ts';
-
-export interface Problem {
-  readonly message: string;
-  /** The suggested fix. Absent if the message includes it. */
-  readonly fix?: string;
-}
-
-export interface StatusReport {
-  readonly status: ClusterStatus;
-  /** Jupyter's URL, without the token. */
-  readonly url: string;
-  readonly processes: readonly { readonly role: string; readonly pid: number | null }[];
-  /** The embedded Mesos masters and ZooKeeper servers, with the roles that they report. */
-  readonly masters: readonly Role[];
-  readonly zookeeper: readonly Role[];
-  /** Build date of the node image; `null` if Docker does not report it. */
-  readonly imageMade: Date | null;
-  readonly versions?: VersionReport;
-  readonly deployment?: DeploymentStatus;
-  /** Problems of the host, which the daemon may not have noticed. */
-  readonly problems: readonly Problem[];
-}
+import type { Role, StatusReport, Versions } from '../targets/status/report.ts';
 
 /** @param verbose adds raw state paths, task ids and election timing */
 export function statusText(report: StatusReport, verbose: boolean): string {
@@ -66,7 +43,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
         ? 'Snapshot  none on the share yet (taken every 10 minutes)'
         : `Snapshot  revision ${snapshot.revision}, taken at ${snapshot.takenAt}`,
       ...backupLine(status),
-      ...(report.versions === undefined ? [] : [`Version   ${report.versions.text}`]),
+      ...(report.versions === undefined ? [] : [`Version   ${versionText(report.versions)}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
       ...(verbose ? [`Election  timeout ${electionMs} ms, heartbeat ${heartbeatMs} ms (${because})`] : []),
     ],
@@ -90,6 +67,12 @@ function warningsOf({ distrusted, starved, backup, apiListenError }: ClusterStat
     ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
     ...(apiListenError === undefined ? [] : [`cannot serve the API on TLS: ${apiListenError}. Free the port, or change api-listen.`]),
   ];
+}
+
+function versionText({ version, commandVersion, upgradingTo }: Versions): string {
+  const shown = version ?? 'an earlier release';
+  if (upgradingTo !== undefined) return `${shown}, upgrading to ${upgradingTo} (if that was interrupted, run \`./regent upgrade\`)`;
+  return version === commandVersion ? shown : `${shown} (this command is ${commandVersion}; \`./regent upgrade\` switches to it)`;
 }
 
 const resourcesOf = ({ cpus, memMib }: ContainerSettings): string => `${cpus} CPU and ${memMib} MiB`;
@@ -144,11 +127,6 @@ function kernelCount(kernels: ContainerStatus['kernels']): string {
 function stateLabel(path: string): string {
   const innermost = path.replace(/;.*/, '').replace(/.*\./, '');
   return innermost.replace(/[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`);
-}
-
-interface Role {
-  readonly role: string;
-  readonly state: string;
 }
 
 function daemonRoles(processes: StatusReport['processes'], activePid: number): readonly Role[] {

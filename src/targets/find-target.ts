@@ -1,74 +1,101 @@
-/** How every operator command finds its cluster: by `--name`, `--config`, `--socket` or `--endpoint`. */
-import { ApiClient } from '../api/client.ts';
-import { describeAddress } from '../api/transport.ts';
+/** Turns a command line into a `Target`. Most commands use `findTarget`; those that also act on a stopped cluster have their own rule. */
+import { existsSync } from 'node:fs';
+import { hasCode } from '../api/errors.ts';
+import { defaultSocketPath } from '../api/socket-path.ts';
+import type { Options } from '../config/options.ts';
+import { fileSource, sourcesOf } from '../config/sources.ts';
 import { UsageError } from '../domain/errors.ts';
-import { readCluster, socketPath } from './local/access/cluster-files.ts';
-import { selectCluster, type Options } from './selection.ts';
-import { readCredentials } from './external/credentials-file.ts';
-import { notForDeployment } from './servers/access/selection.ts';
-import type { Servers } from './servers/access/servers.ts';
-import { completeStatus, upgradeRequired } from './local/access/earlier-release.ts';
-import { printable } from '../util/output.ts';
+import { readSettings, type SettingSource } from '../domain/settings.ts';
+import { completeStatus } from './local/access/earlier-release.ts';
+import { readRig, rigPaths } from './local/description.ts';
+import { notForDeployment } from './operations/misplaced.ts';
+import { selectCluster, type Selection } from './selection.ts';
+import type { Cluster, Target } from './target.ts';
 
-export interface Cluster {
-  readonly name: string;
-  /** Whether `up` started it on this machine. */
-  readonly isLocal: boolean;
-  readonly api: ApiClient;
-  /** Present if `deploy` installed it, unless it was selected by `--socket` or `--endpoint`. */
-  readonly servers?: Servers;
+async function targetOf(selection: Selection, options: Options, prefersSocket = false): Promise<Target> {
+  switch (selection.kind) {
+    case 'local':
+      return (await import('./local/target.ts')).localTarget(selection.name);
+    case 'deployed':
+      return (await import('./servers/target.ts')).serversTarget(selection, options, prefersSocket);
+    default:
+      // The daemon at that address may be of any release.
+      return (await import('./external/target.ts')).externalTarget(selection, options['config'], { completeStatus });
+  }
 }
+
+/** The cluster that `--name`, `--config`, `--socket` or `--endpoint` selects. */
+export async function findTarget(options: Options, { prefersSocket = false } = {}): Promise<Target> {
+  return targetOf(selectCluster(options, process.env, prefersSocket), options, prefersSocket);
+}
+
+export async function findCluster(options: Options, preferences: { readonly prefersSocket?: boolean } = {}): Promise<Cluster> {
+  return (await findTarget(options, preferences)).connect();
+}
+
+/** A stopped local cluster still has logs. A daemon of `run` with the same name, or the socket that it left behind, must not hide them. */
+export async function targetForLogs(options: Options): Promise<Target> {
+  const selection = selectCluster(options, process.env);
+  const target = await targetOf(selection, options);
+  const { kind, name } = selection;
+  if (kind !== 'socket' || name === undefined || (options['config'] ?? options['socket']) !== undefined) return target;
+  const isDaemonDown = (): Promise<boolean> =>
+    target.connect().then(
+      () => false,
+      (error: unknown) => hasCode(error, 'REGENT_NO_DAEMON'),
+    );
+  const isLocal = readRig(name) !== null || (existsSync(rigPaths(name).state) && (await isDaemonDown()));
+  return isLocal ? targetOf({ kind: 'local', name }, options) : target;
+}
+
+/** A cluster of `run` must be named unambiguously, so that neither a cleanup script nor a repeated `down` of a local cluster removes it. */
+export function targetToStop(options: Options, warn: (message: string) => void): Promise<Target> {
+  const selection = selectCluster(options, process.env);
+  const { kind, name = 'regent' } = selection;
+  const hasAddress = ['config', 'socket', 'endpoint'].some((flag) => options[flag] !== undefined);
+  if (kind === 'local' || kind === 'deployed' || hasAddress) return targetOf(selection, options);
+  const hasNameOption = options['name'] !== undefined && options['name'] !== process.env['REGENT_NAME'];
+  if (hasNameOption && options['purge'] !== true && !existsSync(rigPaths(name).state)) return targetOf(selection, options);
+  warn('this acts on the local cluster only; to stop a cluster of `run`, pass --config, --socket or --endpoint');
+  return targetOf({ kind: 'local', name }, options);
+}
+
+/** A cluster file selects its servers, even beside an address option. */
+export function targetToUpgrade(options: Options): Promise<Target> {
+  const { config } = options;
+  return findTarget(typeof config === 'string' && 'hosts' in fileSource(config).values ? { config } : options);
+}
+
+/** The cluster does not exist yet, so the options decide what is created. */
+export function targetToRestore(options: Options): Promise<Target> {
+  const sources = sourcesOf(options, process.env);
+  const { name } = readSettings(sources);
+  if (options['share'] !== undefined) return targetOf(selectRun(name), options);
+  const { config } = options;
+  const hasHosts = config !== undefined && sources[0]?.values['hosts'] !== undefined;
+  return hasHosts ? findTarget({ config }) : targetOf({ kind: 'local', name }, options);
+}
+
+/** `doctor` checks what the settings would start. It reports an invalid selection as an invalid setting, so none is thrown here. */
+export async function targetToExamine(options: Options, sources: readonly SettingSource[], name: string): Promise<Target> {
+  const selection = await Promise.try(selectCluster, options, process.env, false).catch(() => null);
+  if (selection?.kind === 'deployed') return targetOf(selection, options);
+  const isForRun = sources.some(({ values }) => ['infra-etcd', 'key-file', 'network'].some((flag) => values[flag] !== undefined));
+  return targetOf(isForRun ? selectRun(name) : { kind: 'local', name }, options);
+}
+
+const selectRun = (name: string): Selection => ({ kind: 'socket', name, socket: defaultSocketPath(name) });
 
 /**
- * A local or deployed cluster is found even if its daemon is down. Any other daemon must respond, and confirm the name if one was given.
+ * The name of a local cluster, which need not be running.
  *
- * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
+ * @param instead what to do on servers; `NAME` stands for the cluster's name
+ * @throws {UsageError} if the options select any other cluster
  */
-export async function findCluster(options: Options, { prefersSocket = false } = {}): Promise<Cluster> {
-  const selection = selectCluster(options, process.env, prefersSocket);
-  if (selection.kind === 'local') return localCluster(selection.name);
-  if (selection.kind === 'deployed') {
-    // Report the implicit choice, because the user may have meant a local cluster.
-    if (selection.ssh !== null && (options['name'] ?? options['config']) === undefined)
-      process.stderr.write(printable(`regent: using the deployment on ${selection.ssh.hosts.join(', ')}\n`));
-    return (await import('./servers/access/cluster.ts')).deployedCluster(selection, prefersSocket);
-  }
-  const address =
-    selection.kind === 'socket'
-      ? { socket: selection.socket }
-      : { endpoints: selection.endpoints, credentials: readCredentials(selection.credentials) };
-  const api = new ApiClient(address, { completeStatus });
-  const { name } = await api.status();
-  if (selection.name !== undefined && selection.name !== name)
-    throw new UsageError(`the daemon at ${describeAddress(address)} manages the cluster ${name}, not ${selection.name}`, {
-      next: 'Correct the name or the address.',
-    });
-  return { name, isLocal: false, api };
-}
-
-export function localCluster(name: string): Cluster {
-  readCluster(name);
-  const api = new ApiClient(
-    { socket: socketPath(name) },
-    {
-      completeStatus,
-      unsupported: () => upgradeRequired(name),
-      adviceIfDown: 'Run `./regent up` to start it, or check `./regent logs daemon`.',
-    },
-  );
-  return { name, isLocal: true, api };
-}
-
-const alternatives = {
-  chaos: 'Rehearse a failure by powering off one host, then run `./regent status`. Boot it, and run `./regent verify`.',
-  docker: 'List the containers with `./regent status`, and enter one with `./regent ssh NAME-0`.',
-};
-
-/** Resolves to the name of a local cluster, which need not be running. Rejects with a `UsageError` for any other cluster. */
-export async function findLocalCluster(options: Options, command: keyof typeof alternatives): Promise<string> {
+export function findLocalName(options: Options, command: string, instead: string): string {
   const selection = selectCluster(options, process.env);
   if (selection.kind === 'local') return selection.name;
-  if (selection.kind === 'deployed') throw notForDeployment(command, selection.name, alternatives[command].replace('NAME', selection.name));
+  if (selection.kind === 'deployed') throw notForDeployment(command, selection.name, instead.replace('NAME', selection.name));
   throw new UsageError(`${command} needs a local cluster, because it works directly on the processes and files of this machine`, {
     next: 'Run it with --name on the machine where `up` started the cluster.',
   });

@@ -1,22 +1,16 @@
 /** Decides which cluster a command line refers to, without contacting it. */
 import { existsSync } from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
 import { environmentName, isClusterName, readSettings } from '../domain/settings.ts';
 import { configPath, keyPath, socketPath } from './local/access/cluster-files.ts';
 import { isDaemonConfig, selectByHosts, selectByName, type DeployedSelection } from './servers/access/selection.ts';
 import { sourcesOf } from '../config/sources.ts';
+import type { Environment, Options } from '../config/options.ts';
+import type { ExternalSelection } from './external/target.ts';
 
-export type Options = Readonly<Record<string, unknown>>;
-export type Environment = Readonly<Record<string, string | undefined>>;
-
-/** `name` is `undefined` if only the daemon knows it. */
-export type Selection =
-  | DeployedSelection
-  | { readonly kind: 'local'; readonly name: string }
-  | { readonly kind: 'socket'; readonly name: string | undefined; readonly socket: string }
-  | { readonly kind: 'tls'; readonly name: string | undefined; readonly endpoints: readonly string[]; readonly credentials: string };
+export type Selection = DeployedSelection | ExternalSelection | { readonly kind: 'local'; readonly name: string };
 
 const selectingFlags = ['name', 'socket', 'endpoint', 'credentials'];
 
@@ -73,6 +67,15 @@ export function selectCluster(options: Options, environment: Environment, prefer
   if (deployed !== null && (deployed.ssh === null || !existsSync(defaultSocketPath(name)))) return deployed;
   if (isRunConfig || (!isLocalUp && existsSync(defaultSocketPath(name)))) return { kind: 'socket', name, socket: defaultSocketPath(name) };
   return { kind: 'local', name };
+}
+
+/** The arguments that select the same cluster from any folder. */
+export function selectionArguments(options: Options): readonly string[] {
+  const selection = selectCluster(options, process.env);
+  if (selection.kind === 'socket') return ['--socket', resolve(selection.socket)];
+  if (selection.kind === 'tls') return ['--endpoint', selection.endpoints.join(','), '--credentials', resolve(selection.credentials)];
+  const { config } = options;
+  return selection.kind === 'deployed' && typeof config === 'string' ? ['--config', resolve(config)] : ['--name', selection.name];
 }
 
 function pick<T>(record: Readonly<Record<string, T>>, keys: readonly string[]): Record<string, T> {

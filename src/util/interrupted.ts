@@ -10,3 +10,10 @@ export function sayWhenInterrupted(print: (text: string) => void, hint: string):
     });
   }
 }
+
+/** Resolves on SIGINT or SIGTERM. Call it before printing a URL, because a user or a test may interrupt as soon as that appears. */
+export function untilInterrupted(): Promise<void> {
+  return new Promise((resolve) => {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve());
+  });
+}

@@ -1,5 +1,6 @@
 import { RegentError, wordsOf } from '../domain/errors.ts';
 import { withCommandName } from './installation.ts';
+import { nameHints, nameHintsInJson } from '../domain/hint.ts';
 
 /** A command's output streams, injected so that tests can read them. The text may contain untrusted content from containers. */
 export interface Output {
@@ -47,6 +48,20 @@ export function createOutput(
     redraw,
   };
 }
+
+/** Adds the cluster's `--name` to the commands that the output suggests. */
+export function withClusterName(output: Output, name: string, environment: NodeJS.ProcessEnv): Output {
+  // Even the default cluster needs --name while the environment selects another.
+  const defaultName = environment['REGENT_NAME'] === name ? undefined : environment['REGENT_NAME'];
+  return {
+    ...output,
+    out: (text) => output.out((output.json ? nameHintsInJson : nameHints)(text, name, defaultName)),
+    err: (text) => output.err(nameHints(text, name, defaultName)),
+  };
+}
+
+/** Prints a warning, also with `--quiet`. */
+export const warn = (output: Output, message: string): void => output.err(`regent: warning: ${message}\n`);
 
 /** Minimum interval between a phase's progress lines when they cannot be redrawn. */
 const lineIntervalMs = 10_000;

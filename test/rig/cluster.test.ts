@@ -12,7 +12,7 @@ import { holds, isQuicklyWhole } from '../../src/verify/quickly-whole.ts';
 import type { World } from '../../src/verify/world.ts';
 import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
 import { generator } from '../../src/targets/local/chaos/rounds.ts';
-import { readStatusOf } from '../../src/targets/local/access/until-status.ts';
+import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';
 import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
 import { leftovers } from '../../src/targets/local/down.ts';
 import { withLock } from '../../src/util/lock.ts';
@@ -22,7 +22,6 @@ import { until } from '../patience.ts';
 import { lossTests } from './losses.ts';
 import { findSecrets } from './find-secrets.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
-import { localCluster } from '../../src/targets/find-target.ts';
 import { spread } from '../../src/targets/operations/spread.ts';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { play, type LastCheck } from '../../src/verify/chaos/round.ts';
@@ -222,7 +221,7 @@ describe('a cluster from an npm installation', () => {
     for (const fault of faultNames.filter((each) => (isFullRun ? !leftOut.has(each) : inDefaultRun.has(each)))) {
       test(`${fault} is repaired`, async (t) => {
         // A fault on an agent with two containers would cost etcd its quorum.
-        if ((await readStatusOf(name)).whole) await spread(localCluster(name).api, () => undefined);
+        if ((await readStatusOf(name)).whole) await spread(localApi(name), () => undefined);
         const round = await play(world, faults[fault], random, last);
         t.diagnostic(`${round.did}: downtime ${round.serviceGapMs} ms, healthy after ${round.repairedMs} ms`);
         assert.deepEqual(round.failed, []);

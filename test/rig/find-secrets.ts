@@ -8,7 +8,6 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { keyPath, readCluster, socketPath } from '../../src/targets/local/access/cluster-files.ts';
-import { inspectorUrl } from '../../src/cli/commands/inspect.ts';
 import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
@@ -16,6 +15,8 @@ import type { RigDescription } from '../../src/targets/local/description.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
+import { readInspectorUrl } from '../../src/targets/operations/inspector-url.ts';
+import { localCluster } from '../../src/targets/local/cluster.ts';
 
 async function secretsOf(name: string, rig: RigDescription): Promise<Readonly<Record<string, string>>> {
   const prefix = `/regent/${name}/secrets/`;
@@ -53,7 +54,7 @@ async function textsOf(name: string, rig: RigDescription): Promise<Readonly<Reco
       headers: { ...readOwn(mesosCredentials(rig.runDir).agent), 'content-type': 'application/json', accept: 'application/json' },
       body: '{"type":"GET_STATE"}',
     }).then((response) => response.text()),
-    inspectorUrl(name).then((url) => {
+    readInspectorUrl(localCluster(name), 'inspector').then((url) => {
       const { origin, searchParams } = new URL(url);
       return fetch(`${origin}/recording`, { headers: { authorization: `Bearer ${searchParams.get('token')}` } });
     }),

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { before, describe } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { isOperational, type ClusterStatus } from '../../src/domain/status.ts';
-import { readStatusOf } from '../../src/targets/local/access/until-status.ts';
+import { readStatusOf } from '../../src/targets/local/access/api.ts';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
 import { until } from '../patience.ts';
 import { freePort } from './free-ports.ts';

@@ -1,21 +1,30 @@
 import { UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
-import { playMix } from '../../verify/chaos/mix.ts';
 import type { Round } from '../../verify/chaos/round.ts';
-import { withLock } from '../../util/lock.ts';
-import { openRigWorld } from '../../targets/local/chaos/world.ts';
 import type { Output } from '../../util/output.ts';
-import { generator, openRounds } from '../../targets/local/chaos/rounds.ts';
+import type { Options } from '../../config/options.ts';
+import { injectMix, injectRounds, type ChaosRun } from '../../targets/local/chaos/inject.ts';
+import { findLocalName } from '../../targets/find-target.ts';
+import { integerOption } from '../integer-option.ts';
 
-export async function chaos(name: string, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const known = faultNames.find((each) => each === name);
-  if (name === 'mix') return mix(options, output);
-  if (known === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
-  const count = wholeNumber(options['count'], 'count');
-  const seed = wholeNumber(options['seed'], 'seed');
-  const cluster = String(options['name']);
-  // Concurrent runs would attribute each other's faults to themselves, so take a lock.
-  const rounds = await withLock(`the faults of ${cluster}`, 0, () => playAll(cluster, known, { count, seed, output }));
+type ChaosOptions = Options & { readonly count: string; readonly seed: string };
+
+const onServers = 'Rehearse a failure by powering off one host, then run `./regent status`. Boot it, and run `./regent verify`.';
+
+export async function chaos(options: ChaosOptions, output: Output, [name]: readonly string[]): Promise<number> {
+  const cluster = findLocalName(options, 'chaos', onServers);
+  const fault = [...faultNames, 'mix' as const].find((each) => each === name);
+  if (fault === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
+  const run = { cluster, count: integerOption('count', options.count, 1), seed: integerOption('seed', options.seed, 1) };
+  return fault === 'mix' ? mix(run, output) : repeat(fault, run, output);
+}
+
+async function repeat(name: FaultName, run: ChaosRun, output: Output): Promise<number> {
+  const { count, seed } = run;
+  const rounds = await injectRounds(run, name, {
+    onProgress: (message) => output.quiet || output.err(`  ${message}\n`),
+    onRound: (round, number) => output.quiet || output.err(`${round.ok ? '✓' : '✗'} ${number}/${count} ${describeRound(round)}\n`),
+  });
   const ok = rounds.every((round) => round.ok);
   const closed = rounds.flatMap(({ closedAfterElectionMs }) => closedAfterElectionMs ?? []);
   const succeeded = rounds.flatMap(({ successor }) => successor?.afterMs ?? []);
@@ -37,23 +46,10 @@ export async function chaos(name: string, options: Readonly<Record<string, unkno
   return ok ? 0 : 1;
 }
 
-async function mix(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const count = wholeNumber(options['count'], 'count');
-  const seed = wholeNumber(options['seed'], 'seed');
-  const cluster = String(options['name']);
-  const mixed = await withLock(`the faults of ${cluster}`, 0, async () => {
-    const world = await openRigWorld(cluster);
-    let injected = 0;
-    const report = (did: string): void => {
-      injected += 1;
-      if (!output.quiet) output.err(`  ${injected}/${count} ${did}\n`);
-    };
-    try {
-      return await playMix(world, count, generator(seed), report);
-    } finally {
-      await world.close();
-    }
-  });
+async function mix(run: ChaosRun, output: Output): Promise<number> {
+  const { count, seed } = run;
+  let injected = 0;
+  const mixed = await injectMix(run, (fault) => output.quiet || output.err(`  ${++injected}/${count} ${fault}\n`));
   if (output.json) output.out(`${JSON.stringify({ fault: 'mix', seed, ...mixed })}\n`);
   else
     output.out(
@@ -64,27 +60,6 @@ async function mix(options: Readonly<Record<string, unknown>>, output: Output): 
       ].join('\n'),
     );
   return mixed.ok ? 0 : 1;
-}
-
-async function playAll(
-  cluster: string,
-  fault: FaultName,
-  { count, seed, output }: { count: number; seed: number; output: Output },
-): Promise<readonly Round[]> {
-  const rounds = await openRounds(cluster, seed, (sentence) => output.quiet || output.err(`  ${sentence}\n`));
-  const played: Round[] = [];
-  try {
-    while (played.length < count) {
-      const round = await rounds.next(fault);
-      played.push(round);
-      if (!output.quiet) output.err(`${round.ok ? '✓' : '✗'} ${played.length}/${count} ${describeRound(round)}\n`);
-      // Stop after a failure: further rounds on a broken cluster would be meaningless.
-      if (!round.ok) break;
-    }
-    return played;
-  } finally {
-    await rounds.close();
-  }
 }
 
 function describeRound(round: Round): string {
@@ -119,13 +94,6 @@ const successorText = (what: string | undefined, afterMs: number | null | undefi
   what === undefined || afterMs == null ? '' : `, ${what} after ${afterMs} ms`;
 
 const unaskedText = (count: number): string => (count === 0 ? '' : `, ${count} unexpected ${count === 1 ? 'election' : 'elections'}`);
-
-function wholeNumber(value: unknown, flag: string): number {
-  const text = String(value);
-  if (!/^\d+$/.test(text) || Number(text) < 1)
-    throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a positive integer.' });
-  return Number(text);
-}
 
 function medianOf(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);

@@ -1,13 +1,15 @@
 import { statSync } from 'node:fs';
 import { UsageError } from '../../domain/errors.ts';
-import { readContainers } from '../../targets/cluster-access.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { loginTo } from '../../targets/ssh/container-login.ts';
 import { planCopy } from '../../targets/ssh/copy-plan.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { withLogin } from '../../targets/ssh/login.ts';
+import type { Output } from '../../util/output.ts';
 
-export async function cp(args: readonly string[], options: Options): Promise<number> {
+type CpOptions = Options & { readonly quiet?: boolean };
+
+export async function cp(options: CpOptions, _: Output, args: readonly string[]): Promise<number> {
   const transfers = planCopy(args, (path) => {
     try {
       return statSync(path).isDirectory() ? 'folder' : 'file';
@@ -17,13 +19,13 @@ export async function cp(args: readonly string[], options: Options): Promise<num
     }
   });
   const cluster = await findCluster(options);
-  const containers = await readContainers(cluster);
+  const containers = await cluster.containers();
   const logins = transfers.map(({ container }) => loginTo(cluster, container ?? `${cluster.name}-0`, containers, 'regent'));
   let status = 0;
   for (const [k, login] of logins.entries()) {
     const operands = transfers[k]?.operands(`${login.user}@${login.address}`) ?? [];
     // -s selects SFTP, so no file name passes through a shell.
-    const result = await withLogin(login, 'scp', ['-s', '-r', '-p', ...(options['quiet'] === true ? ['-q'] : []), '--', ...operands]);
+    const result = await withLogin(login, 'scp', ['-s', '-r', '-p', ...(options.quiet === true ? ['-q'] : []), '--', ...operands]);
     if (result > 128) return result;
     status ||= result;
   }

@@ -1,38 +1,37 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
-import { controlHosts } from '../../targets/servers/deployment.ts';
 import { UsageError, wordsOf } from '../../domain/errors.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
 
-export function credentials(file: string | undefined, options: Options, output: Output): Promise<number> {
-  if ((file === undefined) !== (options['revokeAll'] === true))
+type CredentialsOptions = Options & { readonly user: string; readonly days: string; readonly revokeAll?: boolean };
+
+export function credentials(options: CredentialsOptions, output: Output, [file]: readonly string[]): Promise<number> {
+  if ((file === undefined) !== (options.revokeAll === true))
     throw new UsageError('give either a file to create or --revoke-all', { next: 'For example: `./regent credentials operator.pem`' });
   return file === undefined ? revokeAll(options, output) : issue(file, options, output);
 }
 
-async function issue(file: string, options: Options, output: Output): Promise<number> {
-  const { name, api, servers } = await findCluster(options, { prefersSocket: true });
+async function issue(file: string, options: CredentialsOptions, output: Output): Promise<number> {
+  const { name, api, apiAddresses } = await findCluster(options, { prefersSocket: true });
   try {
     writeFileSync(file, '', { mode: 0o600, flag: 'wx' });
   } catch (error) {
     throw new UsageError(`cannot create the file: ${wordsOf(error)}`, { next: 'Give the path of a new file in an existing folder.' });
   }
-  const user = String(options['user']);
+  const { user } = options;
   const {
     credentials: pem,
     expiresAt,
     listen,
-  } = await api.call(issueCredentials, { user, days: Number(options['days']) }).catch((error: unknown) => {
+  } = await api.call(issueCredentials, { user, days: Number(options.days) }).catch((error: unknown) => {
     rmSync(file);
     throw error;
   });
   writeFileSync(file, pem);
-  const deployment = await servers?.deployment();
-  const addresses = deployment && controlHosts(deployment).map(({ address }) => `${address}:${deployment.ports.api}`);
-  const endpoints = addresses?.join(',https://') ?? listen?.replace(/^0\.0\.0\.0/, 'HOST');
+  const endpoints = (await apiAddresses())?.join(',https://') ?? listen?.replace(/^0\.0\.0\.0/, 'HOST');
   const usage =
     listen === null
       ? 'The daemon does not listen on TLS yet: restart it with --api-listen ADDRESS:PORT.'
@@ -42,7 +41,7 @@ async function issue(file: string, options: Options, output: Output): Promise<nu
   return 0;
 }
 
-async function revokeAll(options: Options, output: Output): Promise<number> {
+async function revokeAll(options: CredentialsOptions, output: Output): Promise<number> {
   const { name, api } = await findCluster(options, { prefersSocket: true });
   await api.call(revokeCredentials, undefined);
   if (output.json) output.out(`${JSON.stringify({ name, revoked: true })}\n`);

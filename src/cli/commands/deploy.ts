@@ -1,6 +1,6 @@
 import type { Plan } from '../../targets/servers/plan/plan.ts';
 import { UsageError } from '../../domain/errors.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { confirm } from '../confirm.ts';
 import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
 import { converge } from '../../targets/servers/workstation/converge.ts';
@@ -8,10 +8,12 @@ import { fileArgument } from '../file-argument.ts';
 import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
 import type { Output } from '../../util/output.ts';
 
-export async function deploy(args: readonly string[], options: Options, output: Output): Promise<number> {
+type DeployOptions = Options & { readonly dryRun?: boolean; readonly yes?: boolean };
+
+export async function deploy(options: DeployOptions, output: Output, args: readonly string[]): Promise<number> {
   const file = readClusterFile(fileArgument(args, options));
   const { name } = file.settings;
-  const dryRun = options['dryRun'] === true;
+  const dryRun = options.dryRun === true;
 
   const approve = async ({ stages }: Plan, steps: readonly string[]): Promise<boolean> => {
     if (!output.json) output.out(planText(name, steps));
@@ -19,7 +21,7 @@ export async function deploy(args: readonly string[], options: Options, output: 
       output.out(output.json ? `${JSON.stringify({ name, dryRun, steps })}\n` : 'Dry run: nothing was changed.\n');
       return false;
     }
-    if (options['yes'] === true || steps.length === 0) return true;
+    if (options.yes === true || steps.length === 0) return true;
     if (process.stdin.isTTY && !output.json) return confirm('Continue?');
     const leaving = stages.flatMap((stage) => stage.leaving.map(({ ssh }) => ssh));
     if (leaving.length > 0)

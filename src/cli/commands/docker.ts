@@ -1,29 +1,16 @@
-import { MachineError } from '../../domain/errors.ts';
-import type { RigDescription } from '../../targets/local/description.ts';
-import { ignoredVariables } from '../../util/program-environment.ts';
 import { readCluster } from '../../targets/local/access/cluster-files.ts';
-import { enginePings } from '../../targets/doctor/engine-pings.ts';
-import { hint } from '../../domain/hint.ts';
-import { runInteractively } from '../../util/interactive.ts';
+import type { Options } from '../../config/options.ts';
+import { runDocker } from '../../targets/local/access/docker.ts';
+import { findLocalName } from '../../targets/find-target.ts';
+import { statSync } from 'node:fs';
+import type { Output } from '../../util/output.ts';
 
-export async function docker(args: readonly string[], options: Readonly<Record<string, unknown>>): Promise<number> {
-  return runDocker(readCluster(String(options['name'])).rig, args);
-}
+const onServers = 'List the containers with `./regent status`, and enter one with `./regent ssh NAME-0`.';
 
-/**
- * Runs `docker` against the cluster's engine. It pings the engine first, because `docker` would wait silently and forever if it hangs.
- *
- * @throws {MachineError} if the engine does not respond within `timeoutMs`
- */
-export async function runDocker(
-  { name, dockerHost }: Pick<RigDescription, 'name' | 'dockerHost'>,
-  args: readonly string[],
-  timeoutMs = 5_000,
-): Promise<number> {
-  if (!(await enginePings(dockerHost, timeoutMs))) {
-    throw new MachineError(`the Docker engine of ${name} does not answer`, {
-      next: `It may be starting. Try again, or check ${hint('status', name)} and ${hint('logs dockerd', name)}.`,
-    });
-  }
-  return runInteractively('env', [...ignoredVariables().map((variable) => `--unset=${variable}`), 'docker', '-H', dockerHost, ...args]);
+export async function docker(options: Options, _: Output, args: readonly string[]): Promise<number> {
+  // Docker's own `--config` names a folder, so a file there was meant for Regent.
+  const config = args[0] === '--config' ? args[1] : /^--config=(.*)/.exec(args[0] ?? '')?.[1];
+  if (config !== undefined && statSync(config, { throwIfNoEntry: false })?.isFile() === true)
+    findLocalName({ config }, 'docker', onServers);
+  return runDocker(readCluster(findLocalName(options, 'docker', onServers)).rig, args);
 }

@@ -1,5 +1,5 @@
 import { isOperational } from '../../domain/status.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
@@ -8,7 +8,7 @@ import type { Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the agent is empty and the cluster is healthy. */
-export async function drain(agent: string, options: Options, output: Output): Promise<number> {
+export async function drain(options: Options, output: Output, [agent = '']: readonly string[]): Promise<number> {
   const startedMs = performance.now();
   const timeoutMs = timeoutMsOf(options);
   const cluster = await findCluster(options);

@@ -1,66 +1,8 @@
-/** Derives the gateway's command line from the daemon's settings, and replaces this process with it. */
-import { existsSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
-import { readPools } from '../../adapters/calico/inventory.ts';
-import { routeSigningKey } from '../../adapters/store/route-key.ts';
-import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import { readKeyFile } from '../../adapters/store/key-file.ts';
-import type { EtcdServers } from '../../adapters/clients/etcd-json.ts';
-import { MachineError, UsageError, wordsOf } from '../../domain/errors.ts';
-import { inspectorPath, parseListen, readSettings, requireSafeAddresses } from '../../domain/settings.ts';
-import { installationRoot } from '../../util/installation.ts';
-import { publicKeyText } from '../../protocols/signed-json.ts';
-import { gatewayProgram } from '../../provision/gateway.ts';
-import type { Options } from '../../targets/selection.ts';
-import type { Output } from '../../util/output.ts';
+import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { runGateway } from '../../targets/external/gateway.ts';
+import type { Output } from '../../util/output.ts';
 
-/** How long to wait for a daemon that starts at the same time to create the key file. */
-const keyFileTimeoutMs = 60_000;
-
-export async function gateway(options: Options, output: Output): Promise<number> {
-  const settings = readSettings(sourcesOf(options, process.env));
-  const { keyFile, socket, standbys, inspect } = settings;
-  if (settings.infraEtcd === undefined || keyFile === undefined)
-    throw new UsageError('the gateway needs the settings infra-etcd and key-file', { next: "Pass the daemon's file with --config FILE." });
-  if (settings.tls && settings.tlsCert === undefined)
-    throw new UsageError('tls is set, but the gateway has no certificate', { next: 'Set tls-cert and tls-key; only `up` creates them.' });
-  requireSafeAddresses({ ...settings, inspect: 'off' });
-  const infraEtcd = infraEtcdFrom(settings.infraEtcd, settings);
-  const { command } = gatewayProgram(
-    { nodeProgram: process.execPath, sourceDir: installationRoot },
-    {
-      ...settings,
-      infraEtcd,
-      pool: settings.pool ?? (await calicoPools(infraEtcd)),
-      signer: await readSigner(keyFile, output),
-      ...(standbys > 0 &&
-        socket !== undefined &&
-        parseListen(inspect) !== null && { relay: { listen: inspect, socket: inspectorPath(socket) } }),
-    },
-  );
-  // The process that faces the network then holds neither the key nor the code of the command line.
-  process.execve?.(process.execPath, command, process.env);
-  throw new MachineError('the gateway needs a platform with execve');
-}
-
-/** Never creates the file: a key that the daemon does not have would make the gateway reject every route. */
-async function readSigner(keyFile: string, output: Output): Promise<string> {
-  if (!existsSync(keyFile)) output.err(`regent: waiting for the daemon to create ${keyFile}\n`);
-  const deadlineMs = performance.now() + keyFileTimeoutMs;
-  while (!existsSync(keyFile)) {
-    if (performance.now() > deadlineMs)
-      throw new MachineError(`the key file ${keyFile} is missing`, { next: "Start the daemon, or copy the file from the daemon's host." });
-    await delay(250);
-  }
-  return publicKeyText(routeSigningKey(keyFile, readKeyFile));
-}
-
-async function calicoPools(infraEtcd: EtcdServers): Promise<string> {
-  const next = "Check the infra-etcd settings, or set pool to the containers' network.";
-  const pools = await readPools(infraEtcd).catch((error: unknown) => {
-    throw new MachineError(`cannot read Calico's pools from the infra etcd: ${wordsOf(error)}`, { next });
-  });
-  if (pools.length === 0) throw new MachineError('the infra etcd contains no IPv4 pool of Calico', { next });
-  return pools.join(',');
-}
+export const gateway = (options: Options, output: Output): Promise<never> =>
+  runGateway(readSettings(sourcesOf(options, process.env)), output);

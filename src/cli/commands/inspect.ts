@@ -5,29 +5,38 @@ import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
-import { readInspectorUrl } from '../../targets/cluster-access.ts';
+import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
 import { relayInspector } from '../../targets/operations/inspector-relay.ts';
-import { findCluster, localCluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
+import type { Options } from '../../config/options.ts';
+import { untilInterrupted } from '../../util/interrupted.ts';
+
+type InspectOptions = Options & {
+  readonly open?: boolean;
+  readonly control?: boolean;
+  readonly programs?: boolean;
+  readonly watch?: string;
+};
 
 /** Prints the URL of a cluster's inspector. For a recording or other programs, it runs a standalone inspector until interrupted. */
-export async function inspect(file: string | undefined, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
-  const watch = typeof options['watch'] === 'string' ? options['watch'] : undefined;
+export async function inspect(options: InspectOptions, output: Output, [file]: readonly string[]): Promise<number> {
+  const { watch } = options;
   if (watch !== undefined && !/^wss?:\/\/[^\s]+$/.test(watch))
     throw new UsageError(`--watch: "${watch}" is not allowed`, { next: 'Use a WebSocket URL, such as ws://127.0.0.1:8888.' });
-  const isStandalone = file !== undefined || watch !== undefined || options['programs'] === true;
-  const opened = options['open'] === true;
+  const isStandalone = file !== undefined || watch !== undefined || options.programs === true;
+  const opened = options.open === true;
   if (!isStandalone) {
     const cluster = await findCluster(options);
-    const served = await readInspectorUrl(cluster, options['control'] === true ? 'control' : 'inspector');
-    const isRelayed = !cluster.isLocal && (await cluster.api.status()).host !== undefined;
+    const served = await readInspectorUrl(cluster, options.control === true ? 'control' : 'inspector');
+    const isRelayed = (await cluster.api.status()).host !== undefined;
     const url = isRelayed ? await relayInspector(cluster.api, served) : served;
     const { hostname, host, port } = new URL(url);
     if (!isRelayed && 'endpoints' in cluster.api.address && hostname.startsWith('127.'))
       output.err(`regent: the inspector listens on the daemon's loopback address; reach it with: ssh -L ${port}:${host} HOST\n`);
     output.out(output.json ? `${JSON.stringify({ url })}\n` : `${url}\n`);
     if (opened) openBrowser(url);
-    if (isRelayed) await untilInterrupted(output);
+    if (isRelayed) await serveUntilInterrupted(output);
     return 0;
   }
   const server = await startAlone({
@@ -43,16 +52,14 @@ export async function inspect(file: string | undefined, options: Readonly<Record
       file === undefined ? `${url}\nXState 5 programs connect with createWebSocketInspector({ url: '${programUrl}' })\n` : `${url}\n`,
     );
   if (opened) openBrowser(url);
-  await untilInterrupted(output);
+  await serveUntilInterrupted(output);
   await server.close();
   return 0;
 }
 
-function untilInterrupted(output: Output): Promise<void> {
+function serveUntilInterrupted(output: Output): Promise<void> {
   if (!output.quiet && !output.json) output.err('Press Ctrl-C to stop.\n');
-  return new Promise((resolve) => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve());
-  });
+  return untilInterrupted();
 }
 
 function recordingIn(file: string, output: Output): Promise<Feed> {
@@ -60,9 +67,6 @@ function recordingIn(file: string, output: Output): Promise<Feed> {
     throw error instanceof UnreadableRecording ? new UsageError(error.message, { next: error.next }) : error;
   });
 }
-
-/** The URL of a local cluster's inspector, with the token for viewing. */
-export const inspectorUrl = (name: string): Promise<string> => readInspectorUrl(localCluster(name), 'inspector');
 
 function openBrowser(url: string): void {
   const child = spawn('xdg-open', [url], { stdio: 'ignore', detached: true });

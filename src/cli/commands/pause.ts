@@ -1,4 +1,4 @@
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
 

@@ -1,8 +1,6 @@
-import type { Options } from '../../targets/selection.ts';
-import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
-import { isFirstRelease } from '../../targets/local/access/format.ts';
 import type { Output } from '../../util/output.ts';
 import { spread } from '../../targets/operations/spread.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
@@ -11,7 +9,7 @@ import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 export async function rebalance(options: Options, output: Output): Promise<number> {
   const timeoutMs = timeoutMsOf(options);
   const cluster = await findCluster(options);
-  if (isFirstRelease(cluster)) throw upgradeRequired(cluster.name);
+  cluster.requireOperatorApi();
   let moved = 0;
   const onMoved = (message: string): void => {
     moved += 1;

@@ -2,28 +2,28 @@ import { UsageError } from '../../domain/errors.ts';
 import { findContainer } from '../../domain/find-container.ts';
 import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
-import type { Options } from '../../targets/selection.ts';
-import { upgradeRequired } from '../../targets/local/access/earlier-release.ts';
+import type { Options } from '../../config/options.ts';
 import { describeSnapshot, forceNewCluster, isListCurrent, restoreSnapshot } from '../../targets/operations/etcd-operations.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import { isFirstRelease } from '../../targets/local/access/format.ts';
 import type { Output } from '../../util/output.ts';
 import { startCountdown } from '../../targets/operations/deadline.ts';
 
+type RecoverOptions = Options & { readonly snapshot?: string; readonly from?: string; readonly yes?: boolean };
+
 /** Forces a new etcd cluster if the quorum is lost, then restores a snapshot if one is given. */
-export async function recover(options: Options, output: Output): Promise<number> {
-  const { snapshot: wanted, from } = options as { readonly snapshot?: string; readonly from?: string };
+export async function recover(options: RecoverOptions, output: Output): Promise<number> {
+  const { snapshot: wanted, from } = options;
   const countdown = startCountdown(options);
   const cluster = await findCluster(options);
   const { name, api } = cluster;
-  if (isFirstRelease(cluster)) throw upgradeRequired(name);
+  cluster.requireOperatorApi();
   const status = await api.until((now) => wanted === undefined || isListCurrent(now), countdown);
   const isLost = status.state.includes('membership.quorumLost');
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);
   if (!isLost && snapshot === null) throw nothingToRecover(status);
   const survivor = isLost && from !== undefined ? findContainer(from, status.containers) : null;
 
-  if (options['yes'] !== true) {
+  if (options.yes !== true) {
     const forcing = [
       `This forces a new etcd cluster from ${from ?? 'the most up-to-date survivor'}. Writes that it has not received are lost.`,
       ...(from === undefined ? ['If no member responds and their agents are marked gone in Mesos, the latest snapshot is used.'] : []),

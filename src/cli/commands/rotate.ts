@@ -1,16 +1,20 @@
 import { rotateKeys, rotateTokens } from '../../api/routes/keys.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { findCluster, type Cluster } from '../../targets/find-target.ts';
+import { findCluster } from '../../targets/find-target.ts';
+import type { Cluster } from '../../targets/target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';
+import type { Options } from '../../config/options.ts';
+
+type RotateOptions = Options & { readonly token?: boolean };
 
 /** Longer than the daemon waits for Jupyter. */
 const tokenTimeoutMs = 90_000;
 
-export async function rotate(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
+export async function rotate(options: RotateOptions, output: Output): Promise<number> {
   const cluster = await findCluster(options);
   const [run, next] =
-    options['token'] === true
+    options.token === true
       ? [replaceTokens, 'The old token may still be valid. Run `./regent rotate --token` again.']
       : [replaceKeys, 'Run `./regent rotate` again to continue.'];
   sayWhenInterrupted(output.err, next);

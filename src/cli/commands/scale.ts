@@ -1,8 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import { isSize, sizes } from '../../domain/orders.ts';
 import { isOperational } from '../../domain/status.ts';
-import { noteSize } from '../../targets/local/access/cluster-files.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { sayWhenInterrupted } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
@@ -10,7 +9,7 @@ import type { Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the cluster is healthy at the new size. */
-export async function scale(containers: string, options: Options, output: Output): Promise<number> {
+export async function scale(options: Options, output: Output, [containers = '']: readonly string[]): Promise<number> {
   const size = Number(containers);
   if (!isSize(size))
     throw new UsageError(`"${containers}" containers are not allowed`, {
@@ -18,9 +17,9 @@ export async function scale(containers: string, options: Options, output: Output
     });
   const startedMs = performance.now();
   const timeoutMs = timeoutMsOf(options);
-  const { name, isLocal, api } = await findCluster(options);
+  const { name, api, saveSize } = await findCluster(options);
   await api.order({ type: 'cluster.scale', size, ...kernelWaitOf(options) });
-  if (isLocal) noteSize(name, size);
+  saveSize(size);
   sayWhenInterrupted(output.err, `${name} continues scaling to ${size} containers.`);
   let shown = 0;
   const until = untilMoved(api, timeoutMs, output);

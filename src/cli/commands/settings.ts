@@ -4,12 +4,19 @@ import type { Command } from 'commander';
 import { renderCommands } from '../../../tools/commands-docs.ts';
 import type { Output } from '../../util/output.ts';
 import { docsFolder, renderSettings } from '../../../tools/settings-docs.ts';
+import type { Options } from '../../config/options.ts';
+
+type SettingsOptions = Options & { readonly check?: boolean };
+
+export function settingsOf(program: Command): (options: SettingsOptions, output: Output) => number {
+  return (options, output) => generate(program, options, output);
+}
 
 /** Writes the generated references in docs/. With --check, it lists the outdated ones and exits with 1 if there are any. */
-export async function settings(program: Command, options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
+function generate(program: Command, options: SettingsOptions, output: Output): number {
   const files = new Map([...renderSettings(), ['commands.md', renderCommands(program)]]);
   const differing = [...files].filter(([name, content]) => read(join(docsFolder, name)) !== content).map(([name]) => name);
-  if (options['check'] === true) {
+  if (options.check === true) {
     if (output.json) output.out(`${JSON.stringify({ ok: differing.length === 0, differing })}\n`);
     else for (const name of differing) output.out(`docs/${name} differs from the code\n`);
     if (differing.length > 0 && !output.quiet) output.err('Run: ./regent settings\n');

@@ -1,18 +1,20 @@
 import { UsageError } from '../../domain/errors.ts';
-import { readContainers } from '../../targets/cluster-access.ts';
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { loginTo } from '../../targets/ssh/container-login.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { logIn, relayStdio } from '../../targets/ssh/login.ts';
+import type { Output } from '../../util/output.ts';
 
-export async function ssh([target = '', ...rest]: readonly string[], options: Options): Promise<number> {
+type SshOptions = Options & { readonly root?: boolean; readonly stdio?: boolean };
+
+export async function ssh(options: SshOptions, _: Output, [target = '', ...rest]: readonly string[]): Promise<number> {
   // This is far more likely a misplaced option than the name of a program.
   if (rest[0]?.startsWith('-') === true && rest[0] !== '--')
     throw new UsageError(`${rest[0]} follows the container, so it would be run as the command`, {
       next: `Options come before the container: \`./regent ssh ${rest[0]} … ${target}\``,
     });
-  if (options['stdio'] === true && rest.length > 0) throw new UsageError('--stdio cannot be combined with a command');
+  if (options.stdio === true && rest.length > 0) throw new UsageError('--stdio cannot be combined with a command');
   const cluster = await findCluster(options);
-  const login = loginTo(cluster, target, await readContainers(cluster), options['root'] === true ? 'root' : 'regent');
-  return options['stdio'] === true ? relayStdio(login) : logIn({ ...login, command: rest[0] === '--' ? rest.slice(1) : rest });
+  const login = loginTo(cluster, target, await cluster.containers(), options.root === true ? 'root' : 'regent');
+  return options.stdio === true ? relayStdio(login) : logIn({ ...login, command: rest[0] === '--' ? rest.slice(1) : rest });
 }

@@ -2,12 +2,15 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import type { Output } from '../../util/output.ts';
 import { renderStatecharts, statechartsFolder } from '../../../tools/statecharts.ts';
+import type { Options } from '../../config/options.ts';
+
+type StatechartsOptions = Options & { readonly check?: boolean };
 
 /** Writes `statecharts/`. With --check, it lists the outdated files and exits with 1 if there are any. */
-export async function statecharts(options: Readonly<Record<string, unknown>>, output: Output): Promise<number> {
+export async function statecharts(options: StatechartsOptions, output: Output): Promise<number> {
   const files = await renderStatecharts();
   const differing = differences(files);
-  if (options['check'] === true) {
+  if (options.check === true) {
     if (output.json) output.out(`${JSON.stringify({ ok: differing.length === 0, differing })}\n`);
     else for (const name of differing) output.out(`statecharts/${name} differs from the code\n`);
     if (differing.length > 0 && !output.quiet) output.err('Run: ./regent statecharts\n');

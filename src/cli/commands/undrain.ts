@@ -1,9 +1,9 @@
-import type { Options } from '../../targets/selection.ts';
+import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
 import type { Output } from '../../util/output.ts';
 
-export async function undrain(agent: string, options: Options, output: Output): Promise<number> {
+export async function undrain(options: Options, output: Output, [agent = '']: readonly string[]): Promise<number> {
   const cluster = await findCluster(options);
   await requireKnownAgent(cluster, agent);
   await cluster.api.order({ type: 'agent.undrain', hostname: agent });

@@ -1,15 +1,9 @@
 /** Runs a command: creates its output, and turns its result or error into an exit status. */
 import type { Command } from 'commander';
 import { environmentName, readSetting, settingSpecs } from '../../domain/settings.ts';
-import { namedOutput, selectedOutput } from '../named-output.ts';
-import { createOutput, describeError, errorDocument, exitStatusOf, type Output } from '../../util/output.ts';
-
-type Options = Record<string, unknown>;
-
-export function outputOf(options: Options): Output {
-  const terminal = process.stderr.isTTY === true && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb';
-  return createOutput({ json: options['json'] === true, quiet: options['quiet'] === true, redraw: terminal });
-}
+import { namedOutput, selectedOutput, outputOf } from '../named-output.ts';
+import { describeError, errorDocument, exitStatusOf, type Output } from '../../util/output.ts';
+import type { Options } from '../../config/options.ts';
 
 /** Validates --name against its setting's rules, for the commands that read no other settings. */
 function checkName(command: Command, { name }: Options): void {
@@ -18,22 +12,24 @@ function checkName(command: Command, { name }: Options): void {
   readSetting(spec, name, command.getOptionValueSource('name') === 'env' ? environmentName('name') : '--name');
 }
 
-export type Act = (
-  run: (args: readonly string[], options: Options, output: Output) => Promise<number>,
-) => (...given: unknown[]) => Promise<void>;
+/** A command. `O` declares the options that its definition in this folder gives it. It returns the exit status. */
+type Handler<O extends Options> = (options: O, output: Output, args: readonly string[]) => number | Promise<number>;
+
+/** Creates a Commander action from a function that imports the command. */
+export type Act = <O extends Options>(load: () => Promise<Handler<O>>) => (...given: unknown[]) => Promise<void>;
 
 export function createAct(finish: (status: number) => void): Act {
-  return (run) =>
+  return <O extends Options>(load: () => Promise<Handler<O>>) =>
     async (...given: unknown[]): Promise<void> => {
       const command = given.at(-1) as Command;
-      const options = command.opts<Options>();
+      const options = command.opts<O>();
       const selectsCluster = command.options.some(({ long }) => long === '--endpoint');
       const takesFile = ['deploy', 'undeploy'].includes(command.name());
       const selection = takesFile ? { config: command.args[0] ?? options['config'] } : options;
       const output = await (selectsCluster || takesFile ? selectedOutput : namedOutput)(outputOf(options), selection, process.env);
       try {
         checkName(command, options);
-        finish(await run(command.args, options, output));
+        finish(await (await load())(options, output, command.args));
       } catch (error) {
         if (output.json) output.out(errorDocument(error));
         output.err(describeError(error));

@@ -16,5 +16,5 @@ export function addApplyCommand(program: Command, act: Act): void {
     .option('--abort', 'roll back the rollout in progress')
     .addHelpText('after', '\nFor the size, use scale; other settings need down and up.')
     .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
-    .action(act(async (_, options, output) => (await import('../commands/apply.ts')).apply(options, output)));
+    .action(act(async () => (await import('../commands/apply.ts')).apply));
 }

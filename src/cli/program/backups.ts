@@ -14,7 +14,7 @@ export function addBackupCommands(program: Command, act: Act): void {
     .description('back up files, etcd keys, settings and secrets, or list the backups')
     .addArgument(new Argument('[action]', 'what to do').choices(['create', 'list']).default('create'))
     .addHelpText('after', '\nExample:\n  ./regent backup --repository /mnt/backups/regent --password-file /root/backup-password')
-    .action(act(async (args, options, output) => (await import('../commands/backup.ts')).backup(args, options, output)));
+    .action(act(async () => (await import('../commands/backup.ts')).backup));
 
   const restore = withRepository(program.command('restore'))
     .description("rebuild a cluster from a backup; its name and settings default to the backup's")
@@ -24,5 +24,5 @@ export function addBackupCommands(program: Command, act: Act): void {
     .option('--config-dir <DIR>', 'for `run`: write regent.yaml, the key file and other named files here');
   common(withSettings(restore, 'up'))
     .addHelpText('after', '\nExample:\n  ./regent restore --repository /mnt/backups/regent --password-file /root/backup-password')
-    .action(act(async (args, options, output) => (await import('../commands/restore.ts')).restore(args, options, output)));
+    .action(act(async () => (await import('../commands/restore.ts')).restore));
 }

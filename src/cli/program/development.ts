@@ -22,11 +22,11 @@ export function addDevelopmentCommands(program: Command, act: Act): void {
     .description('generate statecharts/: every statechart as JSON and as a diagram')
     .option('--check', 'list outdated files without writing them')
     .addHelpText('after', '\nExample:\n  ./regent statecharts --check')
-    .action(act(async (_, options, output) => (await import('../commands/statecharts.ts')).statecharts(options, output)));
+    .action(act(async () => (await import('../commands/statecharts.ts')).statecharts));
 
   common(program.command('settings'))
     .description('generate the command and settings references, JSON Schema and example file in docs/')
     .option('--check', 'list outdated files without writing them')
     .addHelpText('after', '\nExample:\n  ./regent settings --check')
-    .action(act(async (_, options, output) => (await import('../commands/settings.ts')).settings(program, options, output)));
+    .action(act(async () => (await import('../commands/settings.ts')).settingsOf(program)));
 }

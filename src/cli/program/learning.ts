@@ -11,7 +11,7 @@ export function addLearningCommands(program: Command, act: Act): void {
     .option('--seed <S>', 'simulation seed (default: random)')
     .option('--port <P>', 'inspector port on 127.0.0.1; 0 picks a free port', '0')
     .addHelpText('after', '\nExample:\n  ./regent demo --speed 10')
-    .action(act(async (_, options, output) => (await import('../commands/demo.ts')).demo(options, output)));
+    .action(act(async () => (await import('../commands/demo.ts')).demo));
 
   common(withName(program.command('lab')))
     .description('step through a consensus protocol')
@@ -27,5 +27,5 @@ export function addLearningCommands(program: Command, act: Act): void {
     .option('--compare-etcd', "kill the running cluster's leader as the scenario does, and compare etcd's terms and timing")
     .option('--check', 'model-check all reachable states of small instances')
     .addHelpText('after', '\nExample:\n  ./regent lab raft --scenario election')
-    .action(act(async (args, options, output) => (await import('../commands/lab.ts')).lab(args[0], options, output)));
+    .action(act(async () => (await import('../commands/lab.ts')).lab));
 }

@@ -8,7 +8,7 @@ export function addLifecycleCommands(program: Command, act: Act): void {
   common(withSettings(program.command('up'), 'up'))
     .description('start a local cluster and wait until it serves Jupyter')
     .addHelpText('after', '\nExample:\n  ./regent up --nodes 3 --listen 127.0.0.1:8888')
-    .action(act(async (_, options, output) => (await import('../commands/up.ts')).up(options, output)));
+    .action(act(async () => (await import('../commands/up.ts')).up));
 
   common(withCluster(program.command('status')))
     .description('show health, URL, leader, containers and recent events')
@@ -16,13 +16,13 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .option('--verbose', 'also show raw state paths, task ids and election timing')
     .option('--watch', 'refresh on every change until interrupted')
     .addHelpText('after', '\nExample:\n  ./regent status --json')
-    .action(act(async (_, options, output) => (await import('../commands/status.ts')).status(options, output)));
+    .action(act(async () => (await import('../commands/status.ts')).status));
 
   common(withCluster(program.command('token')))
     .description("print Jupyter's token")
     .option('--url', 'print the login URL, which contains the token')
     .addHelpText('after', '\nExample:\n  ./regent token --url')
-    .action(act(async (_, options, output) => (await import('../commands/token.ts')).token(options, output)));
+    .action(act(async () => (await import('../commands/token.ts')).token));
 
   withCluster(program.command('ssh'))
     .description('open a shell or run a command in a container, as the user regent')
@@ -32,20 +32,20 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .option('--stdio', "connect standard input and output to the container's SSH port, for a ProxyCommand")
     .passThroughOptions()
     .addHelpText('after', '\nExample:\n  ./regent ssh --root regent-1 -- etcdctl member list')
-    .action(act(async (args, options) => (await import('../commands/ssh.ts')).ssh(args, options)));
+    .action(act(async () => (await import('../commands/ssh.ts')).ssh));
 
   withCluster(program.command('cp'))
     .description('copy files and folders into or out of the cluster')
     .argument('<paths...>', 'sources, then the target; :PATH or NAME-k:PATH is in the cluster, relative to the notebook folder')
     .option('--quiet', 'do not print progress')
     .addHelpText('after', '\nExamples:\n  ./regent cp data.csv :\n  ./regent cp :results .')
-    .action(act(async (args, options) => (await import('../commands/cp.ts')).cp(args, options)));
+    .action(act(async () => (await import('../commands/cp.ts')).cp));
 
   withCluster(program.command('ssh-config'))
     .description('print an OpenSSH configuration for ssh, scp, rsync and editors')
     .option('--renew <DIR>', 'only renew the certificate in this folder; the configuration runs this')
     .addHelpText('after', '\nExample:\n  ./regent ssh-config >> ~/.ssh/config')
-    .action(act(async (_, options) => (await import('../commands/ssh-config.ts')).sshConfig(options)));
+    .action(act(async () => (await import('../commands/ssh-config.ts')).sshConfig));
 
   common(withCluster(program.command('down')))
     .description('stop the cluster; keep its data, settings and logs')
@@ -53,7 +53,7 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .option('--yes', 'do not ask before --purge')
     .option('--force', 'stop even if the etcd keys cannot be saved, or the framework cannot be removed from your own Mesos')
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
-    .action(act(async (_, options, output) => (await import('../commands/tear-down.ts')).tearDown(options, output)));
+    .action(act(async () => (await import('../commands/down.ts')).down));
 
   addServiceCommand(program, act);
 }

@@ -15,40 +15,40 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .description('change the number of containers while Jupyter keeps serving')
     .argument('<containers>', '3 to 9; an even size tolerates no more failures than the odd size below it')
     .addHelpText('after', '\nExample:\n  ./regent scale 5')
-    .action(act(async (args, options, output) => (await import('../commands/scale.ts')).scale(args[0] ?? '', options, output)));
+    .action(act(async () => (await import('../commands/scale.ts')).scale));
 
   common(withCluster(program.command('pause')))
     .description('suspend automatic repair and failover; containers keep running')
     .addHelpText('after', '\nExample:\n  ./regent pause')
-    .action(act(async (_, options, output) => (await import('../commands/pause.ts')).pause(options, output)));
+    .action(act(async () => (await import('../commands/pause.ts')).pause));
 
   common(withCluster(program.command('resume')))
     .description('resume automatic repair and failover')
     .addHelpText('after', '\nExample:\n  ./regent resume')
-    .action(act(async (_, options, output) => (await import('../commands/resume.ts')).resume(options, output)));
+    .action(act(async () => (await import('../commands/resume.ts')).resume));
 
   common(withKernelTimeout(withCluster(program.command('drain')), alsoStopsWaiting))
     .description('move all containers off a Mesos agent, one at a time')
     .argument('<agent>', 'agent hostname, such as agent1')
     .addHelpText('after', '\nExample:\n  ./regent drain agent1')
-    .action(act(async (args, options, output) => (await import('../commands/drain.ts')).drain(args[0] ?? '', options, output)));
+    .action(act(async () => (await import('../commands/drain.ts')).drain));
 
   common(withCluster(program.command('undrain')))
     .description('allow containers on a drained agent again')
     .argument('<agent>', 'agent hostname, such as agent1')
     .addHelpText('after', '\nExample:\n  ./regent undrain agent1')
-    .action(act(async (args, options, output) => (await import('../commands/undrain.ts')).undrain(args[0] ?? '', options, output)));
+    .action(act(async () => (await import('../commands/undrain.ts')).undrain));
 
   common(withKernelTimeout(withCluster(program.command('rebalance')), alsoStopsWaiting))
     .description('spread containers across agents now (automatic within two minutes)')
     .addHelpText('after', '\nExample:\n  ./regent rebalance')
-    .action(act(async (_, options, output) => (await import('../commands/rebalance.ts')).rebalance(options, output)));
+    .action(act(async () => (await import('../commands/rebalance.ts')).rebalance));
 
   common(withCluster(program.command('rotate')))
     .description('rotate all SSH keys, or the tokens, without downtime')
     .option('--token', 'replace the tokens of Jupyter and the inspector instead, and revoke all logins')
     .addHelpText('after', '\nExample:\n  ./regent rotate && ./regent verify')
-    .action(act(async (_, options, output) => (await import('../commands/rotate.ts')).rotate(options, output)));
+    .action(act(async () => (await import('../commands/rotate.ts')).rotate));
 
   common(withCluster(program.command('credentials')))
     .description("issue a client certificate for the API's TLS listener")
@@ -57,12 +57,12 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .option('--days <N>', 'validity, from 1 to 3650 days', '365')
     .option('--revoke-all', 'revoke every certificate issued so far')
     .addHelpText('after', '\nExample:\n  ./regent credentials --config regent.yaml operator.pem')
-    .action(act(async (args, options, output) => (await import('../commands/credentials.ts')).credentials(args[0], options, output)));
+    .action(act(async () => (await import('../commands/credentials.ts')).credentials));
 
   common(program.command('image'))
     .description('show the node image and its build date')
     .option('--renew', "rebuild it with Debian's updates; `upgrade` then rolls it out")
     .option('--config <FILE>', "build the image with this cluster file's packages, for servers that cannot build it")
     .addHelpText('after', '\nExample:\n  ./regent image --renew && ./regent upgrade')
-    .action(act(async (_, options, output) => (await import('../commands/image.ts')).image(options, output)));
+    .action(act(async () => (await import('../commands/image.ts')).image));
 }

@@ -10,7 +10,7 @@ export function addRecoveryCommands(program: Command, act: Act): void {
   common(withTimeout(withCluster(program.command('snapshot')), '15m'))
     .description('save an etcd snapshot to the shared storage')
     .addHelpText('after', '\nExample:\n  ./regent snapshot')
-    .action(act(async (_, options, output) => (await import('../commands/snapshot.ts')).snapshot(options, output)));
+    .action(act(async () => (await import('../commands/snapshot.ts')).snapshot));
 
   common(withTimeout(withCluster(program.command('recover')), '15m'))
     .description('recover etcd from a permanent quorum loss, or restore a snapshot')
@@ -18,5 +18,5 @@ export function addRecoveryCommands(program: Command, act: Act): void {
     .option('--snapshot <FILE>', 'snapshot to restore: a file name, "newest", or "former" (the last snapshot of the previous etcd cluster)')
     .option('--yes', 'confirm the recovery (default: dry run)')
     .addHelpText('after', '\nExample:\n  ./regent recover --snapshot newest --yes')
-    .action(act(async (_, options, output) => (await import('../commands/recover.ts')).recover(options, output)));
+    .action(act(async () => (await import('../commands/recover.ts')).recover));
 }

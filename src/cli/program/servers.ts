@@ -15,7 +15,7 @@ export function addServerCommands(program: Command, act: Act): void {
     .option('--force', 'restart services even while other hosts are unhealthy')
     .option('--timeout <DURATION>', 'how long a step may wait without progress (default: 5m), and for busy kernels (default: 10m)')
     .addHelpText('after', '\nExample:\n  ./regent deploy cluster.yaml')
-    .action(act(async (args, options, output) => (await import('../commands/deploy.ts')).deploy(args, options, output)));
+    .action(act(async () => (await import('../commands/deploy.ts')).deploy));
 
   common(withFile(program.command('undeploy')))
     .description('remove a cluster from its servers; keep the data')
@@ -23,5 +23,5 @@ export function addServerCommands(program: Command, act: Act): void {
     .option('--yes', 'do not ask; without a terminal, needed for --purge')
     .option('--force', 'skip unreachable hosts, and continue if the etcd keys cannot be saved')
     .addHelpText('after', '\nExample:\n  ./regent undeploy cluster.yaml')
-    .action(act(async (args, options, output) => (await import('../commands/undeploy.ts')).undeploy(args, options, output)));
+    .action(act(async () => (await import('../commands/undeploy.ts')).undeploy));
 }

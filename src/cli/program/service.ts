@@ -19,5 +19,5 @@ export function addServiceCommand(program: Command, act: Act): void {
     common(withName(service.command(action)))
       .description(description)
       .addHelpText('after', `\nExample:\n  ./regent service ${action}`)
-      .action(act(async (_, options, output) => (await import('../commands/service.ts'))[action](options, output)));
+      .action(act(async () => (await import('../commands/service.ts'))[action]));
 }

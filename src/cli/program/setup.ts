@@ -10,12 +10,12 @@ export function addSetupCommands(program: Command, act: Act): void {
     .option('--config <FILE>', 'check with the settings in this file, for `up`, `run` or `deploy`')
     .option('--no-trial', 'do not run the temporary cluster that tries network, storage and Docker')
     .addHelpText('after', '\nExample:\n  ./regent doctor --config regent.yaml')
-    .action(act(async (_, options, output) => (await import('../commands/doctor.ts')).doctor(options, output)));
+    .action(act(async () => (await import('../commands/doctor.ts')).doctor));
 
   program
     .command('completion')
     .description('print a shell completion script')
     .addArgument(new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish']))
     .addHelpText('after', '\nExample:\n  source <(./regent completion bash)')
-    .action(act(async ([shell], _, output) => (await import('../commands/completion.ts')).completion(program, shell, output)));
+    .action(act(async () => (await import('../commands/completion.ts')).completionOf(program)));
 }

@@ -7,5 +7,5 @@ export function addUpgradeCommand(program: Command, act: Act): void {
     .description("move a running cluster to this command's version of Regent")
     .option('--dry-run', 'show the plan and change nothing')
     .addHelpText('after', '\nExample:\n  git pull && ./regent upgrade')
-    .action(act(async (_, options, output) => (await import('../commands/upgrade.ts')).upgrade(options, output)));
+    .action(act(async () => (await import('../commands/upgrade.ts')).upgrade));
 }

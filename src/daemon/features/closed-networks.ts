@@ -6,10 +6,10 @@ import type { DaemonSettings } from '../settings.ts';
 import { MachineError } from '../../domain/errors.ts';
 import { controlPlaneOf } from './network-policy.ts';
 
-/** Every host of Mesos, ZooKeeper and the infra etcd, `pool` or else every Calico pool, and the servers of a deployment. */
-export async function closedNetworks(settings: DaemonSettings, isDeployed: boolean): Promise<readonly string[]> {
+/** Every host of Mesos, ZooKeeper and the infra etcd, `pool` or else every Calico pool, and the `deployed` networks. */
+export async function closedNetworks(settings: DaemonSettings, deployed?: readonly string[]): Promise<readonly string[]> {
   // The daemon of a local cluster may not read Calico's datastore.
-  const isPoolGiven = isDeployed || settings.pool !== undefined;
+  const isPoolGiven = deployed !== undefined || settings.pool !== undefined;
   const pools = isPoolGiven ? [] : await readPools(infraEtcdFrom(settings.infraEtcd, settings));
   const { services, isIncomplete } = await controlPlaneOf(settings);
   if (isIncomplete) throw new MachineError('Mesos lists no agents yet, so their addresses cannot be closed');
@@ -18,17 +18,11 @@ export async function closedNetworks(settings: DaemonSettings, isDeployed: boole
     ...pools,
     ...localAddresses(),
     ...(settings.pool === undefined ? [] : [settings.pool]),
-    ...(isDeployed ? await deployedNetworks(settings.name) : []),
+    ...(deployed ?? []),
   ];
 }
 
 /** The proxy also checks `os.networkInterfaces()`, but that omits links without a carrier, such as an unused docker0. */
 function localAddresses(): readonly string[] {
   return readFileSync('/proc/net/fib_trie', 'utf8').match(/[\d.]+(?=\s+\/32 host LOCAL)/g) ?? [];
-}
-
-async function deployedNetworks(name: string): Promise<readonly string[]> {
-  const { readPlacement } = await import('../../targets/servers/host-service/this-host.ts');
-  const { hosts, floatingAddress, meshNetwork, pool } = readPlacement(name).deployment;
-  return [meshNetwork, pool, ...hosts.map(({ address }) => address), ...(floatingAddress === null ? [] : [floatingAddress])];
 }

@@ -10,12 +10,21 @@ import { readSettings, settingSpecs } from '../../domain/settings.ts';
 import type { Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { describeBackup } from '../backup/format.ts';
-import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from '../backup/restore-job.ts';
+import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile } from '../backup/restore-job.ts';
+import { absolutePath } from '../backup/repository-options.ts';
+import { openBackup, type RestoreRequest } from '../backup/open-backup.ts';
+import { requireRoot } from '../../util/require-root.ts';
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything */
-export async function restoreForRun(job: RestoreJob, share: string, folder: string, options: Options, output: Output): Promise<void> {
+export async function restoreForRun(request: RestoreRequest, output: Output): Promise<void> {
+  const { options } = request;
+  const [share, folder] = [absolutePath(String(options.share)), absolutePath(String(options.configDir))];
+  requireRoot();
+  const job = await openBackup(request);
+  sayWhenInterrupted(output.err, 'Repeat the command to continue.');
   const { name, backup, manifest } = job;
   requireEmptyShare(share, backup.id);
   if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');

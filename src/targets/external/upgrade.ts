@@ -2,23 +2,20 @@
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { version } from '../../util/installation.ts';
-import type { Options } from '../selection.ts';
-import { findCluster } from '../find-target.ts';
+import type { Options } from '../../config/options.ts';
 import { kernelWaitOf } from '../operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 import { describePlan, planRollout, rollOut } from '../operations/rollout.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import type { UpgradePlan } from '../operations/upgrade-plan.ts';
+import { upgradeNeedsFile } from '../operations/misplaced.ts';
+import type { Cluster } from '../target.ts';
 
 const imageStep = "make this version's node image available on every agent, and set it as `image` in the configuration file";
 
-export async function planDeployment(options: Options, output: Output): Promise<UpgradePlan> {
-  const { name, api } = await findCluster(options);
+export async function planUpgrade({ name, api }: Cluster, options: Options, output: Output): Promise<UpgradePlan> {
   const { version: from = null, isLocal, host } = await api.status();
-  if (host !== undefined)
-    throw new UsageError(`the cluster ${name} runs on servers`, {
-      next: 'Run upgrade on a workstation, with --config and the cluster file.',
-    });
+  if (host !== undefined) throw upgradeNeedsFile(name);
   if (isLocal === true)
     throw new UsageError('the services and images of a local cluster are on its host', { next: 'Run upgrade there, with --name.' });
   const versions = { name, from, to: version };

@@ -2,8 +2,9 @@
 import type { Change, ChangePlan } from '../../domain/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
-import type { Options } from '../selection.ts';
+import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
+import { warn, type Output } from '../../util/output.ts';
 
 export interface ChangeRequest {
   /** The tag of an image that is not built yet may be provisional. */
@@ -15,12 +16,12 @@ export interface ChangeRequest {
 }
 
 /** The first of these flags that is on the command line. */
-export function givenFlag(options: Options, flags: readonly string[]): string | undefined {
+function givenFlag(options: Options, flags: readonly string[]): string | undefined {
   return flags.find((flag) => options[settingSpecs.find((spec) => spec.flag === flag)?.key ?? flag] !== undefined);
 }
 
 /** For a cluster of `regent run`, whose images and configuration file the operator manages. */
-export function deploymentRequest(options: Options): ChangeRequest {
+export function externalRequest(options: Options): ChangeRequest {
   const localOnly = givenFlag(options, ['requirements', 'debian-packages', 'notebook', 'unset']);
   if (localOnly !== undefined)
     throw new UsageError(`--${localOnly} needs a local cluster on this machine`, {
@@ -41,4 +42,42 @@ export function deploymentRequest(options: Options): ChangeRequest {
     .filter(({ flag, commands }) => commands.includes('run') && !commands.includes('apply') && flag !== 'socket')
     .flatMap(({ flag }) => (given(flag) === undefined ? [] : [[flag, given(flag) ?? ''] as const]));
   return { change, expected: Object.fromEntries(expected), execute: (rollOut) => rollOut(change) };
+}
+
+const applicable = ['cpus', 'mem', 'kernels', 'log-level', 'egress'];
+
+/**
+ * `apply` for a deployment. As in `deploy`, a value in the file counts only if it was edited, so that an unchanged file undoes nothing.
+ *
+ * @param deployed the settings of the last deploy; `undefined` if they are unknown
+ */
+export function serversRequest(options: Options, deployed: Readonly<Record<string, string>> | undefined, output: Output): ChangeRequest {
+  const refused = givenFlag(options, ['image', 'requirements', 'debian-packages', 'notebook', 'unset']);
+  if (refused !== undefined)
+    throw new UsageError(`--${refused} does not apply to a cluster that is deployed on servers`, {
+      next: 'Edit its file and run `./regent deploy FILE`, which uploads the image and replaces one container at a time.',
+    });
+  const sources = sourcesOf(options, process.env).map((source, index) => {
+    const isFile = index === 0 && options['config'] !== undefined;
+    const given = Object.entries(source.values).filter(([flag, value]) => !isFile || value !== deployed?.[flag]);
+    if (isFile && deployed !== undefined && source.values['hosts'] !== undefined)
+      for (const [flag] of given.filter(([each]) => needsDeploy(each))) warn(output, `${flag} is not applied: deploy again to change it`);
+    return { ...source, values: Object.fromEntries(given.filter(([flag]) => applicable.includes(flag))) };
+  });
+  const isGiven = (flag: string): boolean => sources.some(({ values }) => values[flag] !== undefined);
+  const { cpus, mem, kernels, logLevel, egress } = readSettings(sources);
+  const change = {
+    memMib: mem,
+    ...(isGiven('cpus') && { cpus }),
+    ...(isGiven('kernels') && { kernels }),
+    ...(isGiven('log-level') && { logLevel }),
+    ...(isGiven('egress') && { egress: egress.join(',') }),
+  };
+  return { change, execute: (rollOut) => rollOut(change) };
+}
+
+/** The deployed values lack the SSH settings, and their paths are those of the uploaded copies. */
+function needsDeploy(flag: string): boolean {
+  const isPath = flag === 'image' || settingSpecs.some((spec) => spec.flag === flag && spec.isPath !== undefined);
+  return !applicable.includes(flag) && !['hosts', 'ssh-user', 'endpoint'].includes(flag) && !isPath;
 }

@@ -1,6 +1,6 @@
 import { UsageError } from '../../domain/errors.ts';
 import { durationMs } from '../../domain/settings/units.ts';
-import type { Options } from '../selection.ts';
+import type { Options } from '../../config/options.ts';
 
 /** One deadline for all steps of a command. `timeoutMs` is the time that is left. */
 export interface Countdown {

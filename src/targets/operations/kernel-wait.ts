@@ -3,8 +3,8 @@ import type { ApiClient } from '../../api/client.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
 import { maxKernelWaitMs } from '../../domain/kernels.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
-import type { Options } from '../selection.ts';
-import type { Output } from '../../util/output.ts';
+import type { Options } from '../../config/options.ts';
+import { warn, type Output } from '../../util/output.ts';
 import { countdownOf, timeoutMsOf } from './deadline.ts';
 
 /** Part of a request. Without it, the daemon's default applies. */
@@ -35,7 +35,7 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
   return (status) => {
     for (const { atMs, code, severity, sentence } of status.decisions) {
       if (atMs <= (printedMs ?? Infinity) || !outcomes.includes(code)) continue;
-      if (severity !== 'info') output.err(`regent: warning: ${sentence}\n`);
+      if (severity !== 'info') warn(output, sentence);
       else if (!output.quiet) output.err(`  ${sentence}\n`);
     }
     printedMs = status.decisions.at(-1)?.atMs ?? printedMs ?? 0;

@@ -1,3 +1,6 @@
+import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import type { Output } from '../../util/output.ts';
+
 export interface UpgradePlan {
   readonly name: string;
   /** `null` for a release that did not record its version. */
@@ -12,10 +15,13 @@ export interface UpgradePlan {
   readonly run?: () => Promise<unknown>;
 }
 
-export function planText({ name, from, to, strategy, steps, notes }: UpgradePlan): string {
-  const title =
-    strategy === 'none'
-      ? `The cluster ${name} already runs Regent ${to}.`
-      : `Upgrade of the cluster ${name} from ${from ?? 'an earlier release'} to ${to} (${strategy}):`;
-  return [title, ...steps.map((step, k) => `  ${k + 1}. ${step}`), ...notes, ''].join('\n');
+/** Shows a plan, and returns whether to run it. */
+export type ApproveUpgrade = (plan: UpgradePlan) => boolean;
+
+export async function runIfApproved(plan: UpgradePlan, approve: ApproveUpgrade, output: Output): Promise<UpgradePlan> {
+  if (approve(plan)) {
+    sayWhenInterrupted(output.err, 'Repeat the command to resume the upgrade.');
+    await plan.run?.();
+  }
+  return plan;
 }

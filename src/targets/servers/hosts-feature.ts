@@ -50,3 +50,9 @@ export const deployedHosts: Feature = ({ settings: { name }, api, status, extend
     };
   });
 };
+
+/** The networks and addresses of a deployment, which its containers must not reach. */
+export function deployedNetworks(name: string): readonly string[] {
+  const { hosts, floatingAddress, meshNetwork, pool } = readPlacement(name).deployment;
+  return [meshNetwork, pool, ...hosts.map(({ address }) => address), ...(floatingAddress === null ? [] : [floatingAddress])];
+}

@@ -1,8 +1,7 @@
 /** How this machine reaches and authenticates to a container's sshd. */
 import { openSshTunnel } from '../../api/routes/access.ts';
 import { findRunningContainer, type NamedContainer } from '../../domain/find-container.ts';
-import { requestLogin } from '../cluster-access.ts';
-import type { Cluster } from '../find-target.ts';
+import type { Cluster } from '../target.ts';
 import type { Login } from './login.ts';
 
 /** @throws {UsageError} if no running container has that hostname or task id */
@@ -11,8 +10,7 @@ export function loginTo(cluster: Cluster, container: string, containers: readonl
   return {
     user,
     address,
-    authorize: (publicKey) => requestLogin(cluster, publicKey, user),
-    // Only the host of a local cluster is known to have a route to the containers.
-    ...(!cluster.isLocal && { openTunnel: () => cluster.api.tunnel(openSshTunnel, { container: taskId }) }),
+    authorize: (publicKey) => cluster.signSshKey(publicKey, user),
+    ...(!cluster.hasContainerRoute && { openTunnel: () => cluster.api.tunnel(openSshTunnel, { container: taskId }) }),
   };
 }

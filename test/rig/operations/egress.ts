@@ -74,7 +74,7 @@ export function egressTests(): void {
     const world = await openRigWorld(name);
     try {
       assert.deepEqual((await verifyWorld(world, ['C9']))[0]?.failed, []);
-      const closed = await closedNetworks(daemonSettings(gatherSettings({ config: configPath(name) }, {})), false);
+      const closed = await closedNetworks(daemonSettings(gatherSettings({ config: configPath(name) }, {})));
       for (const each of [...(await world.listeners()), ...(await healthy()).containers])
         assert.ok(isInAny(each.address ?? '', closed), `${each.address} is not closed`);
     } finally {

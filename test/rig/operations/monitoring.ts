@@ -11,7 +11,6 @@ import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/au
 import { ownCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { getMetrics } from '../../../src/api/routes/monitoring.ts';
 import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
-import { localCluster } from '../../../src/targets/find-target.ts';
 import type { Readiness } from '../../../src/domain/readiness.ts';
 import { brickStates } from '../../../src/targets/local/bricks.ts';
 import { rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
@@ -22,6 +21,7 @@ import { until, within } from '../../patience.ts';
 import { freePorts } from '../free-ports.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 import { startPrometheus, type Prometheus } from './prometheus.ts';
+import { localApi } from '../../../src/targets/local/access/api.ts';
 
 const metricsPorts = await freePorts(3);
 /** What these tests need of `up`, besides scheduled backups. */
@@ -111,7 +111,7 @@ export function monitoringTests(): void {
     for (const metric of rules.flatMap(({ expr }) => expr.match(/regent_\w+/g) ?? []))
       await prometheus.until(`${metric}{cluster="${name}"}`);
     await prometheus.until('count(regent_etcd_used_bytes > 0) == 3');
-    execFileSync('promtool', ['check', 'metrics'], { input: await localCluster(name).api.call(getMetrics, undefined) });
+    execFileSync('promtool', ['check', 'metrics'], { input: await localApi(name).call(getMetrics, undefined) });
   });
 
   test('with a brick down the cluster stays ready, and the heal metric counts the files that the brick missed', async () => {

@@ -6,15 +6,16 @@ import { join } from 'node:path';
 import { duplexPair, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, afterEach, test } from 'node:test';
-import { selectCluster, type Options } from '../../../src/targets/selection.ts';
+import { selectCluster } from '../../../src/targets/selection.ts';
+import type { Options } from '../../../src/config/options.ts';
 import { forgetDeployment, rememberDeployment, saveKnown } from '../../../src/targets/servers/access/cache.ts';
-import { deployedRequest } from '../../../src/targets/operations/deployed-request.ts';
 import { printDeployedLogs } from '../../../src/targets/servers/access/logs.ts';
-import { findLocalCluster } from '../../../src/targets/find-target.ts';
-import { findClusterToStop } from '../../../src/targets/local/access/prefer-local.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import type { Deployment } from '../../../src/targets/servers/deployment.ts';
 import { readMessage, writeMessage, type OpenHost } from '../../../src/targets/servers/host-service/protocol.ts';
+import { chaos } from '../../../src/cli/commands/chaos.ts';
+import { serversRequest } from '../../../src/targets/operations/change-request.ts';
+import { down } from '../../../src/cli/commands/down.ts';
 
 const name = `deployed${process.pid}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-deployed-'));
@@ -70,18 +71,20 @@ test('a damaged cache is ignored', () => {
 });
 
 test('commands for a local cluster name the alternative', async () => {
+  const output = createOutput({ json: false, quiet: true, redraw: false });
   const config = file('a,b,c');
-  await assert.rejects(findClusterToStop({ config, purge: true }, assert.fail), { code: 'REGENT_USAGE', next: /undeploy/ });
-  await assert.rejects(findLocalCluster({ config }, 'chaos'), { code: 'REGENT_USAGE', next: /powering off/ });
+  await assert.rejects(down({ config, purge: true }, output), { code: 'REGENT_USAGE', next: /undeploy/ });
+  await assert.rejects(chaos({ config, count: '1', seed: '1' }, output, ['kill-leader']), { code: 'REGENT_USAGE', next: /powering off/ });
 });
 
 test('apply takes options and edited keys, and warns of edits that need a deploy', () => {
   const config = file('a,b,c', { mem: 1024, cpus: 2, 'https-port': 8443, image: 'node.tar', 'ssh-user': 'admin' });
   const warnings: string[] = [];
-  const { change } = deployedRequest({ config, logLevel: 'debug' }, { name, mem: '1024', cpus: '1' }, (each) => warnings.push(each));
+  const output = createOutput({ json: false, quiet: true, redraw: false }, process.stdout, { write: (line) => warnings.push(line) });
+  const { change } = serversRequest({ config, logLevel: 'debug' }, { name, mem: '1024', cpus: '1' }, output);
   assert.deepEqual(change, { memMib: undefined, cpus: 2, logLevel: 'debug' });
-  assert.deepEqual(warnings, ['https-port is not applied: deploy again to change it']);
-  assert.throws(() => deployedRequest({ config, image: 'other' }, {}, assert.fail), { next: /regent deploy/ });
+  assert.deepEqual(warnings, ['regent: warning: https-port is not applied: deploy again to change it\n']);
+  assert.throws(() => serversRequest({ config, image: 'other' }, {}, output), { next: /regent deploy/ });
 });
 
 test("a message is found after a login script's output, and the following bytes are kept", async () => {

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { runDocker } from '../../../src/cli/commands/docker.ts';
+import { runDocker } from '../../../src/targets/local/access/docker.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 
 let folder = '';

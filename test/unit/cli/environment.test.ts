@@ -1,7 +1,7 @@
 /** The arguments of `cp`, the text of `ssh-config`, and the settings `base-url` and `debian-packages`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deploymentRequest } from '../../../src/targets/operations/change-request.ts';
+import { externalRequest } from '../../../src/targets/operations/change-request.ts';
 import { planCopy } from '../../../src/targets/ssh/copy-plan.ts';
 import { sourcesOf } from '../../../src/config/sources.ts';
 import { sshConfigText } from '../../../src/targets/ssh/config-text.ts';
@@ -48,5 +48,5 @@ test('debian-packages takes only package names, and their order does not change 
   assert.equal(image('tree').basePath, image().basePath);
   for (const names of ['-oDebug=1', 'git-', 'a;b', '$(id)', 'lib*', './a.deb', 'Tree'])
     assert.throws(() => image(names), /--debian-packages/, names);
-  assert.throws(() => deploymentRequest({ debianPackages: 'tree' }), /--debian-packages needs a local cluster/);
+  assert.throws(() => externalRequest({ debianPackages: 'tree' }), /--debian-packages needs a local cluster/);
 });

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { containerizerOf, doubtAbout, findMaster } from '../../../src/targets/local/lifecycle/join-mesos.ts';
 import { up } from '../../../src/cli/commands/up.ts';
-import { refuseLoopback } from '../../../src/cli/commands/rig.ts';
+import { refuseLoopback } from '../../../src/targets/local/lifecycle/start-infrastructure.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
 import type { RigAgent } from '../../../src/targets/local/description.ts';
 

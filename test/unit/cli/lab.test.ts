@@ -15,7 +15,8 @@ test('options of which one would be left undone are refused, before anything is 
     [{ compareEtcd: true, inspect: true }, /--inspect and --compare-etcd cannot be combined/],
     [{ auto: true, free: true }, /--auto and --free cannot be combined/],
   ] as const;
-  for (const [options, message] of refused) await assert.rejects(lab('raft', options, silent), { message });
+  for (const [options, message] of refused)
+    await assert.rejects(lab({ name: 'regent', port: '0', ...options }, silent, ['raft']), { message });
 });
 
 test('a low terminal shows the title of a long step, and the table below it', () => {

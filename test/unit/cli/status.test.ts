@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { problemsOf } from '../../../src/targets/local/access/status.ts';
-import { statusText, type StatusReport } from '../../../src/cli/status-text.ts';
+import { statusText } from '../../../src/cli/status-text.ts';
+import type { StatusReport } from '../../../src/targets/status/report.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
 
 const healthy: ClusterStatus = {

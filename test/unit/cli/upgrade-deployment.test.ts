@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { createOutput } from '../../../src/util/output.ts';
-import { planDeployment } from '../../../src/targets/external/upgrade.ts';
+import { planUpgrade } from '../../../src/targets/external/upgrade.ts';
 import { version } from '../../../src/util/installation.ts';
+import { findCluster } from '../../../src/targets/find-target.ts';
 
 async function planAgainst(context: TestContext, daemonVersion: string | undefined, image: string, isLocal = false) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-upgrade-'));
@@ -29,7 +30,10 @@ async function planAgainst(context: TestContext, daemonVersion: string | undefin
     rmSync(folder, { recursive: true });
   });
   await once(server.listen(socket), 'listening');
-  return { changes, plan: await planDeployment({ config }, createOutput({ json: false, quiet: true, redraw: false })) };
+  return {
+    changes,
+    plan: await planUpgrade(await findCluster({ config }), { config }, createOutput({ json: false, quiet: true, redraw: false })),
+  };
 }
 
 test('with an older daemon, the manual steps are named and no container is replaced', async (context) => {

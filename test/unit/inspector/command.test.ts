@@ -10,7 +10,7 @@ import { createWebSocketInspector } from '@statelyai/inspect';
 import { createActor, createMachine } from 'xstate';
 import { attachInspector } from '#inspector/attach.ts';
 import { createRecorder } from '#inspector/recording.ts';
-import { startDemo } from '../../../src/cli/commands/demo.ts';
+import { startDemo } from '../../../src/cli/demo/start.ts';
 import { startLab } from '../../../src/cli/lab/live-lab.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { handClock, isFrame, openViewer, realClock } from './parts.ts';

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 
 const root = join(import.meta.dirname, '../../..');
 
-/** Where → what is planted → the rule that must see it. */
+/** Sample violations, each with the rule that must report it. */
 const violations: [file: string, source: string, rule: string][] = [
   ['src/domain/imports-machine.ts', "import '../machines/x.ts';", 'no-restricted-imports'],
   ['src/domain/deep/imports-adapter.ts', "import '../../adapters/etcd/x.ts';", 'no-restricted-imports'],
@@ -16,7 +16,7 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/machines/imports-actor.ts', "import '../actors/x.ts';", 'no-restricted-imports'],
   ['src/machines/imports-port-value.ts', "import { x } from '../ports/x.ts'; x();", 'no-restricted-imports'],
   ['src/actors/imports-machine.ts', "import '../machines/x.ts';", 'no-restricted-imports'],
-  ['src/adapters/imports-rig.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ['src/adapters/imports-target.ts', "import '../targets/local/x.ts';", 'no-restricted-imports'],
   ['src/adapters/imports-daemon.ts', "import '../daemon/daemon.ts';", 'no-restricted-imports'],
   ['src/sim/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
   ['src/embedded/mesos/imports-domain.ts', "import '../../domain/x.ts';", 'no-restricted-imports'],
@@ -27,18 +27,26 @@ const violations: [file: string, source: string, rule: string][] = [
   ['src/inspector/reads-clock.ts', 'export const now = Date.now();', 'no-restricted-globals'],
   ['src/domain/imports-inspector.ts', "import '#inspector/x.ts';", 'no-restricted-imports'],
   ['packages/inspector/src/web/nameless.tsx', 'export const x = <img src="a.png" />;', 'alt-text'],
-  ['src/local/imports-embedded.ts', "import '../embedded/x.ts';", 'no-restricted-imports'],
-  ['src/deploy/imports-local.ts', "import '../local/x.ts';", 'no-restricted-imports'],
-  ['src/local/imports-cli.ts', "import '../cli/x.ts';", 'no-restricted-imports'],
-  ['src/daemon/daemon.ts', "import '../local/x.ts';", 'no-restricted-imports'],
-  ...['daemon', 'gateway', 'api', 'cli/commands'].flatMap((folder) =>
-    ['local', 'sim', 'labs'].map((module): [string, string, string] => [
+  ['src/targets/local/imports-embedded.ts', "import '../../embedded/x.ts';", 'no-restricted-imports'],
+  ['src/targets/servers/imports-local.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ['src/targets/local/imports-cli.ts', "import '../../cli/x.ts';", 'no-restricted-imports'],
+  ['src/targets/operations/imports-mode.ts', "import '../local/x.ts';", 'no-restricted-imports'],
+  ['src/targets/imports-mode.ts', "import './local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/status.ts', "import '../../targets/local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/deploy.ts', "import '../../targets/local/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/tests-mode.ts', "export { selectCluster } from '../../targets/selection.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/imports-adapter.ts', "import '../../adapters/x.ts';", 'no-restricted-imports'],
+  ['src/cli/commands/imports-lazily.ts', "export const x = await import('../../targets/local/x.ts');", 'no-restricted-imports'],
+  ['src/gateway/imports-adapter.ts', "import '../adapters/store/x.ts';", 'no-restricted-imports'],
+  ['src/domain/imports-util.ts', "import '../util/files.ts';", 'no-restricted-imports'],
+  ['src/util/imports-adapter.ts', "import '../adapters/x.ts';", 'no-restricted-imports'],
+  ...['daemon', 'gateway', 'api', 'verify'].flatMap((folder) =>
+    ['targets', 'sim', 'labs'].map((module): [string, string, string] => [
       `src/${folder}/imports-${module}.ts`,
-      `import '${folder.replace(/\w+/g, '..')}/${module}/x.ts';`,
+      `import '../${module}/x.ts';`,
       'no-restricted-imports',
     ]),
   ),
-  ['src/cli/commands/imports-lazily.ts', "export const x = await import('../../local/x.ts');", 'no-restricted-imports'],
   ['src/gateway/writes-policies.ts', "import '../protocols/calico/resources.ts';", 'no-restricted-imports'],
   ['src/machines/does-io.ts', "import 'node:fs';", 'no-restricted-imports'],
   ['src/domain/does-io.ts', "import 'node:child_process';", 'no-restricted-imports'],
@@ -62,11 +70,14 @@ const violations: [file: string, source: string, rule: string][] = [
   ['test/unit/floats.ts', 'async function work(): Promise<void> {}\nexport function run(): void { work(); }', 'no-floating-promises'],
 ];
 
-/** What the same rules must let through. */
+/** Samples that the same rules must accept. */
 const permitted: [file: string, source: string][] = [
   ['src/machines/knows-port-type.ts', "import type { X } from '../ports/x.ts';\nexport type Y = X;"],
-  ['src/cli/commands/up.ts', "import '../../local/x.ts';"],
-  ['src/cli/composes.ts', "import '../local/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
+  ['src/cli/commands/up.ts', "import '../../targets/local/x.ts';"],
+  ['src/targets/find-target.ts', "import './local/x.ts';"],
+  ['src/gateway/imports-client.ts', "import '../adapters/clients/docker/x.ts';"],
+  ['src/domain/imports-ipv4.ts', "import '../util/ipv4.ts';"],
+  ['src/cli/composes.ts', "import '../targets/x.ts';\nimport '../daemon/daemon.ts';\nsetTimeout(() => {}, 1);"],
   ['src/adapters/waits.ts', "import '../ports/x.ts';\nsetTimeout(() => {}, Math.random() * Date.now());"],
   ['src/domain/beside.ts', "import './x.ts';\nimport '../domain/y.ts';"],
   ['packages/inspector/src/web/reads-clock.ts', 'export const now = Date.now();'],
@@ -74,21 +85,21 @@ const permitted: [file: string, source: string][] = [
 ];
 
 let folder = '';
-/** File → rules that complained about it. */
+/** The violated rules, by file. */
 const found = new Map<string, Set<string>>();
 
 before(async () => {
   folder = mkdtempSync(join(tmpdir(), 'regent-lint-'));
   for (const file of ['oxlint.config.ts', 'tsconfig.json', 'package.json']) copyFileSync(join(root, file), join(folder, file));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  const plant = (file: string, source: string): void => {
+  const addFile = (file: string, source: string): void => {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), `${source}\n`);
   };
-  for (const [file, source] of [...violations, ...permitted]) plant(file, source);
-  for (const room of ['ports', 'machines', 'actors', 'adapters', 'local', 'domain', 'cli'])
-    plant(`src/${room}/x.ts`, 'export type X = number;\nexport function x(): void {}');
-  plant('src/domain/y.ts', 'export {};');
+  for (const [file, source] of [...violations, ...permitted]) addFile(file, source);
+  for (const module of ['ports', 'machines', 'actors', 'adapters', 'targets/local', 'domain', 'cli'])
+    addFile(`src/${module}/x.ts`, 'export type X = number;\nexport function x(): void {}');
+  addFile('src/domain/y.ts', 'export {};');
 
   const output = await new Promise<string>((resolve) => {
     execFile(

@@ -12,9 +12,12 @@ import { servicesFolder } from '../up.ts';
 import { readCluster, socketPath } from './cluster-files.ts';
 import { readStatus } from './daemon-client.ts';
 import { enginePings } from '../../doctor/engine-pings.ts';
-import type { Problem, StatusReport } from '../../../cli/status-text.ts';
+import type { Problem, StatusReport } from '../../status/report.ts';
 import { hint } from '../../../domain/hint.ts';
-import { daysSince, oldAfterDays } from '../../../cli/commands/image.ts';
+import { daysSince, oldAfterDays } from '../../../provision/image/age.ts';
+import { commandVersion } from '../../../provision/versions/manifest.ts';
+import { readUpgradeRecord } from '../upgrade/record.ts';
+import { runningVersion } from '../versions/running.ts';
 
 /** Below this much free space, the share refuses writes, and etcd and Docker are about to fail. */
 const lowSpaceMib = 2_048;
@@ -41,6 +44,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     masters,
     zookeeper,
     imageMade,
+    versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
     problems: [
       ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade),
       ...(isDockerUp ? [] : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }]),

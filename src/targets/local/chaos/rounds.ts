@@ -4,10 +4,9 @@ import { faults } from '../../../verify/chaos/faults.ts';
 import { play, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
 import type { FaultName } from '../../../domain/fault-names.ts';
 import { Random } from '../../../sim/random.ts';
-import { localCluster } from '../../find-target.ts';
 import { openRigWorld } from './world.ts';
 import { spread } from '../../operations/spread.ts';
-import { readStatusOf } from '../access/until-status.ts';
+import { readStatusOf, localApi } from '../access/api.ts';
 
 export interface Rounds {
   /** @throws {RegentError} `REGENT_CHAOS` if the cluster is unhealthy before the fault */
@@ -27,7 +26,7 @@ export async function openRounds(cluster: string, seed: number, report: (sentenc
   return {
     async next(fault) {
       // Rebalance first: if a majority of the containers shares an agent, a fault on that agent would cost etcd its quorum.
-      if ((await readStatusOf(cluster)).whole) await spread(localCluster(cluster).api, report);
+      if ((await readStatusOf(cluster)).whole) await spread(localApi(cluster), report);
       if (last.conditions !== null) await untilCalm();
       return play(world, faults[fault], random, last);
     },

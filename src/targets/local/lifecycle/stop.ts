@@ -15,7 +15,7 @@ import { isRunning } from '../services.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
 import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
 import { openMembers } from '../final-snapshot/members.ts';
-import { phasesOf, type Output } from '../../../util/output.ts';
+import { phasesOf, warn, type Output } from '../../../util/output.ts';
 import { leaveMesos, requireMesosReachable, startDaemons, stopDaemons } from './stop-daemons.ts';
 
 export interface StopOptions {
@@ -70,7 +70,7 @@ async function saveKeys(rig: RigDescription, force: boolean, output: Output): Pr
   } catch (cause) {
     const problem = `cannot save all etcd keys of ${rig.name}: ${wordsOf(cause)}`;
     if (force) {
-      output.err(`regent: warning: ${problem}. Changes since the newest snapshot are lost.\n`);
+      warn(output, `${problem}. Changes since the newest snapshot are lost.`);
       return null;
     }
     await unblockReplication(rig.name);

@@ -15,13 +15,16 @@ import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-set
 import { labUrl } from '../access/urls.ts';
 import { keyPath } from '../access/cluster-files.ts';
 import { mergeSettings } from '../lifecycle/merge-settings.ts';
-import type { Output } from '../../../util/output.ts';
+import { withClusterName, warn, type Output } from '../../../util/output.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { startCluster } from '../lifecycle/start.ts';
 import { describeBackup } from '../../backup/format.ts';
 import { announceRestore, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from '../../backup/restore-job.ts';
 import { readRestoreRecord, restoreRecordPath, type RestoreRecord } from './record.ts';
 import { unfinishedRestore } from './start-checks.ts';
+import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
+import { requireRoot } from '../../../util/require-root.ts';
+import { sayWhenInterrupted } from '../../../util/interrupted.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -29,7 +32,14 @@ type Options = Readonly<Record<string, unknown>>;
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
 
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` or `REGENT_RESTORE_UNFINISHED`, before anything is changed */
-export async function restoreLocally(job: RestoreJob, options: Options, output: Output): Promise<void> {
+export async function restoreLocally(request: RestoreRequest, output: Output): Promise<void> {
+  requireRoot();
+  const job = await openBackup(request, (name) => readRestoreRecord(name)?.backupId);
+  sayWhenInterrupted(output.err, 'Repeat the command to continue.');
+  await restoreJob(job, { ...request.options, name: job.name }, withClusterName(output, job.name, process.env));
+}
+
+async function restoreJob(job: RestoreJob, options: Options, output: Output): Promise<void> {
   try {
     await withLock(`the restore of ${job.name}`, 0, () => restoreAndStart(job, options, output));
   } catch (error) {
@@ -101,7 +111,7 @@ async function usableHere(values: SettingValues, { manifest }: RestoreJob, outpu
     const address = placeholder === 'ADDRESS:PORT' ? parseInspect(value)?.address : undefined;
     const isMissing =
       address === undefined ? ['image', 'calico-bin'].includes(flag) && !existsSync(value) : !(await isPortFree(address, 0));
-    if (isMissing) output.err(`regent: warning: dropping the setting ${flag}, because this machine does not have ${value}\n`);
+    if (isMissing) warn(output, `dropping the setting ${flag}, because this machine does not have ${value}`);
     else usable[flag] = value;
   }
   return usable;

@@ -22,7 +22,6 @@ import { versions } from '../versions/store.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { configPath, readCluster, socketPath, writeConfig } from '../access/cluster-files.ts';
 import { readStatus } from '../access/daemon-client.ts';
-import { localCluster } from '../../find-target.ts';
 import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { describePlan, followRollout, planRollout, rollOut } from '../../operations/rollout.ts';
@@ -31,6 +30,7 @@ import { addClusterServices, checkStart, startCluster } from '../lifecycle/start
 import { planStart } from '../lifecycle/start-plan.ts';
 import type { UpgradePlan } from '../../operations/upgrade-plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
+import { localApi } from '../access/api.ts';
 
 const lockWaitMs = 30_000;
 
@@ -80,7 +80,7 @@ async function describeSteps(rig: RigDescription, settings: Settings, image: str
   return [
     prepareStep,
     ...outdated.map((group) => `restart ${group.join(', ')}`),
-    ...describePlan(await planRollout(localCluster(name).api, { image })),
+    ...describePlan(await planRollout(localApi(name), { image })),
   ];
 }
 
@@ -88,7 +88,7 @@ async function describeSteps(rig: RigDescription, settings: Settings, image: str
 async function abortOtherRollout(name: string, image: string, output: Output): Promise<void> {
   const rollout = (await readStatus(socketPath(name)))?.rollout;
   if (!isActive(rollout) || rollout?.to.image === image) return;
-  const { api } = localCluster(name);
+  const api = localApi(name);
   await followRollout(api, (await api.call(abortRollout, undefined)).rolloutId, output);
 }
 
@@ -124,7 +124,7 @@ function upgradeSteps(
     versions.select(name, record.from);
     await switchServices(rig, { ...target, copy: versions.path(record.from), isRollback: true });
     // An unfinished upgrade that this one superseded may have replaced the containers.
-    const { api } = localCluster(name);
+    const api = localApi(name);
     if ((await api.status()).applied?.image !== rig.image) await rollOut(api, { image: rig.image, ...wait }, output);
     await removeUnused(rig);
   };
@@ -142,7 +142,7 @@ function upgradeSteps(
   };
   return {
     services: () => phase('services', () => locked(services)),
-    containers: () => phase('containers', () => rollOut(localCluster(name).api, { image: upgraded.image, ...wait }, output)),
+    containers: () => phase('containers', () => rollOut(localApi(name), { image: upgraded.image, ...wait }, output)),
     commit: () => phase('host configuration and cleanup', commit),
     rollback: () => phase(`roll back to ${record.from}`, () => locked(rollback)),
   };

@@ -13,21 +13,18 @@ import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
-import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
+import { kernelWaitOf, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';
-import type { UpgradePlan } from '../../operations/upgrade-plan.ts';
+import { runIfApproved, type UpgradePlan, type ApproveUpgrade } from '../../operations/upgrade-plan.ts';
 import { canResumeRestart, planRestart, planResumedRestart } from './by-restart.ts';
 import { planRolling } from './rolling.ts';
+import type { Options } from '../../../config/options.ts';
 
-/** Holds a lock from planning until `execute` ends, so that only one upgrade of the cluster runs. */
-export function withLocalPlan(
-  name: string,
-  wait: KernelWaitRequest,
-  output: Output,
-  execute: (plan: UpgradePlan) => Promise<void>,
-): Promise<void> {
+/** Holds a lock from planning to the end, so that only one upgrade of the cluster runs. */
+export function upgradeLocal(name: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
   requireRoot();
-  return withLock(`the upgrade of ${name}`, 0, async () => execute(await planLocal(name, wait, output)));
+  const upgrade = async (): Promise<UpgradePlan> => runIfApproved(await planLocal(name, kernelWaitOf(options), output), approve, output);
+  return withLock(`the upgrade of ${name}`, 0, upgrade);
 }
 
 async function planLocal(name: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {

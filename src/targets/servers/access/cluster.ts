@@ -2,36 +2,39 @@ import { hasCode } from '../../../api/errors.ts';
 import { controlHosts } from '../deployment.ts';
 import { askHost, type Reply } from '../host-service/protocol.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
-import type { Cluster } from '../../find-target.ts';
 import { clientFor, fromWorkstation, throughHosts } from './daemon-access.ts';
 import { jupyterUrl } from './jupyter-url.ts';
 import type { DeployedSelection } from './selection.ts';
 import { serversFromHost, serversOverSsh, type Servers } from './servers.ts';
+import type { ApiClient } from '../../../api/client.ts';
 
 /** How long to wait for an active daemon. It covers a normal failover. */
 const daemonTimeoutMs = 6_000;
 const hostTimeoutMs = 180_000;
 
+export interface Connection {
+  readonly name: string;
+  readonly api: ApiClient;
+  readonly servers: Servers;
+}
+
 /** Contacts nothing yet, because several commands also work without a daemon. */
-export async function deployedCluster(
-  { name, ssh }: DeployedSelection,
-  prefersSocket: boolean,
-): Promise<Cluster & { readonly servers: Servers }> {
+export async function deployedCluster({ name, ssh }: DeployedSelection, prefersSocket: boolean): Promise<Connection> {
   const servers = ssh === null ? await serversFromHost(name) : serversOverSsh(name, ssh);
   if (prefersSocket) await servers.refresh();
   const connect = ssh === null || prefersSocket ? throughHosts(servers) : fromWorkstation(name, servers, ssh);
-  return { name, isLocal: false, api: clientFor(name, connect), servers };
+  return { name, api: clientFor(name, connect), servers };
 }
 
 /** `null` if no daemon responds soon. */
-export async function statusIfActive({ api, servers }: Cluster): Promise<ClusterStatus | null> {
-  const known = await servers?.deployment();
+export async function statusIfActive({ api, servers }: Connection): Promise<ClusterStatus | null> {
+  const known = await servers.deployment();
   const status = await api.status({ timeoutMs: daemonTimeoutMs }).catch((error: unknown) => {
     if (hasCode(error, 'REGENT_NO_DAEMON')) return null;
     throw error;
   });
   // Another workstation may have deployed a new address.
-  if (known !== undefined && status !== null && status.url !== jupyterUrl(known)) await servers?.refresh().catch(() => undefined);
+  if (status !== null && status.url !== jupyterUrl(known)) await servers.refresh().catch(() => undefined);
   return status;
 }
 

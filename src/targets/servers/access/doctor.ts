@@ -2,7 +2,7 @@
 import { hasCode } from '../../../api/errors.ts';
 import { surveyHosts } from '../host-service/survey.ts';
 import { addressProblems, hostProblems, standInNotice } from '../../../domain/host-health.ts';
-import type { Options } from '../../selection.ts';
+import type { Options } from '../../../config/options.ts';
 import { readClusterFile } from '../workstation/cluster-file.ts';
 import { converge } from '../workstation/converge.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../doctor/check.ts';

@@ -4,7 +4,7 @@ import type { Host } from '../deployment.ts';
 import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../host-service/protocol.ts';
 import { hasCode } from '../../../api/errors.ts';
 import { UsageError, wordsOf } from '../../../domain/errors.ts';
-import type { Output } from '../../../util/output.ts';
+import { warn, type Output } from '../../../util/output.ts';
 import type { Servers } from './servers.ts';
 
 const idleTimeoutMs = 4 * logHeartbeatMs;
@@ -46,7 +46,7 @@ export async function printDeployedLogs(
           return false;
         }
         if (refused.signal.aborted) return false;
-        if (!isReported) output.err(`regent: warning: no logs from ${host.name}: ${wordsOf(error)}${query.follow ? '; retrying' : ''}\n`);
+        if (!isReported) warn(output, `no logs from ${host.name}: ${wordsOf(error)}${query.follow ? '; retrying' : ''}`);
         isReported = true;
       }
     } while (query.follow && (await delay(reconnectMs, true)));

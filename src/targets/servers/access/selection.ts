@@ -49,7 +49,3 @@ export function selectByName(name: string, isDefault: boolean): DeployedSelectio
   const [only, second] = isDefault ? hostedDeployments() : [];
   return only !== undefined && second === undefined ? onHost(only) : null;
 }
-
-/** For a command that makes no sense on a deployment. */
-export const notForDeployment = (command: string, name: string, next: string): UsageError =>
-  new UsageError(`${command} does not apply to ${name}, which is deployed on servers`, { next });

@@ -4,25 +4,16 @@ import { surveyHosts } from '../host-service/survey.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { deploymentProblems } from '../../../domain/host-health.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
-import type { Cluster } from '../../find-target.ts';
-import { statusIfActive } from './cluster.ts';
+import { statusIfActive, type Connection } from './cluster.ts';
 import { deploymentLines, hostTable } from '../../status/hosts-text.ts';
 import { jupyterUrl } from './jupyter-url.ts';
 import { probeFromHere } from './readiness.ts';
-import type { Servers } from './servers.ts';
+import type { StatusWithoutDaemon } from '../../status/report.ts';
 
-export interface StatusWithoutDaemon {
-  readonly document: object;
-  readonly text: string;
-}
-
-export async function readDeployedStatus(
-  cluster: Cluster,
-  servers: Servers,
-  verbose: boolean,
-): Promise<ClusterStatus | StatusWithoutDaemon> {
+export async function readDeployedStatus(cluster: Connection, verbose: boolean): Promise<ClusterStatus | StatusWithoutDaemon> {
   const status = await statusIfActive(cluster);
   if (status !== null) return status;
+  const { servers } = cluster;
   const recorded = await servers.deployment();
   const [deployment, readiness] = await Promise.all([surveyHosts(recorded, servers.open), probeFromHere(recorded)]);
   const late = deployment.hosts.some(({ report }) => report?.isDaemonActive) ? await cluster.api.status().catch(() => null) : null;

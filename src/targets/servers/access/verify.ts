@@ -1,10 +1,9 @@
 import { verifyCluster, type Verification } from '../../../api/routes/diagnostics.ts';
-import type { Cluster } from '../../find-target.ts';
-import { askControlHost, statusIfActive } from './cluster.ts';
+import { askControlHost, statusIfActive, type Connection } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
-import type { Servers } from './servers.ts';
 
-export async function verifyDeployed(cluster: Cluster, servers: Servers, timeoutMs: number): Promise<Verification> {
+export async function verifyDeployed(cluster: Connection, timeoutMs: number): Promise<Verification> {
+  const { servers } = cluster;
   const hasDaemon = (await statusIfActive(cluster)) !== null;
   const result = await (hasDaemon ? cluster.api.call(verifyCluster, undefined, { timeoutMs }) : askControlHost(servers, 'verify'));
   const warnings = [...result.warnings];

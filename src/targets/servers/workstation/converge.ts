@@ -9,7 +9,7 @@ import { makePlan, requireUsableServers, type Plan } from '../plan/plan.ts';
 import { requireSameRestore, type BackupSource } from '../plan/target.ts';
 import { runDeployment } from '../run-deployment.ts';
 import type { Environment, Session } from '../steps/session.ts';
-import type { Options } from '../../selection.ts';
+import type { Options } from '../../../config/options.ts';
 import { rememberDeployment } from '../access/cache.ts';
 import { sayWhenInterrupted } from '../../../util/interrupted.ts';
 import { Progress, type Output } from '../../../util/output.ts';

@@ -1,15 +1,19 @@
 /** `restore` for servers: a first deploy that loads a backup before the daemons start. The settings are those of cluster.yaml. */
 import { describeBackup } from '../../backup/format.ts';
-import type { RestoreJob } from '../../backup/restore-job.ts';
-import type { Options } from '../../selection.ts';
 import type { Output } from '../../../util/output.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 import { planText, printDeployed } from './report.ts';
+import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
+import { sourcesOf } from '../../../config/sources.ts';
+import { UsageError } from '../../../domain/errors.ts';
 
-export async function restoreToServers(path: string, job: RestoreJob, options: Options, output: Output): Promise<void> {
+export async function restoreToServers(path: string, request: RestoreRequest, output: Output): Promise<void> {
+  const { options } = request;
+  const [overridden] = Object.keys(sourcesOf(options, process.env).at(-1)?.values ?? {});
+  if (overridden !== undefined) throw new UsageError(`--${overridden} does not apply to servers`, { next: `Set it in ${path}.` });
+  const { repository, backup, manifest } = await openBackup(request);
   const file = readClusterFile(path);
-  const { repository, backup, manifest } = job;
   const deployed = await converge(file, options, output, {
     backup: {
       id: backup.id,

@@ -2,26 +2,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Plan } from '../plan/plan.ts';
 import { UsageError } from '../../../domain/errors.ts';
-import type { Options } from '../../selection.ts';
+import type { Options } from '../../../config/options.ts';
 import type { Output } from '../../../util/output.ts';
-import { planText, type UpgradePlan } from '../../operations/upgrade-plan.ts';
+import type { UpgradePlan, ApproveUpgrade } from '../../operations/upgrade-plan.ts';
 import { readClusterFile } from './cluster-file.ts';
 import { converge } from './converge.ts';
 
-export async function upgradeServers(path: string, options: Options, output: Output): Promise<void> {
-  const dryRun = options['dryRun'] === true;
+export async function upgradeServers(path: string, options: Options, output: Output, approve: ApproveUpgrade): Promise<UpgradePlan> {
   let upgrade!: UpgradePlan;
   await converge(readClusterFile(path), options, output, {
     prefersLocalImage: true,
     approve(plan, steps) {
       upgrade = toUpgrade(plan, steps);
-      if (!output.json) output.out(planText(upgrade));
-      return !dryRun && upgrade.strategy !== 'none';
+      return approve(upgrade) && upgrade.strategy !== 'none';
     },
   });
-  if (output.json) output.out(`${JSON.stringify({ ...upgrade, dryRun })}\n`);
-  else if (upgrade.strategy !== 'none')
-    output.out(dryRun ? 'Dry run: nothing was changed.\n' : `The cluster ${upgrade.name} now runs Regent ${upgrade.to}.\n`);
+  return upgrade;
 }
 
 function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly string[]): UpgradePlan {

@@ -1,0 +1,73 @@
+import { randomBytes } from 'node:crypto';
+import { MachineError } from '../../domain/errors.ts';
+import { createDemo } from '#inspector/demo.ts';
+import { startInspector } from '#inspector/server.ts';
+import { builtPage } from '../../inspector/built-page.ts';
+import { commandName } from '../../util/installation.ts';
+import { faults } from '../../sim/faults.ts';
+import { LiveWorld } from './live-world.ts';
+
+/** The faults whose buttons are visible before the user expands the list. */
+const shownFirst = ['kill-leader', 'kill-follower', 'move-leader', 'kill-jupyter', 'kill-daemon', 'lose-agent', 'kill-master'];
+/** Simulation speeds, as multiples of real time. 0 pauses. */
+export const speeds: readonly number[] = [0, 1, 10];
+
+export interface RunningDemo {
+  readonly url: string;
+  readonly world: LiveWorld;
+  close(): Promise<void>;
+}
+
+export interface DemoOptions {
+  readonly speed: number;
+  readonly size: number;
+  readonly seed: number;
+  /** 0 picks a free port. */
+  readonly port: number;
+}
+
+/** Starts the simulation, and its inspector on the loopback address. */
+export async function startDemo({ speed, size, seed, port }: DemoOptions): Promise<RunningDemo> {
+  const world = new LiveWorld({ name: 'demo', seed, size, speed });
+  const buttons = faults.map(({ name, help }) => ({ name, help, isFirst: shownFirst.includes(name) }));
+  const demo = createDemo(
+    {
+      title: 'Faults',
+      faults: () => buttons,
+      speeds,
+      speed: () => world.speed,
+      setSpeed: (value) => {
+        world.speed = value;
+      },
+      strike: (fault) => world.strike(fault),
+      refusal: 'Not now: etcd would lose its quorum, or the fault has no target. Wait until the cluster is healthy.',
+    },
+    world.clock,
+  );
+  const token = randomBytes(16).toString('hex');
+  const inspector = await startInspector({
+    feed: world.feed,
+    clock: world.clock,
+    redactor: world.redactor,
+    host: '127.0.0.1',
+    port,
+    token,
+    demo,
+    ...builtPage(),
+    printer: `${commandName} demo`,
+  }).catch((error: unknown) => {
+    throw new MachineError(`cannot listen on 127.0.0.1:${port}`, {
+      cause: error,
+      next: 'Choose another port with --port, or 0 for any free port.',
+    });
+  });
+  world.start();
+  return {
+    url: inspector.url,
+    world,
+    close: async () => {
+      world.end();
+      await inspector.close();
+    },
+  };
+}

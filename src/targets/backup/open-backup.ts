@@ -1,0 +1,47 @@
+/** Finds the backup that a `restore` command line selects. */
+import { configuredAccess, type RepositoryAccess } from '../../adapters/backup/access.ts';
+import { BackupRepository } from '../../adapters/backup/repository.ts';
+import type { Options } from '../../config/options.ts';
+import { sourcesOf } from '../../config/sources.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { chooseBackup } from './choose-backup.ts';
+import { givenRepository } from './repository-options.ts';
+import type { RestoreJob } from './restore-job.ts';
+
+export type RestoreOptions = Options & {
+  readonly from?: string;
+  readonly share?: string;
+  readonly configDir?: string;
+  readonly config?: string;
+};
+
+export interface RestoreRequest {
+  /** A backup's id, or `latest`. */
+  readonly wanted: string | undefined;
+  /** The restored cluster's name. Default: the backup's. */
+  readonly name: string | undefined;
+  readonly access: RepositoryAccess;
+  readonly options: RestoreOptions;
+}
+
+export function restoreRequest(wanted: string | undefined, options: RestoreOptions): RestoreRequest {
+  const sources = sourcesOf(options, process.env);
+  const given = readSettings(sources);
+  const name = sources.some(({ values }) => values['name'] !== undefined) ? given.name : undefined;
+  return { wanted, name, access: givenRepository(options, process.env) ?? configuredAccess(given), options };
+}
+
+/** @param resumedIdOf the backup of a cluster's interrupted restore, which is kept even if a newer one has appeared */
+export async function openBackup(
+  { wanted, name: givenName, access, options }: RestoreRequest,
+  resumedIdOf: (name: string) => string | undefined = () => undefined,
+): Promise<RestoreJob> {
+  const repository = new BackupRepository(access);
+  const backups = await repository.list();
+  const isById = wanted !== undefined && wanted !== 'latest';
+  const chosen = chooseBackup(backups, options.from ?? (isById ? undefined : givenName), wanted);
+  const name = givenName ?? chosen.cluster;
+  const resumedId = isById ? undefined : resumedIdOf(name);
+  const backup = backups.find(({ id, cluster }) => id === resumedId && cluster === chosen.cluster) ?? chosen;
+  return { name, access, repository, backup, manifest: await repository.readManifest(backup) };
+}

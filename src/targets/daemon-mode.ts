@@ -1,0 +1,58 @@
+/** Every mode starts its daemons with `regent run`. The path of the configuration file tells which mode that is. */
+import type { Feature } from '../daemon/context.ts';
+import { egress } from '../daemon/features/egress.ts';
+import type { GivenSettings } from '../daemon/settings.ts';
+import { configPath } from './local/access/cluster-files.ts';
+import { isDaemonConfig } from './servers/access/selection.ts';
+
+export interface DaemonMode {
+  readonly settings: GivenSettings;
+  readonly features: readonly Feature[];
+}
+
+/** Loads only the mode's own code. On servers, it also waits until the infra etcd listens. */
+export async function prepareDaemon(settings: GivenSettings, config: unknown, isEgressGiven: boolean): Promise<DaemonMode> {
+  if (config === configPath(settings.name)) return localMode(settings);
+  return isDaemonConfig(settings.name, config) ? serversMode(settings) : externalMode(settings, isEgressGiven);
+}
+
+async function localMode(settings: GivenSettings): Promise<DaemonMode> {
+  const { verification } = await import('../daemon/features/verification.ts');
+  const { savedSize } = await import('./local/saved-size.ts');
+  return { settings, features: [reportsLocal(true), verification, egressProxy(), savedSize] };
+}
+
+async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
+  const { deployedHosts, deployedNetworks } = await import('./servers/hosts-feature.ts');
+  const { awaitInfraEtcd } = await import('../daemon/features/await-infra-etcd.ts');
+  const features = [reportsLocal(false), deployedHosts, egressProxy(deployedNetworks), ...(await upkeepFeatures())];
+  await awaitInfraEtcd(settings.infraEtcd);
+  return { settings: { ...settings, isInspectorTunnelled: settings.inspect.startsWith('127.') }, features };
+}
+
+async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Promise<DaemonMode> {
+  const { verification } = await import('../daemon/features/verification.ts');
+  return {
+    // Egress defaults to direct, because proxy variables would override the access that the operator's own Calico policy grants.
+    settings: isEgressGiven ? settings : { ...settings, egress: ['direct'] },
+    features: [reportsLocal(false), verification, egressProxy(), ...(await upkeepFeatures())],
+  };
+}
+
+const egressProxy = (readDeployed?: (name: string) => readonly string[]): Feature =>
+  egress(async (settings) =>
+    (await import('../daemon/features/closed-networks.ts')).closedNetworks(settings, readDeployed?.(settings.name)),
+  );
+
+const reportsLocal =
+  (isLocal: boolean): Feature =>
+  (daemon) =>
+    daemon.extendStatus(() => ({ isLocal }));
+
+/** A local cluster's upkeep service does these jobs instead, since it can inspect its agents directly. */
+async function upkeepFeatures(): Promise<readonly Feature[]> {
+  const { networkPolicy } = await import('../daemon/features/network-policy.ts');
+  const { addressCollection } = await import('../daemon/features/address-collection.ts');
+  const { diskGuard } = await import('../daemon/features/disk-guard.ts');
+  return [networkPolicy, addressCollection, diskGuard];
+}

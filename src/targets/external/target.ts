@@ -1,0 +1,58 @@
+/** A daemon that is known only by its address. Normally `run` started it, on the operator's own Mesos, Calico and storage. */
+import { ApiClient, type ClientOptions } from '../../api/client.ts';
+import { readLog } from '../../api/routes/diagnostics.ts';
+import { describeAddress } from '../../api/transport.ts';
+import { sourcesOf } from '../../config/sources.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { readSettings } from '../../domain/settings.ts';
+import { apiCluster } from '../api-cluster.ts';
+import { runIfApproved } from '../operations/upgrade-plan.ts';
+import type { Cluster, Target } from '../target.ts';
+import { readCredentials } from './credentials-file.ts';
+
+/** `name` is `undefined` if only the daemon knows it. */
+export type ExternalSelection =
+  | { readonly kind: 'socket'; readonly name: string | undefined; readonly socket: string }
+  | { readonly kind: 'tls'; readonly name: string | undefined; readonly endpoints: readonly string[]; readonly credentials: string };
+
+/** @param config the configuration file on the command line */
+export function externalTarget(selection: ExternalSelection, config: unknown, clientOptions: ClientOptions): Target {
+  async function connect(): Promise<Cluster> {
+    const address =
+      selection.kind === 'socket'
+        ? { socket: selection.socket }
+        : { endpoints: selection.endpoints, credentials: readCredentials(selection.credentials) };
+    const api = new ApiClient(address, clientOptions);
+    const { name } = await api.status();
+    if (selection.name !== undefined && selection.name !== name)
+      throw new UsageError(`the daemon at ${describeAddress(address)} manages the cluster ${name}, not ${selection.name}`, {
+        next: 'Correct the name or the address.',
+      });
+    return apiCluster(name, api);
+  }
+
+  return {
+    connect,
+    connectForBackup: connect,
+    readiness: async () =>
+      (await import('../operations/readiness.ts')).readReadiness(connect, () =>
+        selection.kind === 'socket' && config !== undefined ? readSettings(sourcesOf({ config }, process.env)) : null,
+      ),
+    async logs({ part, follow, lines }, output) {
+      const { api } = await connect();
+      if (part !== undefined && part !== 'daemon')
+        throw new UsageError(`the API provides only the daemon's log, not that of "${part}"`, {
+          next: 'Read the log of any other service on the host that runs it.',
+        });
+      await api.stream(readLog, { follow, ...(lines !== undefined && { lines }) }, ({ line }) => output.out(`${line}\n`));
+      return 0;
+    },
+    doctor: async (settings, options) =>
+      (await import('../doctor/check.ts')).runChecks((await import('./doctor.ts')).deploymentChecks(settings, options)),
+    upgrade: async (options, output, approve) =>
+      runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connect(), options, output), approve, output),
+    restore: async (request, output) => (await import('./restore.ts')).restoreForRun(request, output),
+    stop: async (request, output) => (await import('./stop.ts')).stopExternal(await connect(), request, output),
+    savedSettings: async () => ({}),
+  };
+}

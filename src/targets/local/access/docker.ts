@@ -1,0 +1,24 @@
+import { MachineError } from '../../../domain/errors.ts';
+import type { RigDescription } from '../description.ts';
+import { ignoredVariables } from '../../../util/program-environment.ts';
+import { enginePings } from '../../doctor/engine-pings.ts';
+import { hint } from '../../../domain/hint.ts';
+import { runInteractively } from '../../../util/interactive.ts';
+
+/**
+ * Runs `docker` against the cluster's engine. It pings the engine first, because `docker` would wait silently and forever if it hangs.
+ *
+ * @throws {MachineError} if the engine does not respond within `timeoutMs`
+ */
+export async function runDocker(
+  { name, dockerHost }: Pick<RigDescription, 'name' | 'dockerHost'>,
+  args: readonly string[],
+  timeoutMs = 5_000,
+): Promise<number> {
+  if (!(await enginePings(dockerHost, timeoutMs))) {
+    throw new MachineError(`the Docker engine of ${name} does not answer`, {
+      next: `It may be starting. Try again, or check ${hint('status', name)} and ${hint('logs dockerd', name)}.`,
+    });
+  }
+  return runInteractively('env', [...ignoredVariables().map((variable) => `--unset=${variable}`), 'docker', '-H', dockerHost, ...args]);
+}

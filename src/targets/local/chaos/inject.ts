@@ -1,0 +1,52 @@
+/** Injects faults into a local cluster. A lock admits one run at a time, because two would mistake each other's faults for their own. */
+import type { FaultName } from '../../../domain/fault-names.ts';
+import { playMix } from '../../../verify/chaos/mix.ts';
+import type { Round } from '../../../verify/chaos/round.ts';
+import { withLock } from '../../../util/lock.ts';
+import { openRigWorld } from './world.ts';
+import { generator, openRounds } from './rounds.ts';
+
+export interface ChaosRun {
+  readonly cluster: string;
+  readonly count: number;
+  readonly seed: number;
+}
+
+interface Reporter {
+  readonly onProgress: (message: string) => void;
+  readonly onRound: (round: Round, number: number) => void;
+}
+
+const locked = <T>(cluster: string, work: () => Promise<T>): Promise<T> => withLock(`the faults of ${cluster}`, 0, work);
+
+export function withFaultLock<T>(cluster: string, work: (world: Awaited<ReturnType<typeof openRigWorld>>) => Promise<T>): Promise<T> {
+  return locked(cluster, async () => {
+    const world = await openRigWorld(cluster);
+    try {
+      return await work(world);
+    } finally {
+      await world.close();
+    }
+  });
+}
+
+export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof playMix> =>
+  withFaultLock(cluster, (world) => playMix(world, count, generator(seed), onFault));
+
+/** Stops after the first failed round, because further rounds on a broken cluster would be meaningless. */
+export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultName, reporter: Reporter): Promise<readonly Round[]> {
+  return locked(cluster, async () => {
+    const rounds = await openRounds(cluster, seed, reporter.onProgress);
+    const results: Round[] = [];
+    try {
+      while (results.length < count && results.at(-1)?.ok !== false) {
+        const round = await rounds.next(fault);
+        results.push(round);
+        reporter.onRound(round, results.length);
+      }
+      return results;
+    } finally {
+      await rounds.close();
+    }
+  });
+}

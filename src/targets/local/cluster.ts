@@ -1,0 +1,59 @@
+/** A started local cluster. Its store provides tokens and logins if the daemon is down or of an earlier release. */
+import { hasCode } from '../../api/errors.ts';
+import { getTokens, signSshKey } from '../../api/routes/access.ts';
+import { labUrlOfConfig } from '../../daemon/lab-url.ts';
+import type { NamedContainer } from '../../domain/find-container.ts';
+import { apiCluster } from '../api-cluster.ts';
+import type { Cluster } from '../target.ts';
+import { localApi } from './access/api.ts';
+import { noteSize, readCluster } from './access/cluster-files.ts';
+import { upgradeRequired } from './access/earlier-release.ts';
+import type * as StoredAccess from './access/stored-access.ts';
+import { formatOf } from './description.ts';
+
+/** A frozen daemon must not delay the fallback for long. */
+const deadline = { timeoutMs: 3_000 };
+
+export function localCluster(name: string): Cluster {
+  const api = localApi(name);
+  const base = apiCluster(name, api);
+  // The daemon of release 8e28db5 only reports its status and tears down.
+  const isFirstRelease = (): boolean => formatOf(readCluster(name).rig) === 1;
+  const tokens: Cluster['tokens'] = () => orFromStore(api.call(getTokens, undefined, deadline), (store) => store.storedTokens(name));
+  return {
+    ...base,
+    hasContainerRoute: true,
+    status: async () => (await import('./access/status.ts')).localStatus(name),
+    verify: async () => (await import('./access/verify.ts')).verifyLocal(name),
+    changeRequest: async (options, output) => (await import('./access/change-request.ts')).localRequest(base, options, output),
+    snapshot: async (countdown) =>
+      isFirstRelease()
+        ? (await import('./final-snapshot/direct-snapshot.ts')).takeDirectSnapshot(readCluster(name).rig)
+        : base.snapshot(countdown),
+    async agents() {
+      const { mesos, agents } = readCluster(name).rig;
+      return mesos === 'external' ? null : agents.map((agent) => agent.name);
+    },
+    containers: () =>
+      orFromStore<readonly NamedContainer[]>(
+        api.status(deadline).then(({ containers }) => containers),
+        (store) => store.storedContainers(name),
+      ),
+    tokens,
+    jupyterLogin: async () => ({ token: (await tokens()).jupyter, url: labUrlOfConfig(readCluster(name).settings) }),
+    signSshKey: (publicKey, user) =>
+      orFromStore(api.call(signSshKey, { publicKey, user }, deadline), (store) => store.grantLoginFromStore(name, publicKey, user)),
+    saveSize: (size) => noteSize(name, size),
+    requireOperatorApi() {
+      if (isFirstRelease()) throw upgradeRequired(name);
+    },
+    restartAdvice: (option) => `run \`./regent down\` and \`./regent up ${option}\``,
+  };
+}
+
+function orFromStore<T>(fromApi: Promise<T>, fromStore: (store: typeof StoredAccess) => Promise<T>): Promise<T> {
+  return fromApi.catch(async (error: unknown) => {
+    if (!hasCode(error, 'REGENT_NO_DAEMON') && !hasCode(error, 'REGENT_OLDER_CONTAINERS')) throw error;
+    return fromStore(await import('./access/stored-access.ts'));
+  });
+}

@@ -1,0 +1,52 @@
+/** `rig up`: a local cluster without a daemon or the embedded Mesos, to which users attach their own Mesos. */
+import { UsageError } from '../../../domain/errors.ts';
+import type { Settings } from '../../../domain/settings.ts';
+import { agentCommand } from '../mesos.ts';
+import type { RigDescription } from '../description.ts';
+import { upRig } from '../up.ts';
+import { phasesOf, type Output } from '../../../util/output.ts';
+import { rigSettings } from './start-settings.ts';
+import { planStart, savePlan } from './start-plan.ts';
+import type { Options } from '../../../config/options.ts';
+
+export interface Infrastructure {
+  readonly rig: RigDescription;
+  readonly given: Settings;
+  /** The value for each agent's `--master`. */
+  readonly master: string;
+  readonly agents: readonly (RigDescription['agents'][number] & { readonly command: ReturnType<typeof agentCommand> })[];
+}
+
+export async function startInfrastructure(options: Options, output: Output): Promise<Infrastructure> {
+  const plan = planStart(options, output);
+  const given = plan.settings;
+  const warn = (message: string): void => output.err(`regent: ${message}\n`);
+  if (options['mesos'] !== undefined && given.mesos !== undefined) refuseLoopback(given.mesos);
+  const phases = phasesOf(output);
+  if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);
+  const wanted = { ...(await rigSettings(plan, phases, warn)), mesos: 'external' as const };
+  const rig = await upRig(wanted, phases, warn);
+  savePlan(plan);
+  const master = masterOf(rig, given);
+  const resources = { cpus: wanted.agentCpus, memMib: wanted.agentMemMib };
+  const agents = rig.agents.map((agent) => ({ ...agent, command: agentCommand(rig, agent, master, resources) }));
+  return { rig, given, master, agents };
+}
+
+/** Rejects a master on a loopback address, which the agents cannot reach from their own network namespaces. */
+export function refuseLoopback(mesos: string): void {
+  const own = mesos
+    .replace(/^\w+:\/\//, '')
+    .split(/[,/]/)
+    .find((place) => /^(?:127\.|localhost\b|\[?::1\b)/.test(place.replace(/^.*@/, '')));
+  if (own === undefined) return;
+  throw new UsageError(`--mesos: the agents cannot reach ${own} from their network namespaces`, {
+    next: 'Omit --mesos: Regent then prints the command for a master that all agents can reach.',
+  });
+}
+
+/** The value for an agent's `--master`, which takes a `zk://` URL or one `host:port`, but no list (Mesos, "Configuration"). */
+function masterOf(rig: RigDescription, { mesos }: Pick<Settings, 'mesos'>): string {
+  const given = mesos ?? rig.mesosMaster;
+  return given.startsWith('zk://') ? given : (given.split(',')[0] ?? '').replace(/^https?:\/\//, '').replace(/\/$/, '');
+}

@@ -1,0 +1,40 @@
+/** A deployed cluster. Its hosts provide the status, the token and `verify` if no daemon responds. */
+import { agentsOf, apiCluster, verifyTimeoutMs } from '../api-cluster.ts';
+import { createReporter } from '../status/from-daemon.ts';
+import type { Cluster } from '../target.ts';
+import { askControlHost, statusIfActive, type Connection } from './access/cluster.ts';
+import { jupyterUrl } from './access/jupyter-url.ts';
+import { controlHosts } from './deployment.ts';
+
+export function serversCluster(connection: Connection): Cluster {
+  const { name, api, servers } = connection;
+  const base = apiCluster(name, api);
+  const report = createReporter(api);
+  return {
+    ...base,
+    async status(verbose) {
+      const status = await (await import('./access/status.ts')).readDeployedStatus(connection, verbose);
+      return 'text' in status ? status : report(status);
+    },
+    verify: async () => (await import('./access/verify.ts')).verifyDeployed(connection, verifyTimeoutMs),
+    async changeRequest(options, output) {
+      if (options['config'] === undefined) return base.changeRequest(options, output);
+      const { values } = await servers.refresh();
+      return (await import('../operations/change-request.ts')).serversRequest(options, values, output);
+    },
+    agents: () =>
+      agentsOf(api, async () => {
+        const { mesos, hosts } = await servers.deployment();
+        return mesos.kind === 'external' ? [] : hosts.map((host) => host.name);
+      }),
+    jupyterLogin: async () =>
+      (await statusIfActive(connection)) === null
+        ? { token: await askControlHost(servers, 'token'), url: jupyterUrl(await servers.deployment()) }
+        : base.jupyterLogin(),
+    async apiAddresses() {
+      const deployment = await servers.deployment();
+      return controlHosts(deployment).map(({ address }) => `${address}:${deployment.ports.api}`);
+    },
+    restartAdvice: (option) => `set ${option.slice(2)} in the cluster's file and deploy again`,
+  };
+}

@@ -1,0 +1,44 @@
+/** The cluster that `deploy` installs on servers. Each operation loads its own code, to keep start-up fast. */
+import type { Options } from '../../config/options.ts';
+import { fileSource } from '../../config/sources.ts';
+import { UsageError } from '../../domain/errors.ts';
+import { printable } from '../../util/output.ts';
+import { cannotStopDeployment, upgradeNeedsFile } from '../operations/misplaced.ts';
+import type { Target } from '../target.ts';
+import { deployedCluster, type Connection } from './access/cluster.ts';
+import type { DeployedSelection } from './access/selection.ts';
+import { serversCluster } from './cluster.ts';
+
+const defaultLogLines = 1_000;
+
+/** @param prefersSocket reaches the daemon through its host, and so needs no API credentials */
+export function serversTarget(selection: DeployedSelection, { name, config }: Options, prefersSocket: boolean): Target {
+  function open(throughHost = prefersSocket): Promise<Connection> {
+    // Report the implicit choice, because the user may have meant a local cluster.
+    if (selection.ssh !== null && (name ?? config) === undefined)
+      process.stderr.write(printable(`regent: using the deployment on ${selection.ssh.hosts.join(', ')}\n`));
+    return deployedCluster(selection, throughHost);
+  }
+
+  return {
+    connect: async () => serversCluster(await open()),
+    async connectForBackup(location) {
+      if (location.startsWith('/'))
+        throw new UsageError('--repository: a folder would be on whichever host has the active daemon, and be lost with that host', {
+          next: 'Give an sftp: or s3: location. For a folder that every control host mounts, set backup-repository and deploy again.',
+        });
+      return serversCluster(await open(true));
+    },
+    readiness: async () => (await import('./access/readiness.ts')).deployedReadiness(selection),
+    logs: async ({ part, follow, lines = defaultLogLines }, output) =>
+      (await import('./access/logs.ts')).printDeployedLogs((await open()).servers, part, { follow, lines }, output),
+    doctor: async (_, options, output) => (await import('./access/doctor.ts')).examineDeployment(selection, options, output),
+    async upgrade(options, output, approve) {
+      if (typeof config !== 'string' || !('hosts' in fileSource(config).values)) throw upgradeNeedsFile(selection.name);
+      return (await import('./workstation/upgrade.ts')).upgradeServers(config, options, output, approve);
+    },
+    restore: async (request, output) => (await import('./workstation/restore.ts')).restoreToServers(String(config), request, output),
+    stop: () => Promise.reject(cannotStopDeployment(selection.name)),
+    savedSettings: async () => ({}),
+  };
+}

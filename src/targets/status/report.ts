@@ -1,0 +1,45 @@
+/** What `status` reports. */
+import type { DeploymentStatus } from '../../domain/host-health.ts';
+import type { ClusterStatus } from '../../domain/status.ts';
+
+export interface Problem {
+  readonly message: string;
+  /** The suggested fix. Absent if the message includes it. */
+  readonly fix?: string;
+}
+
+export interface StatusReport {
+  readonly status: ClusterStatus;
+  /** Jupyter's URL, without the token. */
+  readonly url: string;
+  readonly processes: readonly { readonly role: string; readonly pid: number | null }[];
+  /** The embedded Mesos masters and ZooKeeper servers, with the roles that they report. */
+  readonly masters: readonly Role[];
+  readonly zookeeper: readonly Role[];
+  /** Build date of the node image; `null` if Docker does not report it. */
+  readonly imageMade: Date | null;
+  readonly versions?: Versions;
+  readonly deployment?: DeploymentStatus;
+  /** Problems of the host, which the daemon may not have noticed. */
+  readonly problems: readonly Problem[];
+}
+
+export interface Role {
+  readonly role: string;
+  readonly state: string;
+}
+
+/** Except with `run`, each version ends in a content hash. */
+export interface Versions {
+  /** What the cluster runs; `null` for a release that did not report it. */
+  readonly version: string | null;
+  readonly commandVersion: string;
+  /** The target of an upgrade that has not finished. */
+  readonly upgradingTo?: string | undefined;
+}
+
+/** What the hosts and the gateway report if no daemon responds. */
+export interface StatusWithoutDaemon {
+  readonly document: object;
+  readonly text: string;
+}

@@ -1,0 +1,100 @@
+/** What commands need from a cluster, whichever way it runs: locally (`up`), on servers (`deploy`) or on external engines (`run`). */
+import type { LoginGrant } from '../adapters/ssh/operator-login.ts';
+import type { ApiClient } from '../api/client.ts';
+import type { Verification } from '../api/routes/diagnostics.ts';
+import type { Options } from '../config/options.ts';
+import type { NamedContainer } from '../domain/find-container.ts';
+import type { Readiness } from '../domain/readiness.ts';
+import type { Settings } from '../domain/settings.ts';
+import type { Snapshot } from '../domain/snapshots.ts';
+import type { Output } from '../util/output.ts';
+import type { RestoreRequest } from './backup/open-backup.ts';
+import type { Finding } from './doctor/check.ts';
+import type { ChangeRequest } from './operations/change-request.ts';
+import type { Countdown } from './operations/deadline.ts';
+import type { ApproveUpgrade, UpgradePlan } from './operations/upgrade-plan.ts';
+import type { StatusReport, StatusWithoutDaemon } from './status/report.ts';
+
+/** A selected cluster, which need not be running. Creating a target contacts nothing. */
+export interface Target {
+  /**
+   * A local or deployed cluster is found even if its daemon is down. Any other daemon must respond, and confirm the name if one was given.
+   *
+   * @throws {RegentError} `REGENT_USAGE`, `REGENT_NOT_UP`, or an error of `ApiClient`
+   */
+  readonly connect: () => Promise<Cluster>;
+  /** Connects for a backup to a repository that is not the configured one, and whose credentials travel with the request. */
+  readonly connectForBackup: (location: string) => Promise<Cluster>;
+  /** Whether users can work. They can without a daemon, so this also asks the gateway. */
+  readonly readiness: () => Promise<Readiness>;
+  /** Prints logs, and resolves to the exit status. */
+  readonly logs: (request: LogRequest, output: Output) => Promise<number>;
+  readonly doctor: (settings: Settings, options: Options, output: Output) => Promise<readonly Finding[]>;
+  /** Plans an upgrade to this command's version, and runs it if it is approved. */
+  readonly upgrade: (options: Options, output: Output, approve: ApproveUpgrade) => Promise<UpgradePlan>;
+  readonly restore: (request: RestoreRequest, output: Output) => Promise<void>;
+  readonly stop: (request: StopRequest, output: Output) => Promise<Stopped>;
+  /** The settings that apply where the command line gives none, by flag. */
+  readonly savedSettings: () => Promise<Readonly<Record<string, string | undefined>>>;
+}
+
+/** A cluster that has been started. Operations that are the same in every mode use `api`. */
+export interface Cluster {
+  readonly name: string;
+  readonly api: ApiClient;
+  /** Whether this machine is known to have a route to the containers. If not, SSH is tunnelled through the API. */
+  readonly hasContainerRoute: boolean;
+  readonly status: (verbose: boolean) => Promise<StatusReport | StatusWithoutDaemon>;
+  readonly verify: () => Promise<Verification>;
+  /** The change that an `apply` command line requests. */
+  readonly changeRequest: (options: Options, output: Output) => Promise<ChangeRequest>;
+  /** Takes an etcd snapshot, and resolves to all snapshots, newest first. */
+  readonly snapshot: (countdown: Countdown) => Promise<readonly Snapshot[]>;
+  /** The agents' hostnames; `null` if they cannot be listed. */
+  readonly agents: () => Promise<readonly string[] | null>;
+  readonly containers: () => Promise<readonly NamedContainer[]>;
+  readonly tokens: () => Promise<Tokens>;
+  /** Jupyter's token, and its URL without the token. */
+  readonly jupyterLogin: () => Promise<{ readonly token: string; readonly url: string | undefined }>;
+  readonly signSshKey: (publicKey: string, user: 'regent' | 'root') => Promise<LoginGrant>;
+  /** The `host:port` of each daemon's TLS listener; `undefined` if only the active daemon knows its own. */
+  readonly apiAddresses: () => Promise<readonly string[] | undefined>;
+  /** Records a new size wherever the daemon's own record does not suffice. */
+  readonly saveSize: (size: number) => void;
+  /** @throws {RegentError} `REGENT_OLDER_CONTAINERS` if the daemon predates operator commands, and would ignore them */
+  readonly requireOperatorApi: () => void;
+  /** How the operator restarts the daemon with an option, such as `--allow-control`. It completes a sentence. */
+  readonly restartAdvice: (option: string) => string;
+}
+
+export interface Tokens {
+  readonly jupyter: string;
+  readonly inspector: string;
+  /** Also allows sending events in the inspector; `null` without `--allow-control`. */
+  readonly control: string | null;
+}
+
+export interface LogRequest {
+  /** A service; on servers also `HOST` or `HOST/SERVICE`. Default: all. */
+  readonly part: string | undefined;
+  readonly follow: boolean;
+  readonly lines: number | undefined;
+}
+
+export interface StopRequest {
+  readonly purge: boolean;
+  readonly force: boolean;
+  /** Called before data is deleted. It rejects to cancel. */
+  readonly confirmPurge: (name: string) => Promise<void>;
+}
+
+export interface Stopped {
+  readonly name: string;
+  /** `false` if the cluster was not running. */
+  readonly removed: boolean;
+  /** The folders that are kept for the next start. */
+  readonly kept: readonly string[];
+  readonly snapshot: Snapshot | null;
+  /** What else the operator should know, as sentences. */
+  readonly notes: readonly string[];
+}
