@@ -1,5 +1,5 @@
 /** Writes files that other processes may be reading, or that must survive a power loss. */
-import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 export interface ReplaceOptions {
@@ -48,6 +48,19 @@ export function syncFolder(folder: string): void {
  */
 export function writeIfDifferent(path: string, text: string): void {
   if (tryRead(path) !== text) writeFileSync(path, text);
+}
+
+export function writeExecutable(path: string, text: string): void {
+  writeIfDifferent(path, text);
+  chmodSync(path, 0o755);
+}
+
+export function removeIfEmpty(folder: string): void {
+  try {
+    rmdirSync(folder);
+  } catch {
+    // The folder is in use, or already gone.
+  }
 }
 
 /** The text of a file; `null` if it cannot be read for any reason. */

@@ -3,9 +3,10 @@
  * accounts cannot take them. The holder deletes the lock file on release.
  */
 import { spawn } from 'node:child_process';
-import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, rmdirSync, rmSync, statSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MachineError, RegentError } from '../domain/errors.ts';
+import { removeIfEmpty } from './files.ts';
 import { programEnvironment } from './program-environment.ts';
 
 /** How long `up` and `down` wait for the cluster's lock, which the upkeep service holds during a repair. */
@@ -92,13 +93,5 @@ function holderOf(path: string): string {
     return readFileSync(path, 'utf8') || 'unknown';
   } catch {
     return 'unknown';
-  }
-}
-
-function removeIfEmpty(folder: string): void {
-  try {
-    rmdirSync(folder);
-  } catch {
-    // The folder still contains other locks or clusters.
   }
 }

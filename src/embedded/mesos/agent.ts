@@ -1,9 +1,10 @@
 /** Entry point of the embedded Mesos agent, which runs in its own network namespace and launches real Docker containers. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { parseResources } from '../../protocols/mesos/resources-text.ts';
+import { tryRead } from '../../util/files.ts';
 import { pongPath, readToAgent, registerPath, reportPath, type Registration, type Report, type ToAgent } from './agent-protocol.ts';
 import { createCni } from './agent/cni.ts';
 import { createDocker } from './agent/docker.ts';
@@ -49,11 +50,7 @@ let masterUrl: string | null = flags.master.startsWith('zk://') ? null : flags.m
 let dropConnection: ((why: string) => void) | null = null;
 
 function readId(): string {
-  try {
-    return readFileSync(idFile, 'utf8').trim();
-  } catch {
-    return '';
-  }
+  return tryRead(idFile)?.trim() ?? '';
 }
 
 const tasks = new Tasks({

@@ -1,15 +1,15 @@
 /**
- * The image archive in the one layout that both of its readers take: `docker load` reads `manifest.json`, Mesos' own puller of
- * archives reads `repositories` and then, from the topmost layer down, each layer's folder with `json` and `layer.tar` (the layout
- * of `docker save` up to Docker 24; Mesos, provisioner/docker/image_tar_puller.cpp).
+ * Plans an image archive in the layout of `docker save` up to Docker 24, which both Docker and Mesos can read. `docker load` reads
+ * `manifest.json`. Mesos reads `repositories`, and then `json` and `layer.tar` in each layer's folder, from the top layer down
+ * (provisioner/docker/image_tar_puller.cpp).
  */
 import { createHash } from 'node:crypto';
 
-/** Part of the image's name, so that an archive of another layout is made anew. */
+/** The layout's version. It is part of the image's hash, so a change rebuilds the archive. */
 export const archiveLayout = 2;
 
 export interface ArchivePlan {
-  /** Where each layer's tar goes in the archive, lowest first. */
+  /** The path of each layer's tar in the archive, lowest layer first. */
   readonly layers: readonly string[];
   /** All other files, by path. */
   readonly texts: Readonly<Record<string, string>>;
@@ -18,7 +18,7 @@ export interface ArchivePlan {
 /**
  * @param tag `repository:tag`
  * @param digests SHA-256 of each layer's tar, in hexadecimal, lowest first
- * @param config how a container of the image starts (Docker's image specification, `config`)
+ * @param config the `config` object of Docker's image specification
  */
 export function planArchive({
   tag,
@@ -32,9 +32,13 @@ export function planArchive({
   created: string;
 }): ArchivePlan {
   const common = { architecture: 'amd64', os: 'linux', created };
-  const whole = JSON.stringify({ ...common, config, rootfs: { type: 'layers', diff_ids: digests.map((digest) => `sha256:${digest}`) } });
+  const configText = JSON.stringify({
+    ...common,
+    config,
+    rootfs: { type: 'layers', diff_ids: digests.map((digest) => `sha256:${digest}`) },
+  });
   const texts: Record<string, string> = {};
-  // An agent keeps layers by id for good, so an id stands for all that is in and below the layer, and the topmost for the config, too.
+  // A Mesos agent caches layers by id forever. An id therefore covers its layer and all lower ones, and the top id also covers the config.
   const ids: string[] = [];
   for (const [k, digest] of digests.entries()) {
     const isTop = k === digests.length - 1;
@@ -45,9 +49,9 @@ export function planArchive({
     texts[`${id}/json`] = JSON.stringify({ id, ...(parent === undefined ? {} : { parent }), ...common, ...(isTop ? { config } : {}) });
   }
   const layers = ids.map((id) => `${id}/layer.tar`);
-  const configName = `${sha256(whole)}.json`;
+  const configName = `${sha256(configText)}.json`;
   const [repository = tag, version = 'latest'] = tag.split(':');
-  texts[configName] = whole;
+  texts[configName] = configText;
   texts['manifest.json'] = JSON.stringify([{ Config: configName, RepoTags: [tag], Layers: layers }]);
   texts['repositories'] = JSON.stringify({ [repository]: { [version]: ids.at(-1) } });
   return { layers, texts };

@@ -1,10 +1,10 @@
 /**
- * Makes the node image from packages, in steps that each end in a rename, so that an interrupted build goes on where it
- * was: etcd, wheels, base (Debian and JupyterLab), and our own files on top.
+ * Builds the node image: etcd, the wheels, the base (Debian and JupyterLab), and Regent's files on top. Each step ends with a rename, so
+ * an interrupted build resumes after the last completed step.
  *
  *     node src/provision/image/build.ts            builds what is missing; prints {tag, path} as JSON
- *     node src/provision/image/build.ts --print    only prints it
- *     node src/provision/image/build.ts --renew    fetches Debian's packages again, with what is repaired in them
+ *     node src/provision/image/build.ts --print    prints {tag, path} without building
+ *     node src/provision/image/build.ts --renew    downloads Debian's packages again, to get their updates
  */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
@@ -32,52 +32,52 @@ import { fromSource, inTemporaryFolder, packLayer, run, timed } from './steps.ts
 import { fetchWheels } from './wheels.ts';
 
 /**
- * Builds what is missing of the image and of etcd's programs in the cache's `bin/`. Needs root, mmdebstrap and pip.
- * @param say told of each part before it is made, and afterwards how long that took
- * @param renewed the moment for which Debian's packages are fetched again; what is there stays until that is done
- * @throws {MachineError} when a package source does not answer three times; the next call goes on from there
- * @throws {UsageError} when the user's own packages cannot be had, with the reason
+ * Builds the missing parts of the image, and installs etcd's programs in the cache's `bin/`. Needs root, mmdebstrap and pip.
+ * @param log receives a line when a step starts, and one with its duration when it ends
+ * @param renewed a timestamp that forces a new download of Debian's packages; the previous image is kept until the build succeeds
+ * @throws {MachineError} if a download fails three times; the next call resumes at that step
+ * @throws {UsageError} if the user's packages cannot be installed
  */
 export async function buildImage(
   cache: string,
-  say: (line: string) => void,
+  log: (line: string) => void,
   packages: NotebookPackages = usualPackages,
   renewed?: string,
 ): Promise<NodeImage> {
   const { addedLock } = nodeImage(cache, packages, renewed);
   if (packages.requirements.trim() !== '' && !existsSync(addedLock))
-    await timed(say, 'versions of your packages', () => resolvePackages(cache, packages, addedLock));
+    await timed(log, 'versions of your packages', () => resolvePackages(cache, packages, addedLock));
   const image = nodeImage(cache, packages, renewed);
   await mkdir(dirname(image.path), { recursive: true });
-  await provideEtcd(cache, image.etcdPath, say, renewed !== undefined);
+  await provideEtcd(cache, image.etcdPath, log, renewed !== undefined);
   if (!image.exists) {
     if (!existsSync(image.basePath)) {
-      const wheels = await timed(say, 'JupyterLab from PyPI', () => fetchWheels(cache, baseLocks(packages.kind)));
-      await timed(say, 'base of the node image from Debian 13', () => makeBase(cache, wheels, image.basePath));
+      const wheels = await timed(log, 'JupyterLab from PyPI', () => fetchWheels(cache, baseLocks(packages.kind)));
+      await timed(log, 'base of the node image from Debian 13', () => buildBase(cache, wheels, image.basePath));
     }
     const { addedPath, basePath, debianPath } = image;
     if (debianPath !== null && !existsSync(debianPath))
-      await timed(say, 'your Debian packages', () => buildDebianLayer(cache, basePath, packages.debian ?? [], debianPath));
-    if (addedPath !== null && !existsSync(addedPath)) await timed(say, 'your packages', () => addPackages(cache, image, addedPath));
-    await timed(say, `node image ${image.tag}`, () => layOver(cache, image, renewed));
+      await timed(log, 'your Debian packages', () => buildDebianLayer(cache, basePath, packages.debian ?? [], debianPath));
+    if (addedPath !== null && !existsSync(addedPath)) await timed(log, 'your packages', () => buildPythonLayer(cache, image, addedPath));
+    await timed(log, `node image ${image.tag}`, () => packArchive(cache, image, renewed));
   }
   return image;
 }
 
-/** Those wheels as a layer over the base. */
-async function addPackages(cache: string, image: NodeImage, target: string): Promise<void> {
+/** Builds the layer with the user's Python packages. */
+async function buildPythonLayer(cache: string, image: NodeImage, target: string): Promise<void> {
   const wheels = await fetchWheels(cache, [image.addedLock]);
   await inTemporaryFolder(cache, async (folder) => {
-    const named = join(folder, 'wheels');
-    await cp(wheels, named, { recursive: true });
-    await cp(image.addedLock, join(named, 'requirements.txt'));
+    const wheelsCopy = join(folder, 'wheels');
+    await cp(wheels, wheelsCopy, { recursive: true });
+    await cp(image.addedLock, join(wheelsCopy, 'requirements.txt'));
     const tar = join(folder, 'added.tar');
-    await run(join(imageSources, 'add-packages.sh'), [image.basePath, named, tar], { folder });
+    await run(join(imageSources, 'add-packages.sh'), [image.basePath, wheelsCopy, tar], { folder });
     await rename(tar, target);
   });
 }
 
-async function makeBase(cache: string, wheels: string, target: string): Promise<void> {
+async function buildBase(cache: string, wheels: string, target: string): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
     const tar = join(folder, 'base.tar');
     await fromSource("Debian's packages (trixie)", join(imageSources, 'base.sh'), [wheels, tar], { folder, usesApt: true });
@@ -86,10 +86,10 @@ async function makeBase(cache: string, wheels: string, target: string): Promise<
 }
 
 /**
- * Packs base, etcd and rootfs/ as layers into what `docker load` takes (half the time of `docker import`, and the way to start
- * is in it), and Mesos' containerizer, too. Our files' modes are set here, whatever the checkout's umask made of them.
+ * Packs the layers into the image archive, and prunes other images from the cache. Unlike a flat tar for `docker import`, the archive
+ * includes the entry point and loads in half the time.
  */
-async function layOver(cache: string, image: NodeImage, renewed: string | undefined): Promise<void> {
+async function packArchive(cache: string, image: NodeImage, renewed: string | undefined): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
     await packLayer(rootfsDirectory, join(folder, 'rootfs.tar'));
     const tars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath, join(folder, 'rootfs.tar')].filter(
@@ -107,18 +107,18 @@ async function layOver(cache: string, image: NodeImage, renewed: string | undefi
     await Promise.all(layers.map((layer, k) => link(tars[k] ?? '', join(content, layer))));
     await Promise.all(Object.entries(texts).map(([path, text]) => writeFile(join(content, path), text)));
     const tar = join(folder, 'image.tar');
-    // Small files first: `docker load` and a person looking for them need not read the layers.
+    // The metadata comes first, so that a reader finds it without scanning the layers.
     await run('tar', ['--create', '--file', tar, '--directory', content, ...Object.keys(texts), ...layers]);
     await rename(tar, image.path);
   });
   if (renewed !== undefined) await writeFile(join(dirname(image.path), renewedFile), renewed);
-  // Also the usual one, which every command that asks for nothing else takes.
+  // The default image is kept too, because every command without package options uses it.
   const kept = new Set(
     [image, nodeImage(cache)]
       .flatMap(({ path, basePath, debianPath, addedPath }) => [path, basePath, debianPath ?? path, addedPath ?? path])
       .map((path) => basename(path)),
   );
-  for (const note of ['stamp', renewedFile]) kept.add(note);
+  for (const marker of ['stamp', renewedFile]) kept.add(marker);
   for (const file of await readdir(dirname(image.path))) {
     if (!kept.has(file)) await rm(join(dirname(image.path), file), { recursive: true, force: true });
   }

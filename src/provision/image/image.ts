@@ -1,6 +1,6 @@
 /**
- * The node image's identity: a hash over everything it is made from. Looking it up reads a handful of small files and
- * asks no tool, so that a warm start can afford it.
+ * The node image is identified by a hash of all its inputs. Computing it reads only small files and runs no program, so it is cheap
+ * enough for every start.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -11,17 +11,17 @@ import { archiveLayout } from './archive.ts';
 /** The build scripts, package lists and root file system of the node image. */
 export const imageSources: string = resolve(import.meta.dirname, '../../../image');
 
-/** What the Debian and Python part is made from; changing one of them costs a whole build. */
+/** The inputs of the base layer. Changing one forces a full build. */
 const baseInputs = ['base.sh', 'customize.sh', 'packages.txt'];
 
-/** They determine which etcd releases the layer may hold. */
+/** These files determine which etcd releases the layer may hold. */
 const etcdPins = ['etcd/minimum-version', 'etcd/go.sum'];
 
-/** What people have in a notebook, beside JupyterLab. */
+/** The packages that notebooks can use, in addition to JupyterLab. */
 export interface NotebookPackages {
-  /** With numpy, pandas and matplotlib, or without. */
+  /** `full` includes numpy, pandas and matplotlib. */
   readonly kind: 'full' | 'minimal';
-  /** A list for pip of the user's own; may be empty. */
+  /** The text of the user's pip requirements; may be empty. */
   readonly requirements: string;
   /** Names of extra Debian packages. Default: none. */
   readonly debian?: readonly string[];
@@ -37,7 +37,7 @@ export function packagesOf(
 
 export const usualPackages: NotebookPackages = { kind: 'full', requirements: '' };
 
-/** Lists of Python packages with versions and hashes that the base is made from: pip, JupyterLab, and what a notebook computes with. */
+/** The base's lock files, with versions and hashes: pip, JupyterLab and, for `full`, the scientific packages. */
 export function pythonLocks(kind: NotebookPackages['kind']): readonly string[] {
   return ['installer.txt', 'requirements.txt', ...(kind === 'full' ? ['requirements-science.txt'] : [])].map((file) =>
     join(imageSources, file),
@@ -49,39 +49,39 @@ export function baseLocks(kind: NotebookPackages['kind']): readonly string[] {
   return [...pythonLocks(kind), join(imageSources, 'requirements-widgets.txt')];
 }
 
-/** Files of ours that are laid over the base as they are. */
+/** Regent's own files, which become the top layer unchanged. */
 export const rootfsDirectory: string = join(imageSources, 'rootfs');
 
 export interface NodeImage {
   /** Name in the Docker engine, `regent-node:<hash>`. */
   readonly tag: string;
-  /** What `docker load --input` takes. */
+  /** The archive for `docker load --input`. */
   readonly path: string;
-  /** The root file system without our own files, from which `path` is made in a second. */
+  /** The base layer: Debian and JupyterLab, without Regent's files. */
   readonly basePath: string;
   /** The layer with the etcd that replaces the base's. A renewal keeps this name. */
   readonly etcdPath: string;
   /** The layer with the user's Debian packages; `null` if there are none. */
   readonly debianPath: string | null;
-  /** The user's own packages as a layer below our own files; `null` where there are none beside what the base has. */
+  /** The layer with the user's Python packages; `null` if they add nothing to the base. */
   readonly addedPath: string | null;
-  /** The same as a list with versions and hashes: what was resolved once for a user's list is what it stands for. */
+  /** The lock file of that layer. The user's requirements are resolved once, and later builds reuse those versions. */
   readonly addedLock: string;
-  /** Whether `path` is there; it is renamed into place, so a file that is there is whole. */
+  /** Whether the archive is built. It is renamed into place, so an existing file is complete. */
   readonly exists: boolean;
 }
 
-/** The project's one cache folder: `REGENT_CACHE`, or `.cache` in the checkout. */
+/** The cache folder: `REGENT_CACHE`, or `.cache` in the checkout. */
 export function cacheDirectory(environment: Record<string, string | undefined> = process.env): string {
   return resolve(environment['REGENT_CACHE'] ?? join(imageSources, '../.cache'));
 }
 
-/** Holds the moment for which Debian's packages were fetched anew; absent where that never was. */
+/** This file holds the time of the last `--renew`, and does not exist before the first. */
 export const renewedFile = 'renewed';
 
 /**
- * The image that belongs to this checkout and these packages, built or not.
- * @param renewed the moment for which Debian's packages are wanted, where that is another than the one noted in the cache
+ * Describes the image for this checkout and these packages, whether or not it is built.
+ * @param renewed the time of a renewal of Debian's packages. Default: the one recorded in the cache.
  */
 export function nodeImage(
   cache: string = cacheDirectory(),
@@ -91,29 +91,29 @@ export function nodeImage(
   const base = createHash('sha256').update(renewed);
   const inputs = [...baseInputs.map((file) => join(imageSources, file)), ...baseLocks(packages.kind)];
   for (const file of inputs) base.update(`${basename(file)}\0`).update(readFileSync(file));
-  const baseHash = shortOf(base);
+  const baseHash = shortDigest(base);
 
   const etcd = createHash('sha256');
   for (const file of etcdPins) etcd.update(readFileSync(join(imageSources, file)));
-  const etcdHash = shortOf(etcd);
+  const etcdHash = shortDigest(etcd);
 
-  const whole = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
+  const image = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
   for (const file of filesUnder(rootfsDirectory)) {
     const executable = (statSync(file).mode & 0o100) !== 0;
-    whole.update(`\0${relative(rootfsDirectory, file)}\0${executable ? 'x' : '-'}\0`).update(readFileSync(file));
+    image.update(`\0${relative(rootfsDirectory, file)}\0${executable ? 'x' : '-'}\0`).update(readFileSync(file));
   }
-  const addedLock = join(cache, 'packages', `${shortOf(createHash('sha256').update(`${baseHash} ${packages.requirements}`))}.txt`);
-  const isWanted = packages.requirements.trim() !== '';
-  const isResolved = !isWanted || existsSync(addedLock);
-  const added = !isWanted ? '' : isResolved ? readFileSync(addedLock, 'utf8') : packages.requirements;
-  if (added !== '') whole.update(`\0${added}`);
+  const addedLock = join(cache, 'packages', `${shortDigest(createHash('sha256').update(`${baseHash} ${packages.requirements}`))}.txt`);
+  const hasRequirements = packages.requirements.trim() !== '';
+  const isResolved = !hasRequirements || existsSync(addedLock);
+  const added = !hasRequirements ? '' : isResolved ? readFileSync(addedLock, 'utf8') : packages.requirements;
+  if (added !== '') image.update(`\0${added}`);
   const debian = packages.debian?.join(' ') ?? '';
-  if (debian !== '') whole.update(`\0debian ${debian}`);
+  if (debian !== '') image.update(`\0debian ${debian}`);
 
-  const hash = shortOf(whole);
+  const hash = shortDigest(image);
   const path = join(cache, 'image', `${hash}.tar`);
   const layerPath = (kind: string, content: string): string | null =>
-    content === '' ? null : join(cache, 'image', `${kind}-${shortOf(createHash('sha256').update(`${baseHash} ${content}`))}.tar`);
+    content === '' ? null : join(cache, 'image', `${kind}-${shortDigest(createHash('sha256').update(`${baseHash} ${content}`))}.tar`);
   return {
     tag: `regent-node:${hash}`,
     path,
@@ -130,9 +130,10 @@ function renewedAt(cache: string): string {
   const file = join(cache, 'image', renewedFile);
   return existsSync(file) ? readFileSync(file, 'utf8') : '';
 }
-const shortOf = (hash: Hash): string => hash.digest('hex').slice(0, 12);
 
-/** How a container of the image starts: part of the image, so that no caller has to repeat it. */
+const shortDigest = (hash: Hash): string => hash.digest('hex').slice(0, 12);
+
+/** The entry point and environment are stored in the image, so that no caller has to repeat them. */
 export const imageConfig = {
   Entrypoint: ['/usr/bin/tini', '--', '/usr/lib/regent/confine', '/usr/lib/regent/init'],
   Env: ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LANG=C.UTF-8'],

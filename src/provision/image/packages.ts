@@ -1,4 +1,4 @@
-/** The user's own Python packages: which versions the image gets, or why it cannot have them. */
+/** Resolves the user's Python requirements to pinned versions, and explains pip's failures. */
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -9,37 +9,41 @@ import { constraintsOf } from './requirements-file.ts';
 import { keepWheels, pythonOf } from './wheels.ts';
 
 /**
- * Writes the versions and hashes that a user's list stands for, beside what the image has anyway.
+ * Writes a lock file to `target` for the packages that the user's requirements add to the base.
  *
- * @throws {UsageError} with the reason, where one of them cannot be in the image
- * @throws {MachineError} where no index of packages is reached
+ * @throws {UsageError} if a requirement cannot be satisfied
+ * @throws {MachineError} if no package index is reachable
  */
 export async function resolvePackages(cache: string, { kind, requirements }: NotebookPackages, target: string): Promise<void> {
   const python = pythonOf(cache);
   await mkdir(join(cache, 'tmp'), { recursive: true });
   const folder = await mkdtemp(join(cache, 'tmp/packages-'));
   try {
-    const [known, wanted, constraints] = [join(folder, 'known.txt'), join(folder, 'requirements.txt'), join(folder, 'constraints.txt')];
+    const [baseLock, requirementsFile, constraints] = [
+      join(folder, 'known.txt'),
+      join(folder, 'requirements.txt'),
+      join(folder, 'constraints.txt'),
+    ];
     const wheels = join(folder, 'wheels');
     const locked = join(wheels, basename(target));
     await writeFile(
-      known,
+      baseLock,
       pythonLocks(kind)
         .map((file) => readFileSync(file, 'utf8'))
         .join(''),
     );
-    await writeFile(wanted, requirements);
+    await writeFile(requirementsFile, requirements);
     await writeFile(constraints, constraintsOf(requirements));
     await mkdir(wheels);
-    const args = [known, '-r', wanted, '-c', constraints];
+    const args = [baseLock, '-r', requirementsFile, '-c', constraints];
     const { exitCode, stdout, stderr } = await run(join(imageSources, 'resolve.sh'), args, { PYTHON: python, KEEP_WHEELS: wheels });
     if (exitCode !== 0) {
-      const missing = missingIn(stderr);
-      const isThere = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
-      throw whyNot(stderr || `exit status ${exitCode}`, isThere, kind);
+      const missing = missingRequirement(stderr);
+      const isPublished = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
+      throw whyNot(stderr || `exit status ${exitCode}`, isPublished, kind);
     }
     await writeFile(locked, stdout);
-    // The lock does not say which index or folder a wheel came from, so they cannot be fetched by it later.
+    // The lock file does not record where a wheel came from, so the wheels cannot be downloaded from it later.
     await keepWheels(cache, wheels, locked);
     await mkdir(dirname(target), { recursive: true });
     await writeFile(join(folder, 'locked.txt'), stdout);
@@ -50,26 +54,27 @@ export async function resolvePackages(cache: string, { kind, requirements }: Not
 }
 
 /** The requirement for which pip found nothing. */
-const missingIn = (said: string): string | null => /No matching distribution found for (.+?)(?: \(from .*)?$/m.exec(said)?.[1] ?? null;
+const missingRequirement = (output: string): string | null =>
+  /No matching distribution found for (.+?)(?: \(from .*)?$/m.exec(output)?.[1] ?? null;
 
 const nameOf = (requirement: string): string => /^[\w.-]+/.exec(requirement)?.[0] ?? requirement;
 
 /**
- * @param said what pip wrote
- * @param isThere whether the index has the package that was not found, in whatever form
+ * @param output pip's standard error
+ * @param isPublished whether the index lists the missing package at all, for example only as a source distribution
  */
-export function whyNot(said: string, isThere: boolean, kind: NotebookPackages['kind']): RegentError {
-  if (/after connection broken by|Temporary failure in name resolution|connection error/i.test(said))
+export function whyNot(output: string, isPublished: boolean, kind: NotebookPackages['kind']): RegentError {
+  if (/after connection broken by|Temporary failure in name resolution|connection error/i.test(output))
     return new MachineError('cannot reach a Python package index to download the requirements', {
       next: 'Check the network and the pip configuration, then repeat the command.',
     });
-  const missing = missingIn(said);
-  const versions = /\(from versions: (.+)\)/.exec(said)?.[1] ?? 'none';
+  const missing = missingRequirement(output);
+  const versions = /\(from versions: (.+)\)/.exec(output)?.[1] ?? 'none';
   if (missing !== null && versions !== 'none')
     return new UsageError(`--requirements: ${missing}: there is no such version for Python 3.13 on x86-64; available: ${versions}`, {
       next: 'Choose one of those.',
     });
-  if (missing !== null && isThere)
+  if (missing !== null && isPublished)
     return new UsageError(
       `--requirements: ${missing}: it is published without a wheel for Python 3.13 on x86-64, and source builds are not supported`,
       {
@@ -78,7 +83,7 @@ export function whyNot(said: string, isThere: boolean, kind: NotebookPackages['k
     );
   if (missing !== null)
     return new UsageError(`--requirements: ${missing}: package not found in the index`, { next: 'Check the spelling.' });
-  const conflict = /Cannot install (.+?) because these package versions have conflicting dependencies/.exec(said)?.[1];
+  const conflict = /Cannot install (.+?) because these package versions have conflicting dependencies/.exec(output)?.[1];
   if (conflict !== undefined)
     return new UsageError(`--requirements: ${conflict}: these conflict with each other or with the versions in the image`, {
       next:
@@ -86,16 +91,16 @@ export function whyNot(said: string, isThere: boolean, kind: NotebookPackages['k
           ? 'Choose other versions; with --notebook minimal the image has no numpy, pandas and matplotlib of its own.'
           : 'Choose other versions.',
     });
-  if (/DO NOT MATCH THE HASHES/.test(said))
-    return new UsageError(`--requirements: ${/^ +(\S+) from /m.exec(said)?.[1] ?? 'a package'}: the wheel does not match its --hash`, {
+  if (/DO NOT MATCH THE HASHES/.test(output))
+    return new UsageError(`--requirements: ${/^ +(\S+) from /m.exec(output)?.[1] ?? 'a package'}: the wheel does not match its --hash`, {
       next: 'Add the hash of the wheel for Python 3.13 on x86-64 Linux, if you trust it.',
     });
-  const unhashed = /--require-hashes mode.*\n +([\w.-]+)/.exec(said)?.[1];
+  const unhashed = /--require-hashes mode.*\n +([\w.-]+)/.exec(output)?.[1];
   if (unhashed !== undefined)
     return new UsageError(`--requirements: ${unhashed}: not pinned with == and --hash`, {
       next: 'If one requirement has a hash, pip needs one for every requirement and dependency.',
     });
-  const last = said.trim().split('\n').at(-1) ?? '';
+  const last = output.trim().split('\n').at(-1) ?? '';
   return new UsageError(`--requirements: pip rejected the file: ${last.replace(/^ERROR: /, '')}`, {
     next: 'Write one package per line, as for `pip install -r`.',
   });

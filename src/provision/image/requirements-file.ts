@@ -62,7 +62,7 @@ function expandOption(line: string, letter: string, value: string, source: Sourc
   const location = value.replace(/\$\{([A-Z0-9_]+)\}/g, (variable, name: string) => process.env[name] || variable);
   if (isUrl(location)) return line;
   const path = resolve(dirname(source.path), location);
-  if (letter === 'f') return `--find-links ${pathToFileURL(besideOrHere(location, source)).href}`;
+  if (letter === 'f') return `--find-links ${pathToFileURL(resolveLocation(location, source)).href}`;
   const text = readText(path, `${source.place}: "${line}" in ${source.path}`);
   const parents = [...source.parents, isRegular(source.path) ? realpathSync(source.path) : source.path];
   if (parents.includes(realpathSync(path)))
@@ -75,14 +75,14 @@ function withAbsolutePath(line: string, source: Source): string {
   if (location === undefined) return line;
   if (!/\.whl([?#].*)?;?$/.test(location)) refuseSourceBuild(line, source);
   if (isUrl(location)) return line;
-  const path = besideOrHere(location, source);
+  const path = resolveLocation(location, source);
   // The text identifies the image's layer, so it must change when the wheel is rebuilt.
   const digest = existsSync(path) && !source.isConstraint ? ` # ${hash('sha256', readFileSync(path)).slice(0, 16)}` : '';
   return `${name}${path}${rest}${digest}`;
 }
 
 /** The file's folder comes first, so that the result does not depend on the working directory. */
-function besideOrHere(location: string, { path }: Source): string {
+function resolveLocation(location: string, { path }: Source): string {
   const beside = resolve(dirname(path), location);
   return existsSync(beside) ? beside : resolve(location);
 }

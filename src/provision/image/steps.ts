@@ -9,14 +9,14 @@ import { programEnvironment } from '../../util/program-environment.ts';
 import { aptProxyVariables } from './apt-proxy.ts';
 import { imageSources } from './image.ts';
 
-const tries = 3;
+const maxAttempts = 3;
 const progressPrefix = 'progress: ';
 
 export async function inTemporaryFolder(cache: string, work: (folder: string) => Promise<void>): Promise<void> {
   await mkdir(join(cache, 'tmp'), { recursive: true });
   const folder = await mkdtemp(join(cache, 'tmp/image-'));
   try {
-    // apt inside mmdebstrap reads it as a user of its own.
+    // Inside mmdebstrap, apt reads the folder as an unprivileged user.
     await chmod(folder, 0o755);
     await work(folder);
   } finally {
@@ -40,19 +40,20 @@ interface DownloadOptions extends StepOptions {
   readonly next?: string;
 }
 
+/** Runs a step that downloads from `source`, and retries it. @throws {MachineError} after the last attempt */
 export async function fromSource(source: string, program: string, args: string[], options: DownloadOptions = {}): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await run(program, args, options);
     } catch (cause) {
-      // A step of our own that fails would fail again: only downloads are tried again.
+      // Only downloads are retried. A failure of Regent's own script would recur.
       if (String(cause).includes('customize.sh')) throw cause;
       if (/no space left on device/i.test(String(cause)))
         throw new MachineError('cannot build the node image: the disk is full', { cause, next: 'Free some space, or set REGENT_CACHE.' });
       const explained = options.explain?.(String(cause)) ?? null;
       if (explained !== null) throw explained;
-      if (attempt < tries) continue;
-      throw new MachineError(`${source}: failed ${tries} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
+      if (attempt < maxAttempts) continue;
+      throw new MachineError(`${source}: failed ${maxAttempts} times. ${cause instanceof Error ? cause.message : String(cause)}`, {
         cause,
         next: options.next ?? 'Check the network and the package sources of this machine, then repeat the command.',
       });
@@ -60,7 +61,7 @@ export async function fromSource(source: string, program: string, args: string[]
   }
 }
 
-/** Runs a program to its end; what it printed is shown only when it failed. */
+/** Runs a build step. @throws {Error} with the end of the program's output, unless it exits with 0 */
 export async function run(program: string, args: string[], { folder, usesApt = false, log }: StepOptions = {}): Promise<void> {
   const env = {
     ...programEnvironment(),
@@ -71,14 +72,14 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   return new Promise((resolve, reject) => {
     const child = spawn(command, rest, { stdio: ['ignore', 'pipe', 'pipe'], env });
     let output = '';
-    const keep = (text: Buffer | string): void => {
+    const append = (text: Buffer | string): void => {
       output = (output + text.toString()).slice(-4000);
     };
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (line.startsWith(progressPrefix)) log?.(line.slice(progressPrefix.length));
-      else keep(`${line}\n`);
+      else append(`${line}\n`);
     });
-    child.stderr.on('data', keep);
+    child.stderr.on('data', append);
     child.once('error', reject);
     child.once('close', (code, signal) => {
       if (code === 0) resolve();
@@ -87,11 +88,11 @@ export async function run(program: string, args: string[], { folder, usesApt = f
   });
 }
 
-export async function timed<T>(say: (line: string) => void, what: string, work: () => Promise<T>): Promise<T> {
-  say(`${what} …`);
+export async function timed<T>(log: (line: string) => void, step: string, work: () => Promise<T>): Promise<T> {
+  log(`${step} …`);
   const start = performance.now();
   const result = await work();
-  say(`${what}: ${((performance.now() - start) / 1000).toFixed(1)} s`);
+  log(`${step}: ${((performance.now() - start) / 1000).toFixed(1)} s`);
   return result;
 }
 

@@ -7,7 +7,7 @@
  */
 import { chmodSync, globSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeIfDifferent } from '../../util/files.ts';
+import { writeExecutable, writeIfDifferent } from '../../util/files.ts';
 import { command } from '../../util/process.ts';
 import type { RigAgent, RigDescription } from './description.ts';
 import type { Journal } from './journal.ts';
@@ -171,11 +171,6 @@ function gsyncdStub(peers: readonly RigAgent[]): string {
     'echo gsyncd',
     '',
   ].join('\n');
-}
-
-function writeExecutable(path: string, text: string): void {
-  writeIfDifferent(path, text);
-  chmodSync(path, 0o755);
 }
 
 type Bind = readonly [from: string, to: string];

@@ -1,5 +1,6 @@
 /** Finds a local cluster's resources on the host without using its journal. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { tryRead } from '../../util/files.ts';
 import { tryCommand } from '../../util/process.ts';
 import { cgroupFolders, membersOf, rigCgroup } from './cgroups.ts';
 import { rigPaths } from './description.ts';
@@ -61,9 +62,5 @@ function programOf(pid: number): string {
 }
 
 function commandLineOf(pid: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-  } catch {
-    return '';
-  }
+  return tryRead(`/proc/${pid}/cmdline`) ?? '';
 }

@@ -2,7 +2,8 @@
  * Host resources that all local clusters share, such as folders that programs expect. The original state is recorded before it is changed,
  * and restored when the last cluster is removed.
  */
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { removeIfEmpty } from '../../util/files.ts';
 import { tryCommand } from '../../util/process.ts';
 import { isMountPoint } from './mounts.ts';
 
@@ -51,12 +52,4 @@ export async function restoreMachine(): Promise<void> {
     for (const marker of [formerForward, createdFoldersFile, namespacesUnmounted]) rmSync(marker, { force: true });
   }
   for (const folder of [root, '/var/lib/regent', '/var/log/regent']) removeIfEmpty(folder);
-}
-
-function removeIfEmpty(folder: string): void {
-  try {
-    rmdirSync(folder);
-  } catch {
-    // Another program uses it, or it is gone.
-  }
 }

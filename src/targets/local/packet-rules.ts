@@ -8,8 +8,9 @@
  * Calico's policy decides what containers may reach (control-plane.ts). These rules are a second line of defence: only replies leave the
  * containers' network over the bridge.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryRead } from '../../util/files.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import type { RigDescription } from './description.ts';
 import { commentOf, tableOf } from './firewall.ts';
@@ -68,7 +69,7 @@ export async function makePacketRules(rig: RigDescription, journal: Journal): Pr
 
 /** Describes the cluster's table if it was changed or removed; otherwise empty. Changes nothing. */
 export async function missingPacketRules(rig: RigDescription): Promise<readonly string[]> {
-  return (await listed(rig)) === readListing(rig) ? [] : [`the table ${tableOf(rig.name)} of packet rules`];
+  return (await listed(rig)) === tryRead(listingOf(rig)) ? [] : [`the table ${tableOf(rig.name)} of packet rules`];
 }
 
 /**
@@ -77,11 +78,3 @@ export async function missingPacketRules(rig: RigDescription): Promise<readonly 
 const listingOf = (rig: RigDescription): string => join(rig.runDir, 'packet-rules');
 
 const listed = async (rig: RigDescription): Promise<string> => (await tryCommand('nft', ['list', 'table', 'ip', tableOf(rig.name)])).stdout;
-
-function readListing(rig: RigDescription): string | null {
-  try {
-    return readFileSync(listingOf(rig), 'utf8');
-  } catch {
-    return null;
-  }
-}

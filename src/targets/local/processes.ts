@@ -1,7 +1,8 @@
 /** Finds and kills processes by cgroup, namespace, folder or exact command line, never by name alone. */
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readdirSync, readlinkSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { tryRead } from '../../util/files.ts';
 
 /** The pids in the network namespace that is mounted at `path`. */
 export function processesIn(path: string): readonly number[] {
@@ -23,13 +24,7 @@ export function processesIn(path: string): readonly number[] {
 /** Process ids whose command line is exactly this. */
 export function processesWithCommandLine(...argv: readonly string[]): readonly number[] {
   const wanted = argv.map((argument) => `${argument}\0`).join('');
-  return allProcesses().filter((pid) => {
-    try {
-      return readFileSync(`/proc/${pid}/cmdline`, 'utf8') === wanted;
-    } catch {
-      return false;
-    }
-  });
+  return allProcesses().filter((pid) => tryRead(`/proc/${pid}/cmdline`) === wanted);
 }
 
 /** Process ids whose working directory is below this folder. */

@@ -5,7 +5,6 @@
  */
 import { spawn } from 'node:child_process';
 import {
-  chmodSync,
   closeSync,
   constants,
   existsSync,
@@ -22,7 +21,7 @@ import {
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import type { Program } from '../../provision/program.ts';
-import { writeDurably } from '../../util/files.ts';
+import { writeDurably, writeExecutable } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { endAll, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
@@ -130,11 +129,6 @@ function scriptOf(service: Service): string {
 
 function script(lines: readonly string[]): string {
   return `#!/bin/sh\numask 022\nexec 2>&1\n${lines.join('\n')}\n`;
-}
-
-function writeExecutable(path: string, text: string): void {
-  writeFileSync(path, text);
-  chmodSync(path, 0o755);
 }
 
 /** Whether the service is supervised and its program is running. */

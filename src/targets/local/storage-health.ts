@@ -1,6 +1,6 @@
 /** Warnings about the shared storage, for `up`, `status` and `verify`. */
-import { readFileSync } from 'node:fs';
 import { hint } from '../../domain/hint.ts';
+import { tryRead } from '../../util/files.ts';
 import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import type { PartState } from './part-states.ts';
@@ -45,9 +45,5 @@ function hasOutdatedMount(rig: RigDescription): boolean {
 }
 
 function argumentsOf(pid: number | null): readonly string[] {
-  try {
-    return pid === null ? [] : readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-  } catch {
-    return [];
-  }
+  return pid === null ? [] : (tryRead(`/proc/${pid}/cmdline`)?.split('\0') ?? []);
 }

@@ -1,5 +1,6 @@
 /** Workloads that use etcd, Jupyter and the share during faults. Every acknowledged write must survive. */
 import { randomUUID } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
@@ -27,8 +28,6 @@ const etcdClients = 4;
 const pauseMs = { etcd: 20, jupyter: 200, share: 500 } as const;
 const saveTimeoutMs = 10_000;
 const writeTimeoutMs = 8_000;
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Four clients read, write and compare-and-swap the same keys through random members. The history must be linearizable. */
 export function useEtcd({ world, containers, random }: Surroundings): User {

@@ -2,8 +2,9 @@
  * Writes one file per programmed endpoint to `<prefix>/endpoint-status`, so that the program that starts a workload can wait for it. Names
  * and contents match Calico 3.31 (libcalico-go, packages "names" and "epstatusfile").
  */
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryRead } from '../../../util/files.ts';
 import { formatAddress } from './ipv4.ts';
 import type { Endpoint } from './model.ts';
 
@@ -34,16 +35,8 @@ export function writeStatusFiles(prefix: string, endpoints: readonly Endpoint[])
   const wanted = new Map(endpoints.map((endpoint) => [statusFileName(endpoint), contentsOf(endpoint)]));
   for (const name of readdirSync(folder)) if (!wanted.has(name)) rmSync(join(folder, name), { force: true, recursive: true });
   for (const [name, contents] of wanted) {
-    if (read(join(folder, name)) === contents) continue;
+    if (tryRead(join(folder, name)) === contents) continue;
     writeFileSync(join(folder, temporaryName), contents);
     renameSync(join(folder, temporaryName), join(folder, name));
-  }
-}
-
-function read(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return null;
   }
 }

@@ -1,8 +1,7 @@
 /** A WireGuard tunnel between each pair of hosts. It carries all cluster traffic, including that of the containers. */
 import { createHash, createPrivateKey, generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { join } from 'node:path';
+import { isHostUp } from '../../../adapters/host-probe.ts';
 import type { Deployment, Host } from '../deployment.ts';
 import type { Part, PartContext } from '../part.ts';
 import { unitName } from '../paths.ts';
@@ -47,17 +46,7 @@ function wireguardConfig({ deployment, host, secrets }: PartContext): string {
 }
 
 /** A refused connection also shows that packets pass both ways. */
-async function isReachable({ meshAddress }: Host): Promise<boolean> {
-  const socket = connect(discardPort, meshAddress);
-  try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(2_000) });
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
-  } finally {
-    socket.destroy();
-  }
-}
+const isReachable = ({ meshAddress }: Host): Promise<boolean> => isHostUp(meshAddress, discardPort, 2_000);
 
 export const mesh: Part = {
   name: 'mesh',
