@@ -1,7 +1,4 @@
-/**
- * Contestants take turns in one process, and what counts is the processor's time that they used, the collecting of their garbage
- * with it: what else the machine does falls on none of them.
- */
+/** Compares candidates that take turns in one process. It measures CPU time, including garbage collection, to exclude other load. */
 import { median } from './median.ts';
 
 export interface Contestant {
@@ -11,15 +8,15 @@ export interface Contestant {
 }
 
 export interface Turns {
-  /** Median milliseconds of the processor for a pass, by name. */
+  /** The median CPU time of a pass, by name. */
   readonly passMs: Readonly<Record<string, number>>;
-  /** Median, over the turns, of how many times as long the second takes as the first. */
+  /** The median over all turns of the second's time divided by the first's. */
   readonly ratio: (first: string, second: string) => number;
 }
 
 /**
- * @param turnMs how much of the processor each turn gets, in milliseconds
- * @param turns how many turns each has, after a few that only warm up
+ * @param turnMs the CPU time of each turn
+ * @param turns the number of measured turns, which follow the warm-up turns
  */
 export function alternate(contestants: readonly Contestant[], { turnMs = 40, turns = 41, warmUp = 10 } = {}): Turns {
   const measured = new Map(contestants.map(({ name }): [string, number[]] => [name, []]));

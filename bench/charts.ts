@@ -1,4 +1,4 @@
-/** `node bench/charts.ts`: how well each statechart can be read, with all that there is to say of it, and as the page opens it. */
+/** `node bench/charts.ts`: the legibility of each statechart, in full detail and in the view that the inspector opens with. */
 import { allMachines, layoutEngine } from '../tools/statecharts.ts';
 import { layoutChart } from '#inspector/chart/layout.ts';
 import { legibilityOf, type Legibility } from '#inspector/chart/measure.ts';
@@ -6,13 +6,13 @@ import { openingOf, optionsOf } from '#inspector/chart/opening.ts';
 import { definitionOf } from '#inspector/definition.ts';
 
 const engine = layoutEngine();
-const say = (name: string, { crossings, overlaps, length, labelPx }: Legibility): void =>
+const print = (name: string, { crossings, overlaps, length, labelPx }: Legibility): void =>
   void process.stdout.write(
     `${name.padEnd(24)}${String(crossings).padStart(4)} crossings ${String(overlaps).padStart(3)} overlaps ${String(length).padStart(6)} long, letters of ${labelPx} px\n`,
   );
 for (const { name, machine } of await allMachines()) {
   const definition = definitionOf(machine);
-  say(name, legibilityOf(await layoutChart(definition, engine)));
+  print(name, legibilityOf(await layoutChart(definition, engine)));
   const opening = await openingOf(definition, (tried) => layoutChart(definition, engine, optionsOf(tried)));
-  say(`  as it opens`, legibilityOf(await layoutChart(definition, engine, optionsOf(opening))));
+  print(`  as it opens`, legibilityOf(await layoutChart(definition, engine, optionsOf(opening))));
 }

@@ -1,4 +1,4 @@
-/** Processor's milliseconds of what `run` does, in whatever thread, and those that passed meanwhile. */
+/** The CPU time of all threads (`ms`) and the elapsed time (`wallMs`) while `run` executes. */
 export async function cost<T>(run: () => T | Promise<T>): Promise<{ readonly ms: number; readonly wallMs: number; readonly value: T }> {
   const before = process.cpuUsage();
   const beginMs = performance.now();

@@ -1,25 +1,25 @@
-/** What the daemon of a whole cluster takes, of one core and of memory: while nothing fails, and while containers are killed and replaced. */
+/** The daemon's CPU and memory use in a healthy cluster: idle, and while containers are killed and replaced. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { regent, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
 const settleMs = 30_000;
-const lookMs = 60_000;
+const sampleMs = 60_000;
 const kills = 5;
-const mostPercent = 3;
-const mostMb = 130;
+const maxPercent = 3;
+const maxMb = 130;
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
     const { pid } = JSON.parse(regent('status', '--name', name, '--json')) as { pid: number };
     await pause(settleMs);
-    const idle = await percentDuring(pid, () => pause(lookMs));
+    const idle = await percentDuring(pid, () => pause(sampleMs));
     const idleMb = residentMb(pid);
     const busy = await percentDuring(pid, () => regent('chaos', 'kill-follower', '--name', name, '--count', String(kills), '--quiet'));
     return [
-      { what: 'processor, idle', measured: `${idle.toFixed(1)} % of a core`, ratio: mostPercent / idle, atLeast: 1 },
-      { what: 'resident memory', measured: `${Math.round(idleMb)} MB`, ratio: mostMb / idleMb, atLeast: 1 },
+      { what: 'processor, idle', measured: `${idle.toFixed(1)} % of a core`, ratio: maxPercent / idle, atLeast: 1 },
+      { what: 'resident memory', measured: `${Math.round(idleMb)} MB`, ratio: maxMb / idleMb, atLeast: 1 },
       { what: `processor, ${kills} containers killed in a row`, measured: `${busy.toFixed(1)} % of a core` },
       { what: 'resident memory after that', measured: `${Math.round(residentMb(pid))} MB` },
     ];
@@ -30,7 +30,7 @@ async function percentDuring(pid: number, run: () => unknown): Promise<number> {
   const before = ticksOf(pid);
   const beganMs = performance.now();
   await run();
-  // Hundredths of a second (proc(5), utime and stime).
+  // A tick is 10 ms (utime and stime in proc(5)).
   return ((ticksOf(pid) - before) * 10 * 100) / (performance.now() - beganMs);
 }
 

@@ -12,7 +12,7 @@ import { agentFolders } from '../src/targets/local/agent-mounts.ts';
 import { isMountPoint } from '../src/targets/local/mounts.ts';
 import { baseLocks, cacheDirectory } from '../src/provision/image/image.ts';
 import { fetchWheels } from '../src/provision/image/wheels.ts';
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 import { regent, spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
@@ -71,7 +71,7 @@ async function listingRows(name: string): Promise<readonly Row[]> {
   const volume = [`--volfile-server=${agent.address}`, '--volfile-id=/share', mount];
   const command = [`--net=${agent.netns}`, 'glusterfs', '--no-daemon', '--log-file=/dev/null', ...releasedMountOptions, ...volume];
   const client = spawn('nsenter', command, { stdio: 'ignore' });
-  using _client = endsHere(() => {
+  using _client = deferCleanup(() => {
     if (isMountPoint(mount)) execFileSync('umount', ['--lazy', mount]);
     client.kill('SIGKILL');
   });

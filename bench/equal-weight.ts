@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { containersCgroup, favour, hierarchies, removeCgroups, rigCgroup } from '../src/targets/local/cgroups.ts';
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 
 /** Gives this process and those that it starts the same weight, and returns the control group for a baseline's containers. */
 export function takeEqualWeight(): Disposable & { readonly cgroupParent: string } {
@@ -13,11 +13,11 @@ export function takeEqualWeight(): Disposable & { readonly cgroupParent: string 
   const moveTo = (group: string): void => {
     if (cpu !== undefined) writeFileSync(join(cpu.path, group, 'cgroup.procs'), String(process.pid));
   };
-  const end = endsHere(() => {
+  const cleanup = deferCleanup(() => {
     moveTo(original);
     removeCgroups(rigCgroup(name));
   });
   favour(name, ['services', 'containers']);
   moveTo(`${rigCgroup(name)}/services`);
-  return { ...end, cgroupParent: containersCgroup(name) };
+  return { ...cleanup, cgroupParent: containersCgroup(name) };
 }

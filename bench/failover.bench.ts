@@ -1,6 +1,6 @@
 /**
- * How long after a SIGKILL a notebook's cell runs again at the same address: Regent, whose leader's container is killed, and Docker Swarm,
- * which starts a killed container of the same image with the same JupyterLab again. In turn, in one engine, on one machine.
+ * The time from SIGKILL until a cell runs again at the same address. Regent loses its leader's container, and Docker Swarm restarts a
+ * killed container of the same image. The two take turns on one machine.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { takeEqualWeight } from './equal-weight.ts';
@@ -11,10 +11,10 @@ import { untilCellRuns, untilKernelAnswers } from './until-cell-runs.ts';
 
 const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 10);
 
-/** `most` is the target, as a share of Swarm's time. */
+/** `maxRatio` is the target, as a fraction of Swarm's time. */
 const cases = [
-  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns, most: 0.27 },
-  { what: 'a surviving kernel', kernels: 'spread', time: untilKernelAnswers, most: 0.15 },
+  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns, maxRatio: 0.27 },
+  { what: 'a surviving kernel', kernels: 'spread', time: untilKernelAnswers, maxRatio: 0.15 },
 ] as const;
 
 export default function measure(): Promise<readonly Row[]> {
@@ -36,20 +36,20 @@ export default function measure(): Promise<readonly Row[]> {
           ours[k]?.push(
             await time(new URL(cluster.jupyterUrl).origin, cluster.token, () => void docker(cluster.dockerHost, 'kill', leader)),
           );
-          // Healthy again, and a Jupyter stands by in each container, as when nothing has failed for a while.
+          // Return to the steady state: a healthy cluster with a standby Jupyter in each container.
           regent('up', '--name', cluster.name, '--json', '--quiet');
           await pause(10_000);
         }
       }
     } finally {
-      await swarm.end();
+      await swarm.stop();
     }
-    const swarms = spread(theirs);
+    const baseline = spread(theirs);
     return [
-      { what: `Docker Swarm, ${rounds} rounds`, measured: swarms.text },
-      ...cases.map(({ what, most }, k) => {
+      { what: `Docker Swarm, ${rounds} rounds`, measured: baseline.text },
+      ...cases.map(({ what, maxRatio }, k) => {
         const { text, medianMs } = spread(ours[k] ?? []);
-        return { what: `Regent, ${what}, ${rounds} rounds`, measured: text, ratio: swarms.medianMs / medianMs, atLeast: 1 / most };
+        return { what: `Regent, ${what}, ${rounds} rounds`, measured: text, ratio: baseline.medianMs / medianMs, atLeast: 1 / maxRatio };
       }),
     ];
   });

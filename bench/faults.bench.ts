@@ -1,8 +1,8 @@
-/** How long the outside address is silent after a fault, and how long the cluster is not whole: medians of `./regent chaos`. */
+/** Jupyter's downtime after each fault, and the time until the cluster is healthy: the medians that `./regent chaos` reports. */
 import { regent, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
-/** A lost majority takes long to be made good, and says little more in a fifth round. */
+/** Recovery from a lost majority is slow, so that fault gets fewer rounds. */
 const rounds = { 'kill-leader': 5, 'kill-follower': 5, 'move-leader': 5, 'kill-majority': 3 } as const;
 
 interface Chaos {
@@ -17,12 +17,12 @@ export default function measure(): Promise<readonly Row[]> {
     Promise.resolve(
       Object.entries(rounds).map(([fault, count]): Row => {
         const chaos = JSON.parse(regent('chaos', fault, '--name', name, '--count', String(count), '--json')) as Chaos;
-        const [silent, whole] = [seconds(chaos.median.serviceGapMs), seconds(chaos.median.repairedMs)];
+        const [downtime, recovery] = [seconds(chaos.median.serviceGapMs), seconds(chaos.median.repairedMs)];
         const failed = chaos.rounds.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
         return {
           what: fault,
-          measured: `downtime ${silent}, healthy after ${whole}, ${failed} failed requests`,
-          cells: [`\`${fault}\``, silent, whole, String(failed)],
+          measured: `downtime ${downtime}, healthy after ${recovery}, ${failed} failed requests`,
+          cells: [`\`${fault}\``, downtime, recovery, String(failed)],
         };
       }),
     ),

@@ -1,5 +1,5 @@
 /**
- * CPU and memory of a whole idle local cluster, against the previous release. Each runs with default settings on its own test host, and
+ * CPU and memory of an entire idle local cluster, against the previous release. Each runs with default settings on its own test host, and
  * both are sampled over the same period. Everything on the host counts, including processes that exit during the sample.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';

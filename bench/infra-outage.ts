@@ -10,7 +10,7 @@ import { readCluster, socketPath } from '../src/targets/local/access/cluster-fil
 import { isOperational } from '../src/domain/status.ts';
 import { servicesFolder } from '../src/targets/local/description.ts';
 import { servicePid } from '../src/targets/local/services.ts';
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 import { steadyLoad, type LoadResult } from './steady-load.ts';
 
 interface Outage {
@@ -31,7 +31,7 @@ async function freezeAndRecover({ name, durationMs }: Outage): Promise<void> {
   const pid = servicePid(servicesFolder(readCluster(name).rig), 'infra-etcd');
   if (pid === null) throw new Error('the infra etcd is not running');
   {
-    using _thaw = endsHere(() => void process.kill(pid, 'SIGCONT'));
+    using _thaw = deferCleanup(() => void process.kill(pid, 'SIGCONT'));
     process.kill(pid, 'SIGSTOP');
     await delay(durationMs);
   }

@@ -1,8 +1,9 @@
 /**
- * What the inspector costs the daemon: `node bench/inspector-feed.bench.ts`. The same 1,000 statecharts are sent the same events
- * with and without an inspector, and with one that a viewer reads; what differs is its price. At 1,000 events a second, 1 µs of it
- * is 0.1 % of the daemon's time: 30 µs are allowed. Exit status 1 where it is more, or where memory goes on growing.
+ * The inspector's overhead in the daemon: `node bench/inspector-feed.bench.ts`. 1,000 statecharts receive the same events without an
+ * inspector, with one, and with one that has a viewer. The budget is 30 µs per event, or 3 % of a core at 1,000 events per second.
+ * Exits with 1 if the overhead is higher, or if the heap keeps growing.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { isMainThread, Worker, workerData } from 'node:worker_threads';
 import { assign, createActor, sendTo, setup } from 'xstate';
 import { WebSocket } from 'ws';
@@ -11,13 +12,13 @@ import type { Clock } from '#inspector/clock.ts';
 import { median } from './median.ts';
 
 if (!isMainThread) {
-  // A viewer in a thread of its own, as a browser is: what it does is not the daemon's time.
+  // The viewer runs in another thread, so that its work does not count as the daemon's.
   new WebSocket(String(workerData), { headers: { authorization: 'Bearer token-of-the-bench' } }).on('message', () => {});
   await new Promise(() => {});
 }
 
 const children = 999;
-const eventsARound = 5_000;
+const eventsPerRound = 5_000;
 const rounds = 9;
 const allowedUs = 30;
 const allowedGrowthMiB = 24;
@@ -36,7 +37,7 @@ interface ChildContext {
   why: string;
 }
 
-/** As large as a container's: a dozen values of context, a guard, a delay, an answer to its parent. */
+/** A small statechart with a nested context, a guard and a delay. */
 const child = setup({
   types: {
     input: {} as { slot: number },
@@ -98,7 +99,7 @@ interface Bench {
   readonly stop: () => void;
 }
 
-/** Each `pass` is two events: to the parent, and to a child of it. @returns microseconds an event of each round */
+/** Each `pass` causes two events, one in the parent and one in a child. `round` returns the microseconds per event. */
 function bench(name: string, inspector: Inspector | null): Bench {
   const actor = createActor(parent, { id: 'parent', ...(inspector !== null && { inspect: inspector.inspect }) });
   actor.start();
@@ -107,11 +108,11 @@ function bench(name: string, inspector: Inspector | null): Bench {
     name,
     round: () => {
       const startedMs = performance.now();
-      for (let n = 0; n < eventsARound / 2; n += 1) {
+      for (let n = 0; n < eventsPerRound / 2; n += 1) {
         actor.send({ type: 'pass', to: next });
         next = (next + 1) % children;
       }
-      return ((performance.now() - startedMs) * 1_000) / eventsARound;
+      return ((performance.now() - startedMs) * 1_000) / eventsPerRound;
     },
     stop: () => actor.stop(),
   };
@@ -129,38 +130,37 @@ const attach = (): Inspector =>
     pageFolder: null,
     onTrouble: (message, error) => process.stderr.write(`${message}: ${String(error)}\n`),
   });
-const breathe = (ms = 0): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-const alone = bench('no inspector', null);
-const quiet = bench('inspector, no viewer', attach());
-const seen = attach();
-const server = await seen.serve('127.0.0.1', 0);
-const looked = bench('inspector, one viewer', seen);
+const baseline = bench('no inspector', null);
+const unwatched = bench('inspector, no viewer', attach());
+const served = attach();
+const server = await served.serve('127.0.0.1', 0);
+const watched = bench('inspector, one viewer', served);
 const viewer = new Worker(import.meta.filename, { workerData: `ws://127.0.0.1:${server?.port ?? 0}/feed` });
-// It has connected when it has been counted.
-for (let viewers = 0; viewers === 0; await breathe(20)) {
+// Wait until the server counts the viewer.
+for (let viewers = 0; viewers === 0; await delay(20)) {
   const health = (await (await fetch(`http://127.0.0.1:${server?.port ?? 0}/healthz`)).json()) as { viewers: number };
   viewers = health.viewers;
 }
 
-const benches = [alone, quiet, looked];
+const benches = [baseline, unwatched, watched];
 const times = new Map<string, number[]>(benches.map(({ name }) => [name, []]));
 const memory: number[] = [];
 for (let n = 0; n < rounds + 2; n += 1) {
   for (const { name, round } of benches) {
     const us = round();
-    // The first two warm up.
+    // The first two rounds are the warm-up.
     if (n >= 2) times.get(name)?.push(us);
-    await breathe(60);
+    await delay(60);
   }
   globalThis.gc?.();
   memory.push(process.memoryUsage().heapUsed / 1024 ** 2);
 }
-const base = median(times.get(alone.name) ?? []);
-let isFine = true;
+const base = median(times.get(baseline.name) ?? []);
+let isWithinBudget = true;
 for (const { name } of benches.slice(1)) {
   const costUs = median(times.get(name) ?? []) - base;
-  isFine &&= costUs <= allowedUs;
+  isWithinBudget &&= costUs <= allowedUs;
   process.stdout.write(
     JSON.stringify({
       bench: 'inspector-feed',
@@ -172,10 +172,10 @@ for (const { name } of benches.slice(1)) {
     }) + '\n',
   );
 }
-// Two rings of 20,000 are full after five rounds of 10,000 events each.
+// Both inspectors' ring buffers are full by the seventh round, so any later growth is a leak.
 const growth = (memory.at(-1) ?? 0) - (memory[6] ?? 0);
 if (globalThis.gc !== undefined) {
-  isFine &&= growth <= allowedGrowthMiB;
+  isWithinBudget &&= growth <= allowedGrowthMiB;
   process.stdout.write(
     JSON.stringify({
       bench: 'inspector-feed',
@@ -187,5 +187,5 @@ if (globalThis.gc !== undefined) {
 }
 await viewer.terminate();
 for (const { stop } of benches) stop();
-await seen.close();
-process.exitCode = isFine ? 0 : 1;
+await served.close();
+process.exitCode = isWithinBudget ? 0 : 1;

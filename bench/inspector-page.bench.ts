@@ -1,4 +1,4 @@
-/** How soon the inspector's page shows what has happened, in Chromium. It needs the page that the launcher builds, but no cluster. */
+/** The latency of the inspector's page in Chromium. It needs the page that the launcher builds, but no cluster. */
 import { createWebSocketInspector } from '@statelyai/inspect';
 import type { Browser } from 'playwright-core';
 import { createActor, createMachine, enqueueActions, setup } from 'xstate';
@@ -9,10 +9,10 @@ import type { Row } from './run.ts';
 
 const runs = 5;
 const actors = 2_000;
-/** The least height of a row in the list of actors. */
+/** The minimum height of a row in the list of actors. */
 const rowPx = 26;
 
-/** Has the page note when a condition first holds. The function that is returned waits for that time, which is by this host's clock. */
+/** Makes the page record when a condition first holds. The returned function waits for that timestamp, from this host's clock. */
 async function watch({ page }: Visitor, condition: string): Promise<() => Promise<number>> {
   await page.evaluate(`new MutationObserver((_, observer) => {
     if (!(${condition})) return;
@@ -25,7 +25,7 @@ async function watch({ page }: Visitor, condition: string): Promise<() => Promis
   };
 }
 
-/** From the daemon's decision that a container is lost. */
+/** The time from the daemon's `container.lost` event until the page shows the loss. */
 async function lossMs(inspector: SimInspector, visitor: Visitor): Promise<number> {
   const shownMs = await watch(visitor, `/Lost/.test(document.querySelector('.agents')?.textContent ?? '')`);
   const knownMs = new Promise<number>((resolve) => {
@@ -40,7 +40,7 @@ async function lossMs(inspector: SimInspector, visitor: Visitor): Promise<number
   return (await shownMs()) - (await knownMs);
 }
 
-/** From the moment at which the program has spawned the last actor. */
+/** The time from the last spawn until the page lists all actors. */
 async function crowdMs(inspector: SimInspector, visitor: Visitor): Promise<number> {
   await visitor.show('Statechart');
   // Only visible rows exist, but the list is as high as all of them.

@@ -1,4 +1,4 @@
-/** How many states a second the search of the labs looks at, by one core's time: the median of five runs. */
+/** The states that the labs' search explores per second of CPU time: the median of five runs. */
 import { search } from '../src/labs/kernel/search.ts';
 import { protocols } from '../src/labs/labs.ts';
 import { cost } from './cost.ts';
@@ -6,7 +6,7 @@ import { median } from './median.ts';
 import type { Row } from './run.ts';
 
 const runs = 5;
-const wantedPerSecond = 20_000;
+const targetPerSecond = 20_000;
 
 export default async function measure(): Promise<readonly Row[]> {
   const rows: Row[] = [];
@@ -23,7 +23,7 @@ export default async function measure(): Promise<readonly Row[]> {
     rows.push({
       what: `${name}: ${says}`,
       measured: `${Math.round(rate)} states/s`,
-      ratio: rate / wantedPerSecond,
+      ratio: rate / targetPerSecond,
       atLeast: 1,
     });
   }

@@ -1,19 +1,19 @@
 /**
- * The embedded master at work: 1,000 tasks over 100 agents launched, every update acknowledged, every task killed, over real HTTP.
- * The master is a process of its own; the agents are simulated, all in this one, and say what real ones say.
+ * The embedded master's throughput over real HTTP: launches 1,000 tasks on 100 agents, acknowledges every update and kills every task.
+ * The master runs in its own process. The agents are simulated in this one, and send the same messages as real agents.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { Agent, request, type IncomingMessage } from 'node:http';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { registerPath, reportPath, type Registration, type ToAgent } from '../src/embedded/mesos/agent-protocol.ts';
 import { decode, encode, mediaTypes, type Message } from '../src/protocols/mesos/codec.ts';
 import { RecordDecoder } from '../src/protocols/record-io.ts';
+import { freePort } from './free-port.ts';
 
 const agents = 100;
-const tasksOfAgent = 10;
+const tasksPerAgent = 10;
 const allowedMs = 10_000;
 const protobuf = mediaTypes.protobuf;
 
@@ -46,7 +46,7 @@ function openStream(url: string, body: Uint8Array, headers: Readonly<Record<stri
   });
 }
 
-/** An agent whose tasks start when they are launched and end when they are killed. */
+/** A simulated agent, whose tasks start and stop immediately. */
 async function startAgent(master: string, number: number, failed: (error: unknown) => void): Promise<void> {
   const registration: Registration = {
     agentId: '',
@@ -62,7 +62,7 @@ async function startAgent(master: string, number: number, failed: (error: unknow
   };
   let agentId = '';
   let updates = 0;
-  const tell = (frameworkId: string, taskId: string, state: string): void => {
+  const sendUpdate = (frameworkId: string, taskId: string, state: string): void => {
     const uuid = Buffer.alloc(16);
     uuid.writeUInt32BE(number, 0);
     uuid.writeUInt32BE(updates++, 4);
@@ -81,16 +81,16 @@ async function startAgent(master: string, number: number, failed: (error: unknow
     }).catch(failed);
   };
   const starting = new Set<string>();
-  const take = (message: ToAgent): void => {
+  const onMessage = (message: ToAgent): void => {
     if (message.type === 'registered') agentId = message.agentId;
     if (message.type === 'launch') {
       const { value } = message.task['task_id'] as { value: string };
       starting.add(value);
-      tell((message.framework['id'] as { value: string }).value, value, 'TASK_STARTING');
+      sendUpdate((message.framework['id'] as { value: string }).value, value, 'TASK_STARTING');
     }
-    // Only when the one update is acknowledged the next is sent.
-    if (message.type === 'acknowledge' && starting.delete(message.taskId)) tell(message.frameworkId, message.taskId, 'TASK_RUNNING');
-    if (message.type === 'kill') tell(message.frameworkId, message.taskId, 'TASK_KILLED');
+    // An agent sends a task's next update only after the previous one is acknowledged.
+    if (message.type === 'acknowledge' && starting.delete(message.taskId)) sendUpdate(message.frameworkId, message.taskId, 'TASK_RUNNING');
+    if (message.type === 'kill') sendUpdate(message.frameworkId, message.taskId, 'TASK_KILLED');
   };
   const response = await openStream(`${master}${registerPath}`, Buffer.from(JSON.stringify(registration)), {
     'content-type': 'application/json',
@@ -100,14 +100,14 @@ async function startAgent(master: string, number: number, failed: (error: unknow
   response.on('data', (chunk: string) => {
     const lines = `${rest}${chunk}`.split('\n');
     rest = lines.pop() ?? '';
-    for (const line of lines) take(JSON.parse(line) as ToAgent);
+    for (const line of lines) onMessage(JSON.parse(line) as ToAgent);
   });
   response.on('error', failed);
   await new Promise<void>((resolve) => void response.once('data', () => resolve()));
 }
 
-/** Milliseconds from SUBSCRIBE until the last task's end is acknowledged. */
-async function work(master: string): Promise<number> {
+/** Returns the milliseconds from SUBSCRIBE until the last TASK_KILLED is acknowledged. */
+async function runWorkload(master: string): Promise<number> {
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   await Promise.all(Array.from({ length: agents }, (_, number) => startAgent(master, number, reject)));
   const startMs = performance.now();
@@ -122,11 +122,11 @@ async function work(master: string): Promise<number> {
   const headers = { 'content-type': protobuf, 'mesos-stream-id': String(stream.headers['mesos-stream-id']) };
   let framework: unknown;
   let launched = 0;
-  let ended = 0;
+  let killed = 0;
   const call = (message: Message): Promise<void> =>
     post(`${master}/api/v1/scheduler`, encode('scheduler.Call', { framework_id: framework, ...message }, 'protobuf'), headers);
   const accept = (offer: Message): Promise<void> => {
-    const count = Math.min(tasksOfAgent, agents * tasksOfAgent - launched);
+    const count = Math.min(tasksPerAgent, agents * tasksPerAgent - launched);
     const task_infos = Array.from({ length: count }, () => ({
       name: 't',
       task_id: { value: `t-${launched++}` },
@@ -142,7 +142,7 @@ async function work(master: string): Promise<number> {
       accept: { offer_ids: [offer['id']], operations: [{ type: 'LAUNCH', launch: { task_infos } }], filters: { refuse_seconds: 600 } },
     });
   };
-  const heard = async (event: Message): Promise<void> => {
+  const onEvent = async (event: Message): Promise<void> => {
     if (event['type'] === 'SUBSCRIBED') framework = (event['subscribed'] as Message)['framework_id'];
     if (event['type'] === 'OFFERS') await Promise.all((event['offers'] as { offers: Message[] }).offers.map(accept));
     if (event['type'] !== 'UPDATE') return;
@@ -151,23 +151,13 @@ async function work(master: string): Promise<number> {
     if (uuid === undefined) throw new Error(`unexpected: ${JSON.stringify(status)}`);
     await call({ type: 'ACKNOWLEDGE', acknowledge: { task_id, agent_id, uuid } });
     if (state === 'TASK_RUNNING') await call({ type: 'KILL', kill: { task_id, agent_id } });
-    if (state === 'TASK_KILLED' && (ended += 1) === agents * tasksOfAgent) resolve(performance.now() - startMs);
+    if (state === 'TASK_KILLED' && (killed += 1) === agents * tasksPerAgent) resolve(performance.now() - startMs);
   };
   const decoder = new RecordDecoder();
   stream.on('data', (chunk: Buffer) => {
-    for (const record of decoder.push(chunk)) heard(decode('scheduler.Event', record, 'protobuf')).catch(reject);
+    for (const record of decoder.push(chunk)) onEvent(decode('scheduler.Event', record, 'protobuf')).catch(reject);
   });
   return promise;
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
 }
 
 export default async function mesosMaster(): Promise<readonly { what: string; measured: string; ratio: number; atLeast: number }[]> {
@@ -180,10 +170,10 @@ export default async function mesosMaster(): Promise<readonly { what: string; me
   try {
     await new Promise<void>((resolve) => void master.stdout.once('data', () => resolve()));
     master.stdout.resume();
-    const tookMs = await work(`http://127.0.0.1:${port}`);
+    const tookMs = await runWorkload(`http://127.0.0.1:${port}`);
     return [
       {
-        what: `${agents * tasksOfAgent} tasks over ${agents} agents launched, acknowledged, killed (10 s are allowed)`,
+        what: `${agents * tasksPerAgent} tasks over ${agents} agents launched, acknowledged, killed (10 s are allowed)`,
         measured: `${(tookMs / 1000).toFixed(2)} s`,
         ratio: allowedMs / tookMs,
         atLeast: 1,

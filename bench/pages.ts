@@ -1,6 +1,6 @@
 /**
- * Puts what was measured into the pages that show it. A comment `<!-- npm run bench -- NAME -->` stands before each such table; its first two
- * lines, the heading, are the page's own.
+ * Writes benchmark results into the docs. The comment `<!-- npm run bench -- NAME -->` precedes each generated table, whose two header
+ * lines are kept.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export function withRows(page: string, name: string, rows: readonly (readonly st
 export function writeRows(name: string, rows: readonly (readonly string[])[]): void {
   for (const file of globSync(['README*.md', 'docs/**/*.md'], { cwd: root })) {
     const text = readFileSync(join(root, file), 'utf8');
-    const renewed = withRows(text, name, rows);
-    if (renewed !== text) writeFileSync(join(root, file), renewed);
+    const updated = withRows(text, name, rows);
+    if (updated !== text) writeFileSync(join(root, file), updated);
   }
 }

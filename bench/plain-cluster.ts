@@ -1,4 +1,4 @@
-/** The cluster that is made by hand, by plain-cluster.sh: what Regent's `up` and its repairs are measured against. Takes root. */
+/** The baseline for Regent's `up` and repairs: a cluster that plain-cluster.sh sets up. Needs root. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { nodeImage } from '../src/provision/image/image.ts';
 import { mountPointsUnder } from '../src/targets/local/mounts.ts';
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 
 const script = join(import.meta.dirname, 'plain-cluster.sh');
 
@@ -18,7 +18,7 @@ export class PlainCluster implements Disposable {
   readonly dockerHost = `unix://${this.#folder}/docker.sock`;
   /** The mounted volume. */
   readonly share = join(this.#folder, 'agent1/share');
-  readonly #end = endsHere(() => {
+  readonly #cleanup = deferCleanup(() => {
     execFileSync('bash', [script, 'down', this.#folder], { stdio: 'ignore' });
     for (const path of mountPointsUnder(this.#folder)) execFileSync('umount', ['--lazy', path]);
     rmSync(this.#folder, { recursive: true });
@@ -26,33 +26,33 @@ export class PlainCluster implements Disposable {
 
   readonly #cgroupParent: string;
 
-  /** @param cgroupParent the control group of its containers; by default Docker's own */
+  /** @param cgroupParent the control group of the containers. Default: Docker's own. */
   constructor(cgroupParent = '') {
     this.#cgroupParent = cgroupParent;
   }
 
   /** Like Regent, it keeps the engine's images and the volume from one `up` to the next. */
   up(): Promise<number> {
-    return this.#do('up', this.#folder, this.#image.path, this.#image.tag);
+    return this.#runScript('up', this.#folder, this.#image.path, this.#image.tag);
   }
 
   /** Kills and replaces the container with this address, whose last digit is its agent's number. */
   async replace(address: string): Promise<void> {
     const running = promisify(execFile)('bash', [script, 'replace', this.#folder, this.#image.tag, address.slice(-1)]);
-    using _script = endsHere(() => running.child.kill());
+    using _script = deferCleanup(() => running.child.kill());
     await running;
   }
 
   down(): Promise<number> {
-    return this.#do('down', this.#folder);
+    return this.#runScript('down', this.#folder);
   }
 
   [Symbol.dispose](): void {
-    this.#end[Symbol.dispose]();
+    this.#cleanup[Symbol.dispose]();
   }
 
-  async #do(...args: readonly string[]): Promise<number> {
-    // A signal that came while a program ran is heard now.
+  async #runScript(...args: readonly string[]): Promise<number> {
+    // Yield to the event loop, to handle a signal that arrived during the previous synchronous run.
     await setImmediate();
     const beganMs = performance.now();
     execFileSync('bash', [script, ...args], {

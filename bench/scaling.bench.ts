@@ -1,13 +1,13 @@
 /**
- * How the cost of deciding grows: `node bench/scaling.bench.ts`. What counts is the processor's time; the real statecharts run on the
- * simulated world. Exit status 1 where a cost grows faster than the logarithm of what grows.
+ * How the CPU time of decisions scales: `node bench/scaling.bench.ts`. The real statecharts run in the simulator. Exits with 1 if a cost
+ * grows faster than the logarithm of the input size.
  */
 import { chooseOffers, type PlacementOffer } from '../src/domain/placement.ts';
 import { runHistory } from '../src/sim/history.ts';
 import { SimWorld } from '../src/sim/world.ts';
 import { cost } from './cost.ts';
 
-function say(what: string, figures: string, verdict = ''): void {
+function print(what: string, figures: string, verdict = ''): void {
   process.stdout.write(`  ${what.padEnd(52)} ${figures.padStart(34)}   ${verdict}\n`);
 }
 
@@ -16,23 +16,23 @@ interface Point {
   readonly us: number;
 }
 
-/** From the first point to the last the cost may grow as the logarithm of n does. */
-function judge(what: string, unit: string, points: readonly Point[]): void {
+/** Checks that the cost grows no faster than log n, from the first point to the last. */
+function checkGrowth(what: string, unit: string, points: readonly Point[]): void {
   const [first, last] = [points[0], points.at(-1)];
   if (first === undefined || last === undefined) return;
   const allowed = Math.log2(last.n) / Math.log2(first.n);
-  const grown = last.us / first.us;
-  for (const { n, us } of points) say(`${what}, n = ${n}`, `${us.toFixed(2)} µs ${unit}`);
-  const isMissed = grown > allowed;
+  const growth = last.us / first.us;
+  for (const { n, us } of points) print(`${what}, n = ${n}`, `${us.toFixed(2)} µs ${unit}`);
+  const isMissed = growth > allowed;
   if (isMissed) process.exitCode = 1;
-  say(
+  print(
     `  from ${first.n} to ${last.n}`,
-    `grows ${grown.toFixed(2)} ×`,
+    `grows ${growth.toFixed(2)} ×`,
     `${isMissed ? 'MISSED' : 'reached'}: log n grows ${allowed.toFixed(2)} ×`,
   );
 }
 
-/** One choice among offers: n offers are looked at once and answered one by one, so what counts is the time for each. */
+/** The time per offer to choose among n offers, each of which must be examined and answered. */
 async function placement(): Promise<Point[]> {
   const points: Point[] = [];
   for (const n of [10, 100, 1_000, 10_000]) {
@@ -55,7 +55,7 @@ async function placement(): Promise<Point[]> {
   return points;
 }
 
-/** A follower dies and is replaced, again and again; Mesos offers what n agents have. */
+/** The time per event while followers are repeatedly killed and replaced, with offers from n agents. */
 async function agents(): Promise<Point[]> {
   const points: Point[] = [];
   for (const n of [10, 100, 1_000]) {
@@ -76,7 +76,7 @@ async function agents(): Promise<Point[]> {
   return points;
 }
 
-/** n clusters of three side by side form on one Mesos and then live on for ten seconds. */
+/** The time per event while n clusters of three form and run on one Mesos, for 20 simulated seconds. */
 async function clusters(): Promise<Point[]> {
   const points: Point[] = [];
   for (const n of [10, 50, 200]) {
@@ -89,7 +89,7 @@ async function clusters(): Promise<Point[]> {
       for (const world of all) world.startDaemon();
       await first.run(20_000);
     });
-    const missing = all.map((world) => world.violations[0] ?? world.notYet()).find((sentence) => sentence !== null);
+    const missing = all.map((world) => world.violations[0] ?? world.notYet()).find((problem) => problem !== null);
     if (missing !== undefined) throw new Error(missing ?? '');
     points.push({ n, us: (ms * 1_000) / first.clock.fired });
     for (const world of all) world.end();
@@ -97,12 +97,12 @@ async function clusters(): Promise<Point[]> {
   return points;
 }
 
-// Compiled before anything is measured.
+// Warm up the JIT compiler.
 await runHistory({ seed: 1, size: 3 });
 
-judge('placement: one offer of n', 'an offer', await placement());
-judge('a container replaced among n agents', 'an event', await agents());
-judge('n clusters of three on one Mesos', 'an event', await clusters());
+checkGrowth('placement: one offer of n', 'an offer', await placement());
+checkGrowth('a container replaced among n agents', 'an event', await agents());
+checkGrowth('n clusters of three on one Mesos', 'an event', await clusters());
 
 {
   const { ms, value } = await cost(async () => {
@@ -117,7 +117,7 @@ judge('n clusters of three on one Mesos', 'an event', await clusters());
     return { ok: formed && healed && world.violations.length === 0, formedMs, healedMs };
   });
   if (!value.ok) process.exitCode = 1;
-  say(
+  print(
     'nine containers among 1,000 agents',
     `${(value.formedMs / 1_000).toFixed(1)} s to form, ${(value.healedMs / 1_000).toFixed(1)} s to heal`,
     `${value.ok ? 'reached' : 'MISSED'}, in ${ms.toFixed(0)} ms`,

@@ -14,7 +14,7 @@ import type { Row } from './run.ts';
 
 const { REGENT_BENCH_PARTS, REGENT_BENCH_ROUNDS } = process.env;
 const rounds = Number(REGENT_BENCH_ROUNDS ?? 5);
-/** Until standby daemons and Jupyters have loaded. */
+/** The time that standby daemons and Jupyters need to load. */
 const settleMs = 10_000;
 const outageMinutes = 5;
 

@@ -26,7 +26,7 @@ async function simulate(): Promise<number> {
 }
 
 export default async function simulation(): Promise<readonly Row[]> {
-  // Both are compiled before they are measured.
+  // Warm up the JIT compiler for both workloads.
   await fixedWorkload();
   const virtualMs = (await simulate()) / seeds.length;
   const fixedMs: number[] = [];

@@ -10,7 +10,7 @@ import { nodeImage } from '../src/provision/image/image.ts';
 import { removeFolder } from '../src/targets/local/mounts.ts';
 import { command, tryCommand } from '../src/util/process.ts';
 import { waitUntil } from '../src/util/wait.ts';
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 
 export const docker = (host: string, ...args: readonly string[]): string =>
@@ -19,10 +19,10 @@ export const docker = (host: string, ...args: readonly string[]): string =>
 interface Swarm {
   readonly url: string;
   readonly token: string;
-  /** The id of the service's present container. */
+  /** The id of the service's current container. */
   container(): string;
   kill(container: string): void;
-  end(): Promise<void>;
+  stop(): Promise<void>;
 }
 
 /** Starts an engine of its own: Swarm is incompatible with the --live-restore of Regent's engine. */
@@ -35,8 +35,8 @@ export async function startSwarm(cgroupParent: string): Promise<Swarm> {
     env: { ...process.env, CGROUP_PARENT: cgroupParent },
   });
   const exited = once(engine, 'exit');
-  const running = endsHere(() => engine.kill('SIGTERM'));
-  const end = async (): Promise<void> => {
+  const running = deferCleanup(() => engine.kill('SIGTERM'));
+  const stop = async (): Promise<void> => {
     await tryCommand('docker', ['-H', host, 'swarm', 'leave', '--force']);
     await tryCommand('ip', ['link', 'delete', link]);
     running[Symbol.dispose]();
@@ -54,9 +54,9 @@ export async function startSwarm(cgroupParent: string): Promise<Swarm> {
     const lab = ['lab', '--no-browser', `--ip=${address}`, '--port=8888', `--IdentityProvider.token=${token}`, '--notebook-dir=/tmp'];
     docker(host, 'service', 'create', ...service, '--no-resolve-image', '--entrypoint=/opt/jupyter/bin/jupyter', tag, ...lab);
     await untilCellRuns(url, token, () => undefined);
-    return { url, token, container: () => docker(host, 'ps', '--quiet'), kill: (id) => void docker(host, 'kill', id), end };
+    return { url, token, container: () => docker(host, 'ps', '--quiet'), kill: (id) => void docker(host, 'kill', id), stop };
   } catch (error) {
-    await end();
+    await stop();
     throw error;
   }
 }

@@ -2,17 +2,18 @@
  * The time until Jupyter responds, for `up` and for a minimal script. On the first start, both load the image into an empty engine and
  * create a volume. On a restart, both keep image and volume. All downloads are cached, and the two take turns on one machine.
  */
-import { endsHere } from './ends.ts';
+import { deferCleanup } from './cleanup.ts';
 import { takeEqualWeight } from './equal-weight.ts';
-import { freePort, regent, spread } from './own-cluster.ts';
+import { freePort } from './free-port.ts';
+import { regent, spread } from './own-cluster.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import type { Row } from './run.ts';
 
 const firstRounds = 3;
-/** After each first start. */
+/** The number of restarts after each first start. */
 const warmRounds = 2;
-const mostFirst = 1.2;
-const mostWarm = 0.7;
+const maxFirstRatio = 1.2;
+const maxWarmRatio = 0.7;
 
 export default async function measure(): Promise<readonly Row[]> {
   using weight = takeEqualWeight();
@@ -25,22 +26,25 @@ export default async function measure(): Promise<readonly Row[]> {
     const listen = `127.0.0.1:${await freePort()}`;
     const up = (): number => timed(() => regent('up', '--name', name, '--listen', listen, '--json', '--quiet'));
     using plain = new PlainCluster(weight.cgroupParent);
-    using _ours = endsHere(() => regent('down', '--name', name, '--purge', '--quiet'));
+    using _ours = deferCleanup(() => regent('down', '--name', name, '--purge', '--quiet'));
     theirs.first.push(await plain.up());
     await plain.down();
     ours.first.push(up());
     regent('down', '--name', name, '--quiet');
-    for (let again = 0; again < warmRounds; again += 1) {
+    for (let restart = 0; restart < warmRounds; restart += 1) {
       theirs.warm.push(await plain.up());
       await plain.down();
       ours.warm.push(up());
       regent('down', '--name', name, '--quiet');
     }
   }
-  return [...compared('first start', ours.first, theirs.first, mostFirst), ...compared('restart', ours.warm, theirs.warm, mostWarm)];
+  return [
+    ...compared('first start', ours.first, theirs.first, maxFirstRatio),
+    ...compared('restart', ours.warm, theirs.warm, maxWarmRatio),
+  ];
 }
 
-function compared(when: string, ours: readonly number[], theirs: readonly number[], most: number): readonly Row[] {
+function compared(when: string, ours: readonly number[], theirs: readonly number[], maxRatio: number): readonly Row[] {
   const [regents, scripts] = [spread(ours), spread(theirs)];
   return [
     { what: `Script, ${when}, ${theirs.length} rounds`, measured: scripts.text },
@@ -48,7 +52,7 @@ function compared(when: string, ours: readonly number[], theirs: readonly number
       what: `Regent, ${when}, ${ours.length} rounds`,
       measured: regents.text,
       ratio: scripts.medianMs / regents.medianMs,
-      atLeast: 1 / most,
+      atLeast: 1 / maxRatio,
     },
   ];
 }
