@@ -1,15 +1,17 @@
 /**
  * Runs the tests: `regent test [suite …]`. A suite is one or two folders under test/; type check and lint belong to `unit`.
- * The last line lists each step with its result and duration.
+ * The run ends with a table of suites and times, and the names of the failed tests.
  *
- * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 what they name cannot be had.
+ * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 a resource that they name is unavailable.
  */
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { contractTarget, OptionError } from './contract/options.ts';
 import { runSteps, type ScheduledStep } from './runner/schedule.ts';
+import { reporterOptions } from './runner/steps.ts';
+import { formatSummary } from './runner/summary.ts';
 import { simOptions } from './sim/options.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -127,14 +129,16 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
   const steps: ScheduledStep[] = [];
   // One history is asked for in order to be read.
   if (files.length > 0 && options.seed === undefined) {
+    const report = join(reports, `${name}.jsonl`);
     steps.push({
       ...suite,
       name,
+      report,
       args: [
         // XState's development build says what its production build swallows.
         '--conditions=development',
         '--test',
-        '--test-reporter=spec',
+        ...reporterOptions(report),
         `--test-concurrency=${suite.concurrency}`,
         `--test-timeout=${suite.timeoutMs}`,
         // A test that failed may leave a server that would keep its file's process for ever.
@@ -219,9 +223,9 @@ if ((options.mesos ?? options['calico-bin']) !== undefined && !asked.includes('c
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
 const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refusal);
 
+const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.
-const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
-const totals = join(scratch, 'totals');
+const totals = join(reports, 'contract-totals');
 writeFileSync(totals, '');
 const outcomes = await runSteps(
   [
@@ -232,7 +236,8 @@ const outcomes = await runSteps(
   (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
 );
 process.stdout.write(readFileSync(totals, 'utf8'));
-rmSync(scratch, { recursive: true });
-const line = outcomes.map(({ name, ok, tookMs }) => `${name} ${ok ? 'ok' : 'FAILED'} ${(tookMs / 1000).toFixed(1)} s`).join(', ');
-process.stderr.write(`regent test: ${line === '' ? 'no test file found' : line}\n`);
-process.exitCode = outcomes.length > 0 && outcomes.every(({ ok }) => ok) ? 0 : 1;
+if (outcomes.length === 0) refuse('no test file found', 1);
+const launcher = { name: 'launcher', ok: true, tookMs: Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000, records: [] };
+process.stdout.write(`\nThe time of every file is in ${reports}.\n`);
+process.stdout.write(formatSummary([launcher, ...outcomes], launcher.tookMs + performance.now()));
+process.exitCode = outcomes.every(({ ok }) => ok) ? 0 : 1;
