@@ -75,7 +75,8 @@ export function followExecutor(pid: number, folder: string, onEnd: (outcome: End
 /** Signals the command's process group, which excludes the executor. */
 export function signalCommand(folder: string, signal: NodeJS.Signals): void {
   const command = readNumber(folder, 'pid');
-  if (command === null) return;
+  // As a process group, 0 means the agent's own, and 1 means every process.
+  if (command === null || command <= 1) return;
   try {
     process.kill(-command, signal);
   } catch {
@@ -89,9 +90,11 @@ function readOutcome(folder: string): Ending {
   return status > signalStatusBase ? { signal: status - signalStatusBase } : { status };
 }
 
+/** Returns `null` if the file is missing or holds no number, as it may after a power cut. */
 function readNumber(folder: string, file: string): number | null {
   try {
-    return Number(readFileSync(join(folder, file), 'utf8'));
+    const text = readFileSync(join(folder, file), 'utf8').trim();
+    return /^\d+$/.test(text) ? Number(text) : null;
   } catch {
     return null;
   }
