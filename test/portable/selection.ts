@@ -33,7 +33,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'store/daemon-lock',
     'mutants',
   ],
-  'assume POSIX path syntax': ['docs/*', 'cli/{commands-in-docs,names,settings-sources}', 'inspector/chart', 'mesos/codec'],
+  'assume POSIX path syntax': ['docs/*', 'cli/{commands-in-docs,names,settings-sources}', 'inspector/chart'],
   "need the pinned Node's OpenSSL version": ['adapters/mesos-agent'],
 };
 

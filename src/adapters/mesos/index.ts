@@ -8,5 +8,5 @@ export * as calls from '../../protocols/mesos/calls.ts';
 export * as resources from '../../protocols/mesos/resources.ts';
 export { CodecError, decode, encode, type Encoding, type MessageType } from '../../protocols/mesos/codec.ts';
 export { encodeRecord, RecordDecoder, RecordIoError } from '../../protocols/record-io.ts';
-export { unknownFields } from '../../protocols/mesos/wire.ts';
+export { unknownFields } from '../../protocols/mesos/protobuf.ts';
 export type * as messages from '../../protocols/mesos/generated/messages.ts';

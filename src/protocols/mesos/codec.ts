@@ -1,10 +1,10 @@
 /**
- * Mesos v1 messages in their two encodings. In memory a message looks as Mesos writes it in JSON: snake_case fields, enums by
- * name, bytes in base64, 64-bit integers as numbers where they are exact and as decimal strings where they are not. What a
- * message does not know survives being read and written in the same encoding.
+ * Encodes and decodes Mesos v1 messages. A decoded message has the shape of Mesos' JSON: snake_case fields, enums by name, bytes in base64,
+ * and 64-bit integers as numbers if that is exact, otherwise as decimal strings. Unknown fields survive a round trip in one encoding.
  */
-import { integer64Fields, readers, writers, type Messages } from './generated/messages.ts';
-import { Reader, Writer } from './wire.ts';
+import type { Messages } from './generated/messages.ts';
+import { decodeProtobuf, encodeProtobuf } from './protobuf.ts';
+import { isInteger64Field } from './schema.ts';
 
 export type Encoding = 'protobuf' | 'json';
 
@@ -15,10 +15,10 @@ export const mediaTypes: Readonly<Record<Encoding, string>> = {
 
 export type MessageType = keyof Messages;
 
-/** A message as Mesos writes it in JSON. */
+/** A message in the shape of Mesos' JSON. */
 export type Message = { [field: string]: unknown };
 
-/** Bytes that are no such message, or a message that cannot be written. */
+/** The bytes cannot be decoded as the given type, or the message cannot be encoded. */
 export class CodecError extends Error {
   constructor(type: string, cause: unknown) {
     super(`not a ${type}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
@@ -26,29 +26,21 @@ export class CodecError extends Error {
   }
 }
 
-/** Encodes a message; unknown fields of JSON objects go with JSON only. Throws `CodecError`. */
+/** Encodes a message. Properties that the type does not declare are written only in JSON. Throws `CodecError`. */
 export function encode(type: MessageType, message: Message, encoding: Encoding): Uint8Array {
   try {
-    if (encoding === 'json') return new TextEncoder().encode(toJson(message));
-    const writer = new Writer();
-    writers[type](writer, message);
-    return writer.finish();
+    return encoding === 'json' ? new TextEncoder().encode(toJson(message)) : encodeProtobuf(type, message);
   } catch (error) {
     throw new CodecError(type, error);
   }
 }
 
-/** Nothing else is decoded while a message is. */
-const reader = new Reader();
-
-/** Decodes the message in `bytes`, or in a part of them; throws `CodecError`. */
+/** Decodes the message in `bytes`, from `start` up to `end`. JSON is not validated against the type. Throws `CodecError`. */
 export function decode(type: MessageType, bytes: Uint8Array, encoding: Encoding, start = 0, end = bytes.length): Message {
   try {
-    if (encoding === 'protobuf') {
-      reader.open(bytes);
-      return readers[type](reader, start, end);
-    }
-    const value = fromJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes.subarray(start, end)));
+    const record = bytes.subarray(start, end);
+    if (encoding === 'protobuf') return decodeProtobuf(type, record);
+    const value = fromJson(new TextDecoder('utf-8', { fatal: true }).decode(record));
     if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error('not an object');
     return value as Message;
   } catch (error) {
@@ -56,29 +48,28 @@ export function decode(type: MessageType, bytes: Uint8Array, encoding: Encoding,
   }
 }
 
-const names64 = new Set(integer64Fields);
-const digits64 = new RegExp(`"(${integer64Fields.join('|')})":"(-?\\d{16,20})"`, 'g');
-
 /**
- * Reads JSON without losing a digit: a whole number that a JavaScript number does not hold becomes its decimal digits where
- * Mesos has a 64-bit field of that name, and elsewhere a raw piece of JSON, which is written again as it was.
+ * Parses JSON without rounding integers. An unsafe integer becomes a decimal string if Mesos has a 64-bit field of that name, and
+ * otherwise a raw JSON value, which is serialized unchanged.
  */
 export function fromJson(text: string): unknown {
-  // Most messages have no such number, and reading with a reviver takes several times as long.
+  // Most messages have no such integer, and parsing with a reviver takes several times as long.
   if (!/\d{16}/.test(text)) return JSON.parse(text);
   return parseWithSource(text, (key, value, { source }) => {
     if (typeof value !== 'number' || Number.isSafeInteger(value) || source === undefined || !/^-?\d+$/.test(source)) return value;
-    return names64.has(key) ? source : rawJson(source);
+    return isInteger64Field(key) ? source : rawJson(source);
   });
 }
 
-/** Writes JSON; digits of 64-bit fields as the numbers that they are. */
+/** Serializes to JSON. A large decimal string in a 64-bit field is written as a number. */
 export function toJson(value: unknown): string {
-  // Inside of a string the quotes would be escaped, so this can only meet a field and its value.
-  return JSON.stringify(value).replace(digits64, '"$1":$2');
+  // Quotes inside a string are escaped, so the pattern matches only a key and its value.
+  return JSON.stringify(value).replaceAll(/"(\w+)":"(-?\d{16,20})"/g, (pair, key: string, digits: string) =>
+    isInteger64Field(key) ? `"${key}":${digits}` : pair,
+  );
 }
 
-// Both are newer than the types of the language that the compiler has.
+// TypeScript's library declares neither the reviver's `context` nor `JSON.rawJSON` yet.
 const parseWithSource = JSON.parse as (
   text: string,
   reviver: (key: string, value: unknown, context: { source?: string }) => unknown,

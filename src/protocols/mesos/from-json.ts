@@ -1,19 +1,19 @@
 /**
- * A message out of untrusted JSON, as Mesos reads it (stout's `protobuf::parse`): fields that are not known and
- * values of enums that are not known are left out, everything else must be what the .proto says.
+ * Validates untrusted JSON as Mesos does (stout's `protobuf::parse`). Unknown fields and unknown enum values are dropped, and everything
+ * else must match the .proto.
  */
 import { fromJson, type Message, type MessageType } from './codec.ts';
 import { fieldsOf, type Field } from './schema.ts';
 
-/** As deep as protobuf's own readers go. */
+/** The default recursion limit of protobuf parsers. */
 const maxDepth = 100;
 
-/** JSON that is no such message; its message is the reason as Mesos words it. */
+/** The JSON does not match the message type. The error message is worded as in Mesos. */
 export class JsonMessageError extends Error {
   override readonly name = 'JsonMessageError';
 }
 
-/** Throws `SyntaxError` where it is no JSON, else `JsonMessageError`. */
+/** Throws `SyntaxError` for malformed JSON, and `JsonMessageError` for JSON that does not match the type. */
 export function readJsonMessage(type: MessageType, text: string): Message {
   const missing: string[] = [];
   const value = fromJson(text);
@@ -33,14 +33,14 @@ function readMessage(type: string, value: unknown, name: string, path: string, m
   if (typeof value !== 'object' || value === null || Array.isArray(value)) throw unexpected(value, name);
   if (depth > maxDepth) throw new JsonMessageError(`Messages are nested more than ${maxDepth} deep`);
   const given = value as Message;
-  const read: Message = {};
+  const message: Message = {};
   for (const [field, shape] of fieldsOf(type)) {
-    const held = Object.hasOwn(given, field) ? given[field] : undefined;
-    const found = held === undefined || held === null ? undefined : readField(field, shape, held, `${path}${field}`, missing, depth);
-    if (found !== undefined) read[field] = found;
+    const raw = Object.hasOwn(given, field) ? given[field] : undefined;
+    const parsed = raw === undefined || raw === null ? undefined : readField(field, shape, raw, `${path}${field}`, missing, depth);
+    if (parsed !== undefined) message[field] = parsed;
     else if (shape.label === 'required') missing.push(`${path}${field}`);
   }
-  return read;
+  return message;
 }
 
 function readField(name: string, field: Field, value: unknown, path: string, missing: string[], depth: number): unknown {
@@ -88,6 +88,6 @@ function readNumber(name: string, type: string, value: unknown): number | string
   if (type === 'double') return number;
   if (!Number.isInteger(number) || (type.startsWith('u') && number < 0)) throw unexpected(value, name);
   if (type.endsWith('32') && (number > 0xffff_ffff || number < -0x8000_0000)) throw unexpected(value, name);
-  // 64-bit integers come as text where a number would not hold them.
+  // A 64-bit integer stays a decimal string if a number would round it.
   return Number.isSafeInteger(number) ? number : String(value);
 }

@@ -18,7 +18,7 @@ type Amount =
   | { readonly kind: 'copies'; readonly count: number };
 
 interface Entry {
-  /** The resource without its amount. An indivisible resource keeps its amount here. */
+  /** The resource without its amount. An indivisible resource predicate its amount here. */
   readonly like: Resource;
   readonly amount: Amount;
 }
@@ -80,8 +80,8 @@ export function equals(a: Resources, b: Resources): boolean {
 }
 
 /** The resources that satisfy a predicate, which receives each without its amount. */
-export function filter(resources: Resources, keeps: (like: Resource) => boolean): Resources {
-  return new Map([...resources].filter(([, { like }]) => keeps(like)));
+export function filter(resources: Resources, predicate: (like: Resource) => boolean): Resources {
+  return new Map([...resources].filter(([, { like }]) => predicate(like)));
 }
 
 /** The role of the most refined reservation; `*` if the resource is unreserved. */

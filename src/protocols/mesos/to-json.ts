@@ -1,48 +1,49 @@
 /**
- * What Mesos adds where it writes a message as JSON: fields that have a default of their own and are not set (stout's
- * `JSON::protobuf`; deprecated fields are left out). In protobuf they are not written.
+ * When Mesos writes JSON, it fills in every unset field that declares a default and is not deprecated (stout's `JSON::protobuf`).
+ * It does not do so in protobuf.
  */
 import type { Message } from './codec.ts';
 import { fieldsOf } from './schema.ts';
 
+/** The defaults of one message type, and the plans of those of its fields that contain further defaults. */
 interface Plan {
   readonly defaults: readonly (readonly [field: string, value: unknown])[];
-  readonly inner: readonly (readonly [field: string, plan: Plan])[];
+  readonly nested: readonly (readonly [field: string, plan: Plan])[];
 }
 
-const nothing: Plan = { defaults: [], inner: [] };
+const emptyPlan: Plan = { defaults: [], nested: [] };
 const plans = new Map<string, Plan>();
 
-/** A copy of a message with its defaults, all the way down. */
+/** Returns the message with its defaults filled in recursively. The argument is not modified. */
 export function withDefaults(type: string, message: Message): Message {
-  return applied(planOf(type), message);
+  return applyPlan(planOf(type), message);
 }
 
 function planOf(type: string): Plan {
-  const known = plans.get(type);
-  if (known !== undefined) return known;
-  // Types that hold themselves end here.
-  plans.set(type, nothing);
+  const cached = plans.get(type);
+  if (cached !== undefined) return cached;
+  // This placeholder stops the recursion of a type that contains itself.
+  plans.set(type, emptyPlan);
   const fields = [...fieldsOf(type)];
   const plan: Plan = {
-    defaults: fields.flatMap(([name, { fallback }]) => (fallback === undefined ? [] : [[name, fallback] as const])),
-    inner: fields
+    defaults: fields.flatMap(([name, { defaultValue }]) => (defaultValue === undefined ? [] : [[name, defaultValue] as const])),
+    nested: fields
       .flatMap(([name, { kind, type: inner, label }]) => (kind !== 'message' || label === 'map' ? [] : [[name, planOf(inner)] as const]))
-      .filter(([, inner]) => inner !== nothing),
+      .filter(([, inner]) => inner !== emptyPlan),
   };
-  const whole = plan.defaults.length === 0 && plan.inner.length === 0 ? nothing : plan;
-  plans.set(type, whole);
-  return whole;
+  const result = plan.defaults.length === 0 && plan.nested.length === 0 ? emptyPlan : plan;
+  plans.set(type, result);
+  return result;
 }
 
-function applied(plan: Plan, message: Message): Message {
-  if (plan === nothing) return message;
+function applyPlan(plan: Plan, message: Message): Message {
+  if (plan === emptyPlan) return message;
   const full: Message = { ...message };
   for (const [field, value] of plan.defaults) full[field] ??= value;
-  for (const [field, inner] of plan.inner) {
-    const held = full[field];
-    if (Array.isArray(held)) full[field] = held.map((item: Message) => applied(inner, item));
-    else if (held !== undefined) full[field] = applied(inner, held as Message);
+  for (const [field, inner] of plan.nested) {
+    const value = full[field];
+    if (Array.isArray(value)) full[field] = value.map((item: Message) => applyPlan(inner, item));
+    else if (value !== undefined) full[field] = applyPlan(inner, value as Message);
   }
   return full;
 }

@@ -1,4 +1,4 @@
-/** What a real Mesos said and was told: the recordings of the contract suites, message by message. */
+/** The individual messages in the contract suite's recordings of a real Mesos. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decode, type Encoding, type Message, type MessageType } from '../../../src/protocols/mesos/codec.ts';
@@ -13,7 +13,7 @@ export interface RecordedMessage {
   readonly bytes: Uint8Array;
 }
 
-/** All messages of the scheduler and operator APIs that were understood. */
+/** All valid messages of the scheduler and operator APIs. */
 export function recordedMessages(): readonly RecordedMessage[] {
   const found: RecordedMessage[] = [];
   for (const scenario of ['life', 'faults', 'protobuf', 'masters']) {
@@ -47,7 +47,7 @@ export function recordedEvents(...types: string[]): readonly Message[] {
     .filter((event) => types.includes(String(event['type'])));
 }
 
-/** What the recorder read in the protobuf stream. */
+/** The protobuf stream's events, as the recorder decoded them. */
 export function decodedStream(): readonly Message[] {
   return JSON.parse(readFileSync(join(root, 'protobuf/01-subscribe/decoded.json'), 'utf8')) as Message[];
 }
