@@ -1,13 +1,13 @@
-/** The embedded agent with a task of its own: what it says of it, and says again. */
+/** The status updates that the embedded agent sends and resends for a task. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { calls, createMesosClient, keepSubscribed, type KeptNews } from '../../src/adapters/mesos/index.ts';
 import type { TaskStatus } from '../../src/protocols/mesos/generated/messages.ts';
-import { Listening } from './mesos-client/listening.ts';
+import { EventLog } from './mesos-client/event-log.ts';
 import { Cluster } from './mesos/cluster.ts';
 
-/** A container that runs as a task; nothing is acknowledged but what the test acknowledges. */
-async function running(t: TestContext) {
+/** Launches a container task and acknowledges TASK_STARTING. The test must acknowledge any later update. */
+async function launchTask(t: TestContext) {
   const cluster = await Cluster.start();
   t.after(() => cluster.end());
   const client = createMesosClient({
@@ -18,9 +18,9 @@ async function running(t: TestContext) {
   const controller = new AbortController();
   t.after(() => client.close());
   t.after(() => controller.abort());
-  const heard = new Listening<KeptNews>();
-  void keepSubscribed(client, { frameworkId: null, signal: controller.signal, firstMs: 20, maxMs: 100 }, heard.listener);
-  const { event } = await heard.heard('event', (news) => news.event.type === 'OFFERS');
+  const log = new EventLog<KeptNews>();
+  void keepSubscribed(client, { frameworkId: null, signal: controller.signal, firstMs: 20, maxMs: 100 }, log.listener);
+  const { event } = await log.waitFor('event', (news) => news.event.type === 'OFFERS');
   const offer = event.offers?.offers?.[0] ?? assert.fail('nothing is offered');
   const resources = [
     { name: 'cpus', type: 'SCALAR' as const, scalar: { value: 0.1 } },
@@ -29,11 +29,11 @@ async function running(t: TestContext) {
   const container = { type: 'DOCKER' as const, docker: { image: 'regent-node:latest', network: 'BRIDGE' as const } };
   const task = { name: 't', task_id: { value: 't' }, agent_id: offer.agent_id, resources, container, command: { value: 'sleep 9' } };
   await client.call(calls.accept([offer.id.value], [calls.launch([task])], 600));
-  /** The first update of that state after so many news. */
+  /** The first update with this state, ignoring the first `after` entries of the log. */
   const update = async (state: string, after = 0): Promise<TaskStatus> => {
-    const found = await heard.heard(
+    const found = await log.waitFor(
       'event',
-      (news) => heard.told.indexOf(news) >= after && news.event.type === 'UPDATE' && news.event.update?.status.state === state,
+      (news) => log.entries.indexOf(news) >= after && news.event.type === 'UPDATE' && news.event.update?.status.state === state,
     );
     return found.event.update?.status ?? assert.fail();
   };
@@ -42,22 +42,22 @@ async function running(t: TestContext) {
     if (call !== null) await client.call(call);
   };
   await acknowledge(await update('TASK_STARTING'));
-  return { cluster, heard, update, acknowledge };
+  return { cluster, log, update, acknowledge };
 }
 
-test('an update that was not acknowledged comes again from an agent that was killed meanwhile', async (t) => {
-  const { cluster, heard, update, acknowledge } = await running(t);
+test('a restarted agent resends an unacknowledged update', async (t) => {
+  const { cluster, log, update, acknowledge } = await launchTask(t);
   const status = await update('TASK_RUNNING');
   await cluster.killAgentNow();
-  const { length } = heard.told;
+  const { length } = log.entries;
   await cluster.startAgent();
-  const again = await update('TASK_RUNNING', length);
-  assert.equal(again.uuid, status.uuid);
-  await acknowledge(again);
+  const resent = await update('TASK_RUNNING', length);
+  assert.equal(resent.uuid, status.uuid);
+  await acknowledge(resent);
 });
 
-test('a container that ended while its agent was away is told when it is back', async (t) => {
-  const { cluster, update, acknowledge } = await running(t);
+test('a restarted agent reports a container that exited while it was down', async (t) => {
+  const { cluster, update, acknowledge } = await launchTask(t);
   await acknowledge(await update('TASK_RUNNING'));
   await cluster.killAgent();
   cluster.docker.killAll();
@@ -66,8 +66,8 @@ test('a container that ended while its agent was away is told when it is back', 
   assert.deepEqual([message, reason], ['Container exited with status 137', undefined]);
 });
 
-test('a container whose memory was used up fails with that reason', async (t) => {
-  const { cluster, update, acknowledge } = await running(t);
+test('a container that runs out of memory fails with that reason', async (t) => {
+  const { cluster, update, acknowledge } = await launchTask(t);
   await acknowledge(await update('TASK_RUNNING'));
   cluster.docker.isOutOfMemory = true;
   cluster.docker.killAll();

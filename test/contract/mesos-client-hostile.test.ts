@@ -1,6 +1,6 @@
 /**
- * Bytes that no master should send, against the decoders and against the live client: an error with a name, bounded memory, the
- * connection closed, the process alive. Everything is drawn from a seed, which a failure prints with the bytes.
+ * Fuzzes the decoders and the live client. Malformed input must yield a typed error, keep memory bounded and close the connection. A
+ * failure prints the seed and the bytes.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -11,12 +11,13 @@ import { createMesosClient, type SubscriptionNews } from '../../src/adapters/mes
 import { createMesosScheduler } from '../../src/adapters/mesos/scheduler.ts';
 import { CodecError, decode, encode, type Encoding } from '../../src/protocols/mesos/codec.ts';
 import { encodeRecord, RecordDecoder, RecordIoError } from '../../src/protocols/record-io.ts';
+import { until } from '../patience.ts';
 import { recordedMessages } from '../unit/mesos/recorded.ts';
 import { reportTotal } from './report.ts';
 
 const seed = Number(process.env['REGENT_HOSTILE_SEED'] ?? 20_261_125);
 const generator = xoroshiro128plus(seed);
-/** From 0 to below `limit`. */
+/** A random integer from 0 up to, but excluding, `limit`. */
 const below = (limit: number): number => (generator.next() >>> 0) % limit;
 const pick = <T>(items: readonly T[]): T => items[below(items.length)] as T;
 
@@ -26,7 +27,7 @@ const events = recordedMessages()
     const message = decode(type, bytes, encoding);
     return { protobuf: encode(type, message, 'protobuf'), json: encode(type, message, 'json') };
   })
-  // Some carry Docker's description of a container; cut and changed as often as the others, they would be most of the work.
+  // The events that contain `docker inspect` output are large, and would take most of the time.
   .filter(({ json }) => json.length < 2_000);
 const streams = (['protobuf', 'json'] as const).map((encoding) => ({
   encoding,
@@ -43,25 +44,25 @@ after(() => {
   );
 });
 
-/** The memory that all of them together may have taken. */
-async function bounded(megabytes: number, work: () => void | Promise<void>): Promise<void> {
+/** Runs `work`, and asserts that the resident memory grows by less than `megabytes`. */
+async function withMemoryLimit(megabytes: number, work: () => void | Promise<void>): Promise<void> {
   const before = process.memoryUsage();
   await work();
   const { rss } = process.memoryUsage();
   assert.ok(rss - before.rss < megabytes * 1024 * 1024, `${Math.round((rss - before.rss) / 1024 / 1024)} MiB more than before`);
 }
 
-function decodesOrSaysWhy(bytes: Uint8Array, encoding: Encoding): void {
+function decodeOrReject(bytes: Uint8Array, encoding: Encoding): void {
   try {
     const message = decode('scheduler.Event', bytes, encoding);
-    // What was understood can be said again.
+    // Whatever was decoded must also be encodable.
     if (encoding === 'protobuf') encode('scheduler.Event', message, encoding);
   } catch (error) {
     if (!(error instanceof CodecError)) assert.fail(`seed ${seed}, ${encoding} ${Buffer.from(bytes).toString('hex')}: ${String(error)}`);
   }
 }
 
-/** One to four changes: a bit, a byte, a number that means much on the wire, a piece taken out, doubled or moved. */
+/** Applies one to four mutations: a flipped bit, a replaced byte, a deletion, duplication or insertion, or a truncation. */
 function mutated(original: Uint8Array): Buffer {
   let bytes = Buffer.from(original);
   for (let changes = 1 + below(4); changes > 0; changes -= 1) {
@@ -93,49 +94,60 @@ function mutated(original: Uint8Array): Buffer {
   return bytes;
 }
 
-test('messages that are cut at any byte', () =>
-  bounded(200, () => {
+test('a message truncated at any byte is decoded or throws a CodecError', () =>
+  withMemoryLimit(200, () => {
+    // Events that differ only in their values would repeat the same cases.
+    const byFields = new Map(
+      events.map((each) => [
+        String(
+          Buffer.from(each.json)
+            .toString()
+            .match(/"\w+":/g),
+        ),
+        each,
+      ]),
+    );
     for (const encoding of ['protobuf', 'json'] as const) {
-      for (const message of events) {
+      for (const message of byFields.values()) {
         for (let length = 0; length < message[encoding].length; length += 1)
-          decodesOrSaysWhy(message[encoding].subarray(0, length), encoding);
-        count('cut', message[encoding].length);
+          decodeOrReject(message[encoding].subarray(0, length), encoding);
+        count('truncated', message[encoding].length);
       }
     }
   }));
 
-test('messages that were changed', () =>
-  bounded(200, () => {
+test('a mutated message is decoded or throws a CodecError', () =>
+  withMemoryLimit(200, () => {
     for (let cases = 0; cases < 60_000; cases += 1) {
       const encoding = cases % 3 === 0 ? 'json' : 'protobuf';
-      decodesOrSaysWhy(mutated(pick(events)[encoding]), encoding);
+      decodeOrReject(mutated(pick(events)[encoding]), encoding);
     }
-    count('changed', 60_000);
+    count('mutated', 60_000);
   }));
 
-test('random bytes', () =>
-  bounded(200, () => {
+test('random bytes are decoded or throw a CodecError', () =>
+  withMemoryLimit(200, () => {
     for (let cases = 0; cases < 20_000; cases += 1)
-      decodesOrSaysWhy(Buffer.from(Array.from({ length: below(64) }, () => below(256))), 'protobuf');
+      decodeOrReject(Buffer.from(Array.from({ length: below(64) }, () => below(256))), 'protobuf');
     count('random', 20_000);
   }));
 
-test('streams that are split at every byte give the same records', () => {
+test('a stream split at any byte yields the same number of records', () => {
   for (const { bytes } of streams) {
-    const whole = [...new RecordDecoder().push(bytes)].length;
+    const expected = [...new RecordDecoder().push(bytes)].length;
     for (let at = 0; at <= bytes.length; at += 1) {
       const decoder = new RecordDecoder();
       let records = 0;
       for (const chunk of [bytes.subarray(0, at), bytes.subarray(at)])
         for (const record of decoder.push(chunk)) records += record.length > 0 ? 1 : 0;
-      if (records !== whole || !decoder.isBetweenRecords) assert.fail(`split at ${at}: ${records} records`);
+      if (records !== expected || !decoder.isBetweenRecords) assert.fail(`split at ${at}: ${records} records`);
     }
     count('split', bytes.length + 1);
   }
 });
 
-test('streams that were changed, in pieces of any size', () =>
-  bounded(200, () => {
+test('a mutated stream in chunks of any size is decoded or throws a typed error', () =>
+  withMemoryLimit(200, () => {
     for (let cases = 0; cases < 20_000; cases += 1) {
       const { encoding, bytes } = pick(streams);
       const start = below(bytes.length);
@@ -144,17 +156,17 @@ test('streams that were changed, in pieces of any size', () =>
       try {
         for (let at = 0; at < stream.length;) {
           const size = 1 + below(200);
-          for (const record of decoder.push(stream.subarray(at, at + size))) decodesOrSaysWhy(record, encoding);
+          for (const record of decoder.push(stream.subarray(at, at + size))) decodeOrReject(record, encoding);
           at += size;
         }
       } catch (error) {
         if (!(error instanceof RecordIoError)) assert.fail(`seed ${seed}, stream ${stream.toString('hex')}: ${String(error)}`);
       }
     }
-    count('changed streams', 20_000);
+    count('mutated streams', 20_000);
   }));
 
-test('records that are announced longer than allowed', () => {
+test('a length prefix above the limit throws a RecordIoError', () => {
   for (let cases = 0; cases < 2_000; cases += 1) {
     const decoder = new RecordDecoder(1_000);
     const text = `${1_001 + below(2 ** 31)}${cases % 2 === 0 ? '' : '0'.repeat(below(20))}\n`;
@@ -163,16 +175,16 @@ test('records that are announced longer than allowed', () => {
   count('too long', 2_000);
 });
 
-/** A server that answers every connection with bytes of the test's. */
-async function speaking(
-  answer: (socket: Socket) => void,
+/** Starts a TCP server that calls `respond` when a connection's first bytes arrive. */
+async function startServer(
+  respond: (socket: Socket) => void,
 ): Promise<{ readonly url: string; readonly open: Set<Socket>; stop(): Promise<void> }> {
   const open = new Set<Socket>();
   const server = createServer((socket) => {
     open.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => open.delete(socket));
-    socket.once('data', () => answer(socket));
+    socket.once('data', () => respond(socket));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -204,8 +216,12 @@ const codes = new Set([
   'REGENT_MESOS_FAILED_OVER',
 ]);
 
-/** One subscription with that server, to its end. */
-function endOf(url: string, encoding: Encoding, timeoutMs = 2_000): Promise<{ readonly code: string; readonly message: string }> {
+/** Subscribes, and resolves with the error that ends the subscription. */
+function subscribeUntilError(
+  url: string,
+  encoding: Encoding,
+  timeoutMs = 2_000,
+): Promise<{ readonly code: string; readonly message: string }> {
   const client = createMesosClient({ masters: url, framework, encoding, timeoutMs, maxRecordBytes: 64 * 1024 });
   return new Promise((resolve) => {
     client.subscribe({ frameworkId: null }, (news: SubscriptionNews) => {
@@ -214,29 +230,29 @@ function endOf(url: string, encoding: Encoding, timeoutMs = 2_000): Promise<{ re
   });
 }
 
-test('the live client: answers and streams that were changed end by name, and nothing stays open', () =>
-  bounded(300, async () => {
+test('a mutated response ends the subscription with a known error code', () =>
+  withMemoryLimit(300, async () => {
     const rounds = 600;
     let bytes: Buffer = Buffer.alloc(0);
-    const server = await speaking((socket) => socket.end(bytes));
+    const server = await startServer((socket) => socket.end(bytes));
     for (let cases = 0; cases < rounds; cases += 1) {
       const { encoding, bytes: stream } = streams[cases % 2] as (typeof streams)[number];
       const start = cases % 3 === 0 ? below(stream.length) : 0;
       const body = stream.subarray(start, start + 1_500);
-      // A third of the answers is changed in the HTTP around the stream, too.
+      // In a third of the cases, the HTTP framing is mutated too.
       bytes =
         cases % 3 === 1 ? mutated(Buffer.concat([head(encoding), chunked(body)])) : Buffer.concat([head(encoding), chunked(mutated(body))]);
-      const { code, message } = await endOf(server.url, encoding, 300);
+      const { code, message } = await subscribeUntilError(server.url, encoding, 300);
       if (!codes.has(code)) assert.fail(`seed ${seed}, ${bytes.toString('hex')}: ${code} ${message}`);
     }
     await server.stop();
     count('live', rounds);
   }));
 
-test("the daemon's side of the client maps whatever was understood", async () => {
+test('the scheduler adapter handles every mutated event that can be decoded', async () => {
   const rounds = 150;
   let bytes: Buffer = Buffer.alloc(0);
-  const server = await speaking((socket) => socket.end(bytes));
+  const server = await startServer((socket) => socket.end(bytes));
   for (let cases = 0; cases < rounds; cases += 1) {
     const { encoding, bytes: stream } = streams[cases % 2] as (typeof streams)[number];
     const pieces = [...new RecordDecoder().push(stream)];
@@ -258,7 +274,7 @@ test("the daemon's side of the client maps whatever was understood", async () =>
   count('mapped', rounds);
 });
 
-const endless = (socket: Socket, piece: Buffer): void => {
+const writeForever = (socket: Socket, piece: Buffer): void => {
   const more = (): void => {
     while (!socket.destroyed && socket.write(piece));
     if (!socket.destroyed) socket.once('drain', more);
@@ -273,9 +289,9 @@ const subscribed = encodeRecord(
   ),
 );
 
-for (const [what, answer, code] of [
+for (const [what, respond, code] of [
   [
-    'a record that is announced too long',
+    'an oversized length prefix',
     (socket) => socket.write(Buffer.concat([head('protobuf'), chunked(subscribed), chunked(Buffer.from('65537\n'))])),
     'REGENT_MESOS_BROKEN',
   ],
@@ -285,63 +301,56 @@ for (const [what, answer, code] of [
     'REGENT_MESOS_BROKEN',
   ],
   [
-    'a record that is no message',
+    'a malformed record',
     (socket) => socket.write(Buffer.concat([head('protobuf'), chunked(encodeRecord(Buffer.from('ffffffff', 'hex')))])),
     'REGENT_MESOS_BROKEN',
   ],
   [
-    'a SUBSCRIBED that says nothing',
+    'an empty SUBSCRIBED',
     (socket) => socket.write(Buffer.concat([head('protobuf'), chunked(encodeRecord(Buffer.from('0801', 'hex')))])),
     'REGENT_MESOS_BROKEN',
   ],
   ['no stream id', (socket) => socket.write('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n'), 'REGENT_MESOS_BROKEN'],
   [
-    'digits without end',
+    'an endless length prefix',
     (socket) => {
       socket.write(head('protobuf'));
-      endless(socket, chunked(Buffer.alloc(4_096, '1')));
+      writeForever(socket, chunked(Buffer.alloc(4_096, '1')));
     },
     'REGENT_MESOS_BROKEN',
   ],
   [
-    'a header without end',
+    'an endless header',
     (socket) => {
       socket.write('HTTP/1.1 200 OK\r\nX: ');
-      endless(socket, Buffer.alloc(4_096, 'x'));
+      writeForever(socket, Buffer.alloc(4_096, 'x'));
     },
     'REGENT_MESOS_UNREACHABLE',
   ],
   [
-    'a refusal without end',
+    'an endless error response',
     (socket) => {
       socket.write('HTTP/1.1 400 Bad Request\r\nTransfer-Encoding: chunked\r\n\r\n');
-      endless(socket, chunked(Buffer.alloc(4_096, 'x')));
+      writeForever(socket, chunked(Buffer.alloc(4_096, 'x')));
     },
     'REGENT_MESOS_REFUSED',
   ],
   [
-    'a redirect without end',
+    'an endless redirect body',
     (socket) => {
       socket.write('HTTP/1.1 307 Temporary Redirect\r\nTransfer-Encoding: chunked\r\n\r\n');
-      endless(socket, chunked(Buffer.alloc(4_096, 'x')));
+      writeForever(socket, chunked(Buffer.alloc(4_096, 'x')));
     },
     'REGENT_MESOS_REFUSED',
   ],
-  ['not HTTP', (socket) => socket.write('SSH-2.0-OpenSSH_9.2\r\n'), 'REGENT_MESOS_UNREACHABLE'],
+  ['another protocol', (socket) => socket.write('SSH-2.0-OpenSSH_9.2\r\n'), 'REGENT_MESOS_UNREACHABLE'],
   ['nothing at all', () => undefined, 'REGENT_MESOS_UNREACHABLE'],
 ] as readonly (readonly [string, (socket: Socket) => void, string])[]) {
-  test(`a master that sends ${what} is left, and the client closes the connection`, () =>
-    bounded(64, async () => {
-      const server = await speaking(answer);
-      const closed = new Promise<void>((resolve) => {
-        const look = setInterval(() => {
-          if (server.open.size > 0) return;
-          clearInterval(look);
-          resolve();
-        }, 5);
-      });
-      assert.equal((await endOf(server.url, 'protobuf', 300)).code, code);
-      await closed;
+  test(`the client closes the connection to a master that sends ${what}`, () =>
+    withMemoryLimit(64, async () => {
+      const server = await startServer(respond);
+      assert.equal((await subscribeUntilError(server.url, 'protobuf', 300)).code, code);
+      await until('the connection is closed', () => server.open.size === 0);
       await server.stop();
       count('live', 1);
     }));

@@ -1,4 +1,4 @@
-/** The embedded master with a file of credentials: framework, operator and agent are asked who they are. */
+/** With a credentials file, the embedded master authenticates frameworks, operators and agents. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { makeMesosCredentials } from '../../src/targets/local/mesos-credentials.
 import { freePort, start, type Program } from './own.ts';
 import { until } from '../patience.ts';
 
-describe('a master that knows who may ask', () => {
+describe('a master with credentials', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-credentials-'));
   const credentials = makeMesosCredentials(folder);
   let url: string;
@@ -36,7 +36,7 @@ describe('a master that knows who may ask', () => {
     rmSync(folder, { recursive: true });
   });
 
-  test('answers one with principal and secret, as the settings name them', async () => {
+  test('accepts the configured principal and secret, and no other', async () => {
     const { principal: mesosPrincipal, secretFile: mesosSecretFile } = credentials;
     const access = readMesosAccess({ mesos: url, mesosPrincipal, mesosSecretFile, mesosCa: undefined });
     assert.deepEqual(await frameworkTasks(access, 'regent'), []);
@@ -44,7 +44,7 @@ describe('a master that knows who may ask', () => {
     await assert.rejects(frameworkTasks({ masters: url }, 'regent'), /401/);
   });
 
-  test('does for any other program nothing that changes or tells', async () => {
+  test('rejects unauthenticated requests that change or reveal state', async () => {
     const paths = [
       '/api/v1',
       '/api/v1/scheduler',
@@ -63,7 +63,7 @@ describe('a master that knows who may ask', () => {
     }
   });
 
-  test('hears an agent with a credential of its own', async () => {
+  test("accepts an agent's credential", async () => {
     const answer = await fetch(`${url}${pongPath}`, { method: 'POST', body: '{"agentId":"a"}', headers: readOwn(credentials.agent) });
     assert.equal(answer.status, 202);
   });

@@ -1,4 +1,4 @@
-/** Schedulers and operators that others have written, against the embedded master: npm's `mesos-framework` and PyPI's `pymesos`. */
+/** Third-party clients against the embedded master: npm's `mesos-framework` and PyPI's `pymesos`. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { Cluster } from './mesos/cluster.ts';
 const fixtures = resolve(import.meta.dirname, '../fixtures');
 const image = 'regent-node:latest';
 const network = 'calico-net';
-const endsWithinMs = 120_000;
+const timeoutMs = 120_000;
 
 let cluster: Cluster;
 before(async () => {
@@ -21,28 +21,28 @@ before(async () => {
 });
 after(() => cluster.end());
 
-type Told = { readonly what: string } & Readonly<Record<string, unknown>>;
+type LogLine = { readonly what: string } & Readonly<Record<string, unknown>>;
 
-/** What a program told, a line of JSON each; rejects where the program fails. */
-function run(program: string, args: readonly string[]): Promise<readonly Told[]> {
+/** Runs a program and parses its JSON lines. Rejects if the program fails. */
+function run(program: string, args: readonly string[]): Promise<readonly LogLine[]> {
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   let out = '';
   let err = '';
   child.stdout.on('data', (chunk: Buffer) => (out += String(chunk)));
   child.stderr.on('data', (chunk: Buffer) => (err += String(chunk)));
-  const tooLong = setTimeout(() => child.kill('SIGKILL'), endsWithinMs);
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
   return new Promise((done, failed) => {
     child.once('error', failed);
     child.once('close', (code, signal) => {
-      clearTimeout(tooLong);
-      if (code !== 0) return failed(new Error(`it ended with ${code ?? signal}:\n${out}\n${err}`));
+      clearTimeout(timer);
+      if (code !== 0) return failed(new Error(`${program} exited with ${code ?? signal}:\n${out}\n${err}`));
       const lines = out.split('\n').filter((line) => line.startsWith('{'));
-      done(lines.map((line) => JSON.parse(line) as Told));
+      done(lines.map((line) => JSON.parse(line) as LogLine));
     });
   });
 }
 
-const states = (told: readonly Told[]): readonly unknown[] => told.filter(({ what }) => what === 'update').map(({ state }) => state);
+const states = (output: readonly LogLine[]): readonly unknown[] => output.filter(({ what }) => what === 'update').map(({ state }) => state);
 
 function get(path: string, method = 'GET', body = ''): Promise<{ status: number; text: string }> {
   return new Promise((done, failed) => {
@@ -58,48 +58,48 @@ function get(path: string, method = 'GET', body = ''): Promise<{ status: number;
 }
 
 const npm = installFixture('mesos-framework');
-test("npm's mesos-framework subscribes, takes an offer, launches, hears of it, kills, and tears its framework down", async () => {
+test("npm's mesos-framework subscribes, launches and kills a task, and tears down its framework", async () => {
   const logs = mkdtempSync(join(tmpdir(), 'regent-mesos-framework-'));
   try {
     const { hostname, port } = new URL(cluster.url);
     const program = join(fixtures, 'mesos-framework/program.cjs');
-    const told = await run(process.execPath, [program, npm.folder, logs, hostname, port, image, network]);
+    const output = await run(process.execPath, [program, npm.folder, logs, hostname, port, image, network]);
     assert.deepEqual(
-      told.filter(({ what }) => what === 'error'),
+      output.filter(({ what }) => what === 'error'),
       [],
     );
     for (const what of ['subscribed', 'heartbeat', 'offer', 'torn down'])
       assert.ok(
-        told.some((line) => line.what === what),
-        `${what}: ${JSON.stringify(told)}`,
+        output.some((line) => line.what === what),
+        `${what}: ${JSON.stringify(output)}`,
       );
-    assert.deepEqual(states(told), ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
+    assert.deepEqual(states(output), ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
   } finally {
     rmSync(logs, { recursive: true, force: true });
   }
 });
 
 const pypi = installPythonFixture('pymesos');
-test("PyPI's pymesos: its scheduler launches, kills and ends its framework, and its operator is told of each", async () => {
+test("PyPI's pymesos launches and kills a task and tears down its framework, and its operator client sees the events", async () => {
   const { folder, python } = pypi;
-  const told = await run(python, [join(fixtures, 'pymesos/program.py'), folder, new URL(cluster.url).host, image, network]);
+  const output = await run(python, [join(fixtures, 'pymesos/program.py'), folder, new URL(cluster.url).host, image, network]);
   assert.deepEqual(
-    told.filter(({ what }) => what === 'error'),
+    output.filter(({ what }) => what === 'error'),
     [],
   );
   assert.deepEqual(
-    told.find(({ what }) => what === 'operator: asked'),
+    output.find(({ what }) => what === 'operator: asked'),
     { what: 'operator: asked', version: '1.12.0', healthy: true, agents: 1, roles: ['*'] },
   );
-  assert.deepEqual(states(told), ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
+  assert.deepEqual(states(output), ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
   for (const what of ['subscribed', 'offer', 'operator: framework added', 'operator: task added', 'operator: framework removed'])
     assert.ok(
-      told.some((line) => line.what === what),
-      `${what}: ${JSON.stringify(told)}`,
+      output.some((line) => line.what === what),
+      `${what}: ${JSON.stringify(output)}`,
     );
 });
 
-test('each record of a stream is one HTTP chunk, as clients expect that read a chunk as a record', async () => {
+test('each record of a stream is one HTTP chunk, because some clients rely on that', async () => {
   const post = async (path: string, call: unknown, records: number): Promise<readonly string[]> => {
     const body = JSON.stringify(call);
     const { hostname, port } = new URL(cluster.url);
@@ -151,7 +151,7 @@ test('each record of a stream is one HTTP chunk, as clients expect that read a c
   }
 });
 
-test('the longest known prefix of a path answers, as libprocess has it; nothing else is found', async () => {
+test('a path is routed by its longest known prefix, as in libprocess', async () => {
   const id = (text: string): unknown => (JSON.parse(text) as { id?: string }).id;
   const state = id((await get('/state')).text);
   for (const path of ['/state/', '/master/state', '/master/state/', '/state.json', '/state/of/what?x=1'])
@@ -166,7 +166,7 @@ test('the longest known prefix of a path answers, as libprocess has it; nothing 
   );
 });
 
-test('POST /teardown ends a framework by its id, and refuses what is none', async () => {
+test('POST /teardown removes a framework, and rejects a missing or unknown id', async () => {
   const body = JSON.stringify({
     type: 'SUBSCRIBE',
     subscribe: { framework_info: { user: 'root', name: 'teardown', failover_timeout: 300 } },
@@ -180,7 +180,7 @@ test('POST /teardown ends a framework by its id, and refuses what is none', asyn
   });
   const frameworks = async (): Promise<readonly { id: string; name: string }[]> =>
     (JSON.parse((await get('/frameworks')).text) as { frameworks: readonly { id: string; name: string }[] }).frameworks;
-  const own = (await frameworks()).find(({ name }) => name === 'teardown')?.id ?? assert.fail('it did not subscribe');
+  const frameworkId = (await frameworks()).find(({ name }) => name === 'teardown')?.id ?? assert.fail('it did not subscribe');
   assert.equal((await get('/teardown')).status, 405);
   assert.deepEqual(await get('/teardown', 'POST', 'x=1'), {
     status: 400,
@@ -190,8 +190,8 @@ test('POST /teardown ends a framework by its id, and refuses what is none', asyn
     status: 400,
     text: 'No framework found with specified ID',
   });
-  assert.equal((await get('/master/teardown', 'POST', `frameworkId=${own}`)).status, 200);
-  assert.ok(!(await frameworks()).some(({ id }) => id === own));
+  assert.equal((await get('/master/teardown', 'POST', `frameworkId=${frameworkId}`)).status, 200);
+  assert.ok(!(await frameworks()).some(({ id }) => id === frameworkId));
   abort.abort();
   await stream.body?.cancel().catch(() => undefined);
 });

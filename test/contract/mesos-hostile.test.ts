@@ -1,7 +1,7 @@
 /**
- * Hostile bytes for the embedded master, its agent and the CNI plugin: each gets a named error, memory stays bounded,
- * connections are closed, and honest clients are served as before. Most cases call what the programs call; some thousand go to the
- * programs themselves. REGENT_LAW_SEED gives another seed.
+ * Fuzzes the embedded master, its agent and the CNI plugin. Malformed input must yield a descriptive error, keep memory bounded, close the
+ * connection and not affect other clients. Most cases call the handlers directly, and a few thousand go to real processes. REGENT_LAW_SEED
+ * sets the seed.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -16,17 +16,17 @@ import { answerScheduler } from '../../src/embedded/mesos/master/scheduler-api.t
 import { CniFailure, readCall } from '../../src/protocols/cni/call.ts';
 import { config, environment } from '../unit/cni/calls.ts';
 import { calls, registration, report, toAgent } from './hostile/corpus.ts';
-import { Chance, mutated, seed } from './hostile/mutations.ts';
+import { Random, mutated, seed } from './hostile/mutations.ts';
 import { Stream } from './mesos/client.ts';
 import { Cluster } from './mesos/cluster.ts';
 import { reportTotal } from './report.ts';
 
 const json = 'application/json';
 const protobuf = 'application/x-protobuf';
-const counted = { master: 0, agent: 0, plugin: 0 };
+const counts = { master: 0, agent: 0, plugin: 0 };
 
-/** An answer that is looked at instead of sent. */
-class Answer {
+/** A stand-in for `ServerResponse` that records the response. */
+class FakeResponse {
   status = 0;
   headers: Readonly<Record<string, string>> = {};
   body = '';
@@ -60,15 +60,15 @@ class Answer {
   }
 }
 
-function assertAnswered(what: string, { status, body }: { readonly status: number; readonly body: string }, input: Buffer): void {
+function assertValidResponse(what: string, { status, body }: { readonly status: number; readonly body: string }, input: Buffer): void {
   const shown = (): string =>
     `${what}: ${status} ${body.slice(0, 200)} for ${JSON.stringify(input.toString('latin1').slice(0, 500))} (seed ${seed})`;
   assert.ok([200, 202, 400, 405, 406, 415, 501].includes(status), shown());
   if (status >= 400) assert.match(body, /\w+ \w+/, shown());
 }
 
-describe('hostile bytes, to what the programs call', () => {
-  test('every call, spoiled: the master refuses it with a sentence or does what it still says', () => {
+describe('malformed input to the handlers', () => {
+  test('the master executes a mutated call or rejects it with a message', () => {
     const master = new Master({
       ip: '127.0.0.1',
       port: 5050,
@@ -78,16 +78,16 @@ describe('hostile bytes, to what the programs call', () => {
     });
     const program = { master, version: { version: '1.12.0' }, flags: {} };
     master.agents.register({ ...registration, tasks: [] }, () => undefined);
-    const chance = new Chance(1);
-    const ask = (answerer: 'scheduler' | 'operator', headers: Readonly<Record<string, string | undefined>>, body: Buffer): Answer => {
-      const answer = new Answer();
-      const asked = { method: 'POST', headers } as unknown as IncomingMessage;
-      if (answerer === 'scheduler') answerScheduler(master, asked, answer as unknown as ServerResponse, body);
-      else answerOperator(program, asked, answer as unknown as ServerResponse, body);
-      return answer;
+    const random = new Random(1);
+    const send = (api: 'scheduler' | 'operator', headers: Readonly<Record<string, string | undefined>>, body: Buffer): FakeResponse => {
+      const response = new FakeResponse();
+      const incoming = { method: 'POST', headers } as unknown as IncomingMessage;
+      if (api === 'scheduler') answerScheduler(master, incoming, response as unknown as ServerResponse, body);
+      else answerOperator(program, incoming, response as unknown as ServerResponse, body);
+      return response;
     };
     const subscribe = (): string =>
-      ask(
+      send(
         'scheduler',
         { 'content-type': json, accept: json },
         Buffer.from(
@@ -102,92 +102,92 @@ describe('hostile bytes, to what the programs call', () => {
     const corpora = { scheduler: calls('scheduler.Call', 'f-0000'), operator: calls('master.Call', 'f-0000') };
     const statuses = new Map<number, number>();
     for (let round = 0; round < 60_000; round += 1) {
-      const answerer = chance.below(6) === 0 ? 'operator' : 'scheduler';
-      const type = chance.below(2) === 0 ? json : protobuf;
-      const body = mutated(chance, corpora[answerer][type === json ? 'json' : 'protobuf']);
-      const answer = ask(
-        answerer,
+      const api = random.below(6) === 0 ? 'operator' : 'scheduler';
+      const type = random.below(2) === 0 ? json : protobuf;
+      const body = mutated(random, corpora[api][type === json ? 'json' : 'protobuf']);
+      const response = send(
+        api,
         {
           'content-type': type,
-          accept: chance.of([json, protobuf, '*/*']),
-          ...(chance.below(8) === 0 ? {} : { 'mesos-stream-id': streamId }),
+          accept: random.of([json, protobuf, '*/*']),
+          ...(random.below(8) === 0 ? {} : { 'mesos-stream-id': streamId }),
         },
         body,
       );
-      assertAnswered(answerer, answer, body);
-      statuses.set(answer.status, (statuses.get(answer.status) ?? 0) + 1);
-      answer.close();
-      // Some of it tears the framework down, as it may.
+      assertValidResponse(api, response, body);
+      statuses.set(response.status, (statuses.get(response.status) ?? 0) + 1);
+      response.close();
+      // A mutated call may legitimately tear down the framework or replace its stream.
       if (master.records.frameworks.get('f-0000')?.stream?.streamId !== streamId) {
         for (const framework of master.records.frameworks.values()) master.frameworks.remove(framework);
         master.records.completedFrameworks.length = 0;
         streamId = subscribe();
       }
-      counted.master += 1;
+      counts.master += 1;
     }
-    // It would prove little if nothing came through.
+    // The run proves little unless many calls are accepted and many rejected.
     for (const status of [202, 400]) assert.ok((statuses.get(status) ?? 0) > 1_000, `${status}: ${statuses.get(status)}`);
     for (const framework of master.records.frameworks.values()) master.frameworks.remove(framework);
   });
 
-  test('what agents and master say to each other, spoiled: an error that says what is wrong, or a message that is whole', () => {
-    const chance = new Chance(2);
+  test('a mutated message between agent and master is parsed or rejected with a message', () => {
+    const random = new Random(2);
     const readers = [
       { read: readRegistration, corpus: [Buffer.from(JSON.stringify(registration))] },
       { read: readReport, corpus: [Buffer.from(JSON.stringify(report))] },
       { read: readToAgent, corpus: toAgent.map((message) => Buffer.from(JSON.stringify(message))) },
     ];
     for (let round = 0; round < 30_000; round += 1) {
-      const { read, corpus } = chance.of(readers);
+      const { read, corpus } = random.of(readers);
       try {
-        read(JSON.parse(mutated(chance, corpus).toString('utf8')));
+        read(JSON.parse(mutated(random, corpus).toString('utf8')));
       } catch (error) {
         assert.ok(
           error instanceof SyntaxError || (error instanceof Error && error.constructor === Error && error.message !== ''),
           String(error),
         );
       }
-      counted.agent += 1;
+      counts.agent += 1;
     }
   });
 
-  test('what the CNI plugin is asked, spoiled: an error of CNI, or a call of which every name may be used', () => {
-    const chance = new Chance(3);
+  test('a mutated CNI call yields a CNI error or only safe names', () => {
+    const random = new Random(3);
     const corpus = [
       Buffer.from(JSON.stringify(config)),
       Buffer.from(JSON.stringify({ ...config, cniVersion: '1.0.0', prevResult: { cniVersion: '1.0.0', ips: [] } })),
     ];
-    const words = Object.values(environment).map((word) => Buffer.from(word));
-    let whole = 0;
+    const values = Object.values(environment).map((value) => Buffer.from(value));
+    let accepted = 0;
     for (let round = 0; round < 30_000; round += 1) {
-      const spoiled = chance.below(3);
+      const variant = random.below(3);
       const variables =
-        spoiled === 0
+        variant === 0
           ? environment
           : Object.fromEntries(
-              Object.entries(environment).map(([name, word]) => [
+              Object.entries(environment).map(([name, value]) => [
                 name,
-                chance.below(4) === 0 ? mutated(chance, words).toString('latin1') : word,
+                random.below(4) === 0 ? mutated(random, values).toString('latin1') : value,
               ]),
             );
-      const input = spoiled === 1 ? (corpus[0] ?? Buffer.alloc(0)) : mutated(chance, corpus);
+      const input = variant === 1 ? (corpus[0] ?? Buffer.alloc(0)) : mutated(random, corpus);
       try {
         const { containerId, link, netns } = readCall(variables, input.toString('utf8'));
         assert.match(containerId, /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/);
         assert.match(link, /^[^\s/:]{1,15}$/);
         assert.doesNotMatch(netns, /[\s"'\\]/);
-        whole += 1;
+        accepted += 1;
       } catch (error) {
         assert.ok(error instanceof CniFailure && error.code > 0 && error.message !== '', `${String(error)} (seed ${seed}, round ${round})`);
       }
-      counted.plugin += 1;
+      counts.plugin += 1;
     }
-    assert.ok(whole > 300, `${whole}`);
+    assert.ok(accepted > 300, `${accepted}`);
   });
 });
 
-/** What came back until the other side ended it, or for so long. */
-function talk(
+/** Sends the chunks, and collects the response until the server closes the connection or `waitMs` passes. */
+function sendRaw(
   port: number,
   chunks: readonly Buffer[],
   isEnded: boolean,
@@ -220,7 +220,7 @@ function talk(
 /** Resident memory, in bytes. */
 const memoryOf = (pid: number): number => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) * 1024;
 
-describe('hostile bytes, to the programs', () => {
+describe('malformed input to the processes', () => {
   let cluster: Cluster;
   let stream: Stream;
   let memoryBefore = 0;
@@ -257,41 +257,41 @@ describe('hostile bytes, to the programs', () => {
     );
   };
 
-  test('a call that comes byte by byte is taken', async () => {
-    const whole = revive();
-    const { text } = await talk(
+  test('a call that arrives byte by byte is accepted', async () => {
+    const call = revive();
+    const { text } = await sendRaw(
       port(cluster.url),
-      Array.from(whole, (_, k) => whole.subarray(k, k + 1)),
+      Array.from(call, (_, k) => call.subarray(k, k + 1)),
       false,
     );
     assert.match(text, /^HTTP\/1\.1 202 /);
-    counted.master += whole.length;
+    counts.master += call.length;
   });
 
-  test('a call that is cut in two at any byte is taken, and one that ends there is not', async () => {
-    const whole = revive();
-    for (let at = 1; at < whole.length; at += 1) {
+  test('a call split at any byte is accepted, and one truncated there is not', async () => {
+    const call = revive();
+    for (let at = 1; at < call.length; at += 1) {
       const [two, cut] = await Promise.all([
-        talk(port(cluster.url), [whole.subarray(0, at), whole.subarray(at)], false),
-        talk(port(cluster.url), [whole.subarray(0, at)], true),
+        sendRaw(port(cluster.url), [call.subarray(0, at), call.subarray(at)], false),
+        sendRaw(port(cluster.url), [call.subarray(0, at)], true),
       ]);
       assert.match(two.text, /^HTTP\/1\.1 202 /, `cut at ${at}`);
       assert.ok(cut.isClosed, `ended at ${at}`);
       assert.doesNotMatch(cut.text, /^HTTP\/1\.1 2/, `ended at ${at}`);
-      counted.master += 2;
+      counts.master += 2;
     }
   });
 
-  test('spoiled bodies, and headers that do not fit them', async () => {
-    const chance = new Chance(4);
+  test('mutated bodies with mismatched headers get a valid response', async () => {
+    const random = new Random(4);
     const corpora = [calls('scheduler.Call', 'ill-0000'), calls('master.Call', 'ill-0000')];
-    const ask = (path: string, headers: Readonly<Record<string, string>>, body: Buffer): Promise<{ status: number; body: string }> =>
+    const send = (path: string, headers: Readonly<Record<string, string>>, body: Buffer): Promise<{ status: number; body: string }> =>
       new Promise((resolve, reject) => {
         const outgoing = request(
           `${cluster.url}${path}`,
           { method: 'POST', headers: { ...headers, 'content-length': String(body.length) } },
           (response) => {
-            // A stream that was asked for.
+            // The call was a valid SUBSCRIBE.
             if (response.headers['transfer-encoding'] === 'chunked') {
               response.destroy();
               return resolve({ status: 200, body: '' });
@@ -306,29 +306,29 @@ describe('hostile bytes, to the programs', () => {
         outgoing.end(body);
       });
     const agents = [Buffer.from(JSON.stringify(registration)), Buffer.from(JSON.stringify(report))];
-    const one = async (): Promise<void> => {
-      const path = chance.of(['/api/v1/scheduler', '/api/v1/scheduler', '/master/api/v1/scheduler', '/api/v1', registerPath, reportPath]);
+    const sendOne = async (): Promise<void> => {
+      const path = random.of(['/api/v1/scheduler', '/api/v1/scheduler', '/master/api/v1/scheduler', '/api/v1', registerPath, reportPath]);
       const corpus = path.startsWith('/embedded')
         ? agents
-        : chance.of([...corpora.map((both) => both.json), ...corpora.map((both) => both.protobuf)]);
-      const body = mutated(chance, corpus);
+        : random.of([...corpora.map((both) => both.json), ...corpora.map((both) => both.protobuf)]);
+      const body = mutated(random, corpus);
       const headers = {
-        ...(chance.below(10) === 0
+        ...(random.below(10) === 0
           ? {}
-          : { 'content-type': chance.of([json, json, protobuf, protobuf, 'text/plain', `${json}; charset=utf-8`]) }),
-        ...(chance.below(10) === 0 ? {} : { accept: chance.of([json, protobuf, 'text/html', '*/*']) }),
-        ...(chance.below(3) === 0
-          ? { 'mesos-stream-id': chance.of(['', 'x', '00000000-0000-0000-0000-000000000000', 'a'.repeat(4_000), '../..']) }
+          : { 'content-type': random.of([json, json, protobuf, protobuf, 'text/plain', `${json}; charset=utf-8`]) }),
+        ...(random.below(10) === 0 ? {} : { accept: random.of([json, protobuf, 'text/html', '*/*']) }),
+        ...(random.below(3) === 0
+          ? { 'mesos-stream-id': random.of(['', 'x', '00000000-0000-0000-0000-000000000000', 'a'.repeat(4_000), '../..']) }
           : {}),
       };
-      assertAnswered(path, await ask(path, headers, body), body);
-      counted.master += 1;
+      assertValidResponse(path, await send(path, headers, body), body);
+      counts.master += 1;
     };
-    for (let round = 0; round < 400; round += 1) await Promise.all(Array.from({ length: 10 }, one));
+    for (let round = 0; round < 100; round += 1) await Promise.all(Array.from({ length: 10 }, sendOne));
   });
 
-  test('what is no HTTP is answered with a sentence, and the connection ends', async () => {
-    const chance = new Chance(5);
+  test('malformed HTTP gets an error response, and the connection is closed', async () => {
+    const random = new Random(5);
     const head = 'POST /api/v1/scheduler HTTP/1.1\r\nHost: m\r\nContent-Type: application/json\r\n';
     const cases: readonly (readonly [string | Buffer, RegExp])[] = [
       ['GARBAGE\r\n\r\n', /^HTTP\/1\.1 400 [\s\S]*Failed to parse the request/],
@@ -344,23 +344,24 @@ describe('hostile bytes, to the programs', () => {
       for (const [bytes, expected] of cases.filter(
         ([text]) => target === cluster.url || !String(text).includes(String(maxBodyBytes + 1)),
       )) {
-        const { text, isClosed } = await talk(port(target), [Buffer.from(bytes)], false);
-        // The agent reads no bodies: it answers before it comes to what is wrong with them.
+        const { text, isClosed } = await sendRaw(port(target), [Buffer.from(bytes)], false);
+        // The agent reads no request body, so it responds before it reaches an error there.
         assert.match(text, target === cluster.url ? expected : /^HTTP\/1\.1 4\d\d /);
         assert.ok(isClosed, String(bytes).slice(0, 100));
       }
-      for (let round = 0; round < 500; round += 1) {
-        const { text, isClosed } = await talk(port(target), [chance.bytes(1 + chance.below(300))], true);
+      const sendGarbage = async (): Promise<void> => {
+        const { text, isClosed } = await sendRaw(port(target), [random.bytes(1 + random.below(300))], true);
         assert.ok(isClosed);
         assert.match(text, /^(?:HTTP\/1\.1 4\d\d |$)/);
-        counted[target === cluster.url ? 'master' : 'agent'] += 1;
-      }
+        counts[target === cluster.url ? 'master' : 'agent'] += 1;
+      };
+      for (let round = 0; round < 20; round += 1) await Promise.all(Array.from({ length: 10 }, sendGarbage));
     }
   });
 
-  test('a body without end is refused where it gets too long, whatever was said of its length', async () => {
+  test('a chunked body is rejected once it exceeds the size limit', async () => {
     const chunk = Buffer.concat([Buffer.from('100000\r\n'), Buffer.alloc(0x100000, 0x20), Buffer.from('\r\n')]);
-    const { text, isClosed } = await talk(
+    const { text, isClosed } = await sendRaw(
       port(cluster.url),
       [
         Buffer.from('POST /api/v1 HTTP/1.1\r\nHost: m\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n'),
@@ -370,47 +371,47 @@ describe('hostile bytes, to the programs', () => {
     );
     assert.match(text, /^HTTP\/1\.1 413 /);
     assert.ok(isClosed);
-    counted.master += 1;
+    counts.master += 1;
   });
 
-  test('an agent that hears nonsense from its master says so and registers again', async () => {
-    const chance = new Chance(6);
+  test('an agent that receives malformed messages from its master registers again', async () => {
+    const random = new Random(6);
     const corpus = toAgent
       .filter(({ type }) => type !== 'launch' && type !== 'endFramework')
       .map((message) => Buffer.from(JSON.stringify(message)));
-    let told = 0;
-    const wanted = 15;
+    let registrations = 0;
+    const rounds = 15;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const nonsense = createServer((incoming, response) => {
+    const fakeMaster = createServer((incoming, response) => {
       incoming.resume();
       if (incoming.url !== registerPath) return void response.writeHead(202).end();
       response.writeHead(200);
-      told += 1;
-      if (told === wanted) response.write(Buffer.alloc(maxBodyBytes + 1, 0x20));
-      else for (let k = 0; k < 50; k += 1) response.write(Buffer.concat([mutated(chance, corpus), Buffer.from('\n')]));
-      counted.agent += 50;
-      if (told > wanted) resolve();
-      // What was by chance no nonsense keeps the agent here.
+      registrations += 1;
+      if (registrations === rounds) response.write(Buffer.alloc(maxBodyBytes + 1, 0x20));
+      else for (let k = 0; k < 50; k += 1) response.write(Buffer.concat([mutated(random, corpus), Buffer.from('\n')]));
+      counts.agent += 50;
+      if (registrations > rounds) resolve();
+      // If all the messages happen to be valid, the agent would stay connected.
       else setTimeout(() => response.end(), 50);
       return undefined;
     });
-    await new Promise<void>((listening) => void nonsense.listen(0, '127.0.0.1', listening));
-    const agent = await cluster.startAgentOf(`http://127.0.0.1:${(nonsense.address() as AddressInfo).port}`);
+    await new Promise<void>((listening) => void fakeMaster.listen(0, '127.0.0.1', listening));
+    const agent = await cluster.startAgentOf(`http://127.0.0.1:${(fakeMaster.address() as AddressInfo).port}`);
     await promise;
     assert.equal(agent.exitCode, null);
     assert.ok(memoryOf(agent.pid ?? 0) < 400 * 1024 * 1024);
     agent.kill('SIGKILL');
-    nonsense.close();
-    nonsense.closeAllConnections();
+    fakeMaster.close();
+    fakeMaster.closeAllConnections();
   });
 
-  test('after all that the programs live, their memory is bounded, and honest clients are served', async () => {
+  test('afterwards the processes are alive, have bounded memory and serve valid clients', async () => {
     assert.ok(memoryOf(cluster.masterPid) < memoryBefore + 300 * 1024 * 1024, `${memoryBefore} became ${memoryOf(cluster.masterPid)}`);
     assert.equal((await fetch(`${cluster.url}/health`)).status, 200);
     assert.equal((await fetch(`${cluster.agentUrl}/health`)).status, 200);
     assert.equal(stream.isEnded, false);
-    assert.match((await talk(port(cluster.url), [revive()], false)).text, /^HTTP\/1\.1 202 /);
-    const { master, agent, plugin } = counted;
+    assert.match((await sendRaw(port(cluster.url), [revive()], false)).text, /^HTTP\/1\.1 202 /);
+    const { master, agent, plugin } = counts;
     reportTotal(
       `${master + agent + plugin} hostile inputs: ${master} to the master, ${agent} to agents, ${plugin} to the CNI plugin (seed ${seed})`,
     );

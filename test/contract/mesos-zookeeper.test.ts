@@ -1,12 +1,8 @@
-/**
- * Finding and following the leading master in ZooKeeper: against a folder of the test's, and against a real ZooKeeper where one is
- * installed.
- */
+/** Finding and following the leading master, with a fake ZooKeeper and, if it is installed, a real one. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   calls,
   createMesosClient,
@@ -17,9 +13,10 @@ import {
 } from '../../src/adapters/mesos/index.ts';
 import { followLeader } from '../../src/adapters/zookeeper/follow-leader.ts';
 import { leadingNode, masterUrl } from '../../src/protocols/mesos/leading-master.ts';
+import { until } from '../patience.ts';
 import { FakeMaster } from './mesos-client/fake-master.ts';
 import { FakeZooKeeper, framed, int, reply } from './mesos-client/fake-zookeeper.ts';
-import { Listening } from './mesos-client/listening.ts';
+import { EventLog } from './mesos-client/event-log.ts';
 import { RealZooKeeper, realZooKeeperIsMissing } from './mesos-client/real-zookeeper.ts';
 
 const framework = { user: 'root', name: 'client', roles: ['*'] };
@@ -47,7 +44,7 @@ async function started<T extends { start(): Promise<T>; stop(): Promise<void> }>
   return server;
 }
 
-test('the leading master of the recorded folders is the one that the recorded exchanges went to', () => {
+test('the recorded nodes name the leader that the recorded redirect points to', () => {
   const [before, after] = [znodes('before'), znodes('after')];
   const leader = ({ children, data }: Znodes): string | null => masterUrl(data[leadingNode(children) ?? ''] ?? '', 'http');
   const { headers } = JSON.parse(
@@ -57,7 +54,7 @@ test('the leading master of the recorded folders is the one that the recorded ex
   assert.equal(leader(after), 'http://127.0.0.1:5052');
 });
 
-test('the lowest number leads, whatever its digits; other nodes do not count', () => {
+test('the numerically lowest sequence number leads, and other nodes are ignored', () => {
   assert.equal(
     leadingNode(['log_replicas', 'json.info_0000000010', 'json.info_0000000009', 'info_0000000001', 'json.info_x']),
     'json.info_0000000009',
@@ -66,7 +63,7 @@ test('the lowest number leads, whatever its digits; other nodes do not count', (
   assert.equal(leadingNode(['log_replicas']), null);
 });
 
-test('a master is found by its address, by its name where TLS needs one, and by the fields of old masters', () => {
+test("a master's URL uses its address, its hostname for TLS, or the legacy fields", () => {
   assert.equal(masterUrl('{"address":{"hostname":"h","ip":"10.0.0.1","port":5050}}', 'http'), 'http://10.0.0.1:5050');
   assert.equal(masterUrl('{"address":{"hostname":"h","ip":"10.0.0.1","port":5050}}', 'https'), 'https://h:5050');
   assert.equal(masterUrl('{"ip":16777343,"port":5050}', 'http'), 'http://127.0.0.1:5050');
@@ -88,7 +85,7 @@ test('a master is found by its address, by its name where TLS needs one, and by 
   }
 });
 
-test('the client subscribes with the master that leads in ZooKeeper, and with the next one once another leads', async (t) => {
+test('the client subscribes to the leader in ZooKeeper, and follows a change of leader', async (t) => {
   const [first, second] = [await started(t, new FakeMaster()), await started(t, new FakeMaster())];
   const zookeeper = await started(
     t,
@@ -98,24 +95,27 @@ test('the client subscribes with the master that leads in ZooKeeper, and with th
   const controller = new AbortController();
   t.after(() => client.close());
   t.after(() => controller.abort());
-  const heard = new Listening<KeptNews>();
-  void keepSubscribed(client, { frameworkId: null, signal: controller.signal, firstMs: 1 }, heard.listener);
-  await first.seen('SUBSCRIBE');
+  const log = new EventLog<KeptNews>();
+  void keepSubscribed(client, { frameworkId: null, signal: controller.signal, firstMs: 1 }, log.listener);
+  await first.waitForCalls('SUBSCRIBE');
   first.subscribed('F-1');
-  await heard.heard('event');
-  // A standby that goes, or a new one that comes, changes nothing.
+  await log.waitFor('event');
+  // A change of the standbys does not affect the subscription.
   zookeeper.change({ 'json.info_0000000002': info(first.url), 'json.info_0000000004': info(second.url), log_replicas: '' });
   await client.call(calls.revive());
   assert.deepEqual(
-    heard.told.filter((news) => news.type === 'mastersKnown').map(({ urls }) => urls),
+    log.entries.filter((news) => news.type === 'mastersKnown').map(({ urls }) => urls),
     [[first.url, second.url]],
   );
   zookeeper.change({ 'json.info_0000000004': info(second.url), log_replicas: '' });
-  const { error } = await heard.heard('ended');
+  const { error } = await log.waitFor('ended');
   assert.equal(error.code, 'REGENT_MESOS_LEADER_CHANGED');
-  await second.seen('SUBSCRIBE');
+  await second.waitForCalls('SUBSCRIBE');
   second.subscribed('F-1');
-  await heard.heard('event', ({ event }) => event.type === 'SUBSCRIBED' && heard.told.filter((news) => news.type === 'event').length === 2);
+  await log.waitFor(
+    'event',
+    ({ event }) => event.type === 'SUBSCRIBED' && log.entries.filter((news) => news.type === 'event').length === 2,
+  );
   await client.call(calls.revive());
   assert.deepEqual(
     second.calls('SUBSCRIBE').map(({ framework_id }) => framework_id?.value),
@@ -124,7 +124,7 @@ test('the client subscribes with the master that leads in ZooKeeper, and with th
   assert.deepEqual([first.calls('REVIVE').length, second.calls('REVIVE').length], [1, 1]);
 });
 
-test('all masters that ZooKeeper knows of are told whenever they change, the leading one first', async (t) => {
+test('every change of the masters is reported, leader first', async (t) => {
   const [first, second, third] = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'];
   const zookeeper = await started(
     t,
@@ -132,17 +132,17 @@ test('all masters that ZooKeeper knows of are told whenever they change, the lea
   );
   const controller = new AbortController();
   t.after(() => controller.abort());
-  const told = new Listening<{ readonly type: 'masters'; readonly urls: readonly (string | null)[] }>();
+  const log = new EventLog<{ readonly type: 'masters'; readonly urls: readonly (string | null)[] }>();
   followLeader(
     {
       servers: [zookeeper.address],
       path: '/mesos',
       signal: controller.signal,
-      onMasters: (nodes) => told.listener({ type: 'masters', urls: nodes.map((node) => masterUrl(node, 'http')) }),
+      onMasters: (nodes) => log.listener({ type: 'masters', urls: nodes.map((node) => masterUrl(node, 'http')) }),
     },
     () => undefined,
   ).catch(() => undefined);
-  const next = async (count: number): Promise<unknown> => (await told.heard('masters', () => told.told.length === count)).urls;
+  const next = async (count: number): Promise<unknown> => (await log.waitFor('masters', () => log.entries.length === count)).urls;
   assert.deepEqual(await next(1), [first, second]);
   zookeeper.change({ 'json.info_0000000007': info(second), 'json.info_0000000008': info(third) });
   assert.deepEqual(await next(2), [second, third]);
@@ -150,7 +150,7 @@ test('all masters that ZooKeeper knows of are told whenever they change, the lea
   assert.deepEqual(await next(3), []);
 });
 
-test('a folder that appears later, and a leader that appears later, are waited for', async (t) => {
+test('the client waits for the election path and for a leader', async (t) => {
   const fake = await started(t, new FakeMaster());
   const zookeeper = await started(t, new FakeZooKeeper('/mesos', null));
   const controller = new AbortController();
@@ -167,52 +167,52 @@ test('a folder that appears later, and a leader that appears later, are waited f
   controller.abort();
 });
 
-test('ZooKeeper that goes away leaves a subscription alone', async (t) => {
+test('losing ZooKeeper does not end a subscription', async (t) => {
   const fake = await started(t, new FakeMaster());
   const zookeeper = await started(t, new FakeZooKeeper('/mesos', { 'json.info_0000000001': info(fake.url) }));
   const client = createMesosClient({ masters: `zk://${zookeeper.address}/mesos`, framework });
   t.after(() => client.close());
-  const heard = new Listening<SubscriptionNews>();
-  client.subscribe({ frameworkId: null }, heard.listener);
-  await fake.seen('SUBSCRIBE');
+  const log = new EventLog<SubscriptionNews>();
+  client.subscribe({ frameworkId: null }, log.listener);
+  await fake.waitForCalls('SUBSCRIBE');
   fake.subscribed();
-  await heard.heard('event');
+  await log.waitFor('event');
   await zookeeper.stop();
   await client.call(calls.revive());
   assert.deepEqual(
-    heard.told.filter(({ type }) => type === 'ended'),
+    log.entries.filter(({ type }) => type === 'ended'),
     [],
   );
 });
 
-for (const [what, make, code, says] of [
-  ['where none leads', () => new FakeZooKeeper('/mesos', {}), 'REGENT_MESOS_UNREACHABLE', /no leading master in \/mesos/],
+for (const [what, create, code, message] of [
+  ['without a leader', () => new FakeZooKeeper('/mesos', {}), 'REGENT_MESOS_UNREACHABLE', /no leading master in \/mesos/],
   [
-    'whose node is no MasterInfo',
+    'with an invalid MasterInfo',
     () => new FakeZooKeeper('/mesos', { 'json.info_0000000001': 'x' }),
     'REGENT_MESOS_BROKEN',
     /invalid master record/,
   ],
   [
-    'that does not let us in',
+    'that denies access',
     () => Object.assign(new FakeZooKeeper('/mesos', {}), { credentials: 'u:p' }),
     'REGENT_ZOOKEEPER',
     /permission denied/,
   ],
 ] as const) {
-  test(`a ZooKeeper ${what} ends the try by name`, async (t) => {
-    const zookeeper = await started(t, make());
+  test(`a ZooKeeper ${what} ends the subscription with a specific error`, async (t) => {
+    const zookeeper = await started(t, create());
     const client = createMesosClient({ masters: `zk://${zookeeper.address}/mesos`, framework, timeoutMs: 200 });
     t.after(() => client.close());
-    const heard = new Listening<SubscriptionNews>();
-    client.subscribe({ frameworkId: null }, heard.listener);
-    const { error } = await heard.heard('ended');
+    const log = new EventLog<SubscriptionNews>();
+    client.subscribe({ frameworkId: null }, log.listener);
+    const { error } = await log.waitFor('ended');
     assert.equal(error.code, code);
-    assert.match(error.message, says);
+    assert.match(error.message, message);
   });
 }
 
-test('user and password open what is closed to others', async (t) => {
+test('credentials give access to a protected path', async (t) => {
   const zookeeper = await started(
     t,
     Object.assign(new FakeZooKeeper('/mesos', { 'json.info_0000000001': 'data' }), { credentials: 'u:p' }),
@@ -225,19 +225,19 @@ test('user and password open what is closed to others', async (t) => {
   assert.equal(data, 'data');
 });
 
-for (const [what, answer] of [
+for (const [what, response] of [
   ['a frame that is too long', Buffer.from('7fffffff', 'hex')],
   ['a frame of negative length', int(-5)],
   ['no session', framed(int(0), int(0), Buffer.alloc(8))],
   ['half a handshake', framed(int(0))],
-  ['an answer that is cut', Buffer.concat([framed(int(0), int(3_000), Buffer.alloc(24)), reply(1, 0, int(2), int(7))])],
+  ['a truncated response', Buffer.concat([framed(int(0), int(3_000), Buffer.alloc(24)), reply(1, 0, int(2), int(7))])],
   ['a list that is longer than its frame', Buffer.concat([framed(int(0), int(3_000), Buffer.alloc(24)), reply(1, 0, int(0x7fff_ffff))])],
   ['nothing', Buffer.alloc(0)],
 ] as const) {
-  test(`a server that says ${what} is given up by name`, async (t) => {
+  test(`a server that sends ${what} causes REGENT_ZOOKEEPER`, async (t) => {
     const zookeeper = await started(t, new FakeZooKeeper('/mesos', {}));
-    zookeeper.instead = (_, socket) => {
-      socket.write(answer);
+    zookeeper.intercept = (_, socket) => {
+      socket.write(response);
       return true;
     };
     const task = followLeader(
@@ -248,84 +248,80 @@ for (const [what, answer] of [
   });
 }
 
-test('of several servers the next one is asked soon where one takes a connection and says nothing', async (t) => {
-  const [mute, alive] = [
+test('the next server is tried within the session timeout if one is unresponsive', async (t) => {
+  const [unresponsive, alive] = [
     await started(t, new FakeZooKeeper('/mesos', {})),
     await started(t, new FakeZooKeeper('/mesos', { 'json.info_0000000001': 'data' })),
   ];
-  mute.instead = () => true;
+  unresponsive.intercept = () => true;
   const controller = new AbortController();
   const timeoutMs = 10_000;
-  const begunMs = performance.now();
+  const startMs = performance.now();
   const data = await new Promise((resolve, reject) => {
-    followLeader({ servers: [mute.address, alive.address], path: '/mesos', timeoutMs, signal: controller.signal }, resolve).catch(reject);
+    followLeader({ servers: [unresponsive.address, alive.address], path: '/mesos', timeoutMs, signal: controller.signal }, resolve).catch(
+      reject,
+    );
   });
   controller.abort();
   assert.equal(data, 'data');
-  assert.ok(performance.now() - begunMs < timeoutMs, 'that server was waited for as long as a session lives');
+  assert.ok(performance.now() - startMs < timeoutMs, 'the client waited for the whole session timeout');
 });
 
-test('of several servers the next one is asked when one cannot be reached', async (t) => {
-  const [gone, alive] = [
+test('the next server is tried if one is unreachable', async (t) => {
+  const [stopped, alive] = [
     await started(t, new FakeZooKeeper('/mesos', {})),
     await started(t, new FakeZooKeeper('/mesos', { 'json.info_0000000001': 'data' })),
   ];
-  await gone.stop();
+  await stopped.stop();
   const controller = new AbortController();
   const data = await new Promise((resolve, reject) => {
-    followLeader({ servers: [gone.address, alive.address], path: '/mesos', signal: controller.signal }, resolve).catch(reject);
+    followLeader({ servers: [stopped.address, alive.address], path: '/mesos', signal: controller.signal }, resolve).catch(reject);
   });
   controller.abort();
   assert.equal(data, 'data');
 });
 
-test(
-  'a real ZooKeeper: the leader is followed from one master to the next, and the session lives on between',
-  { skip: realZooKeeperIsMissing },
-  async (t) => {
-    const server = await RealZooKeeper.start();
-    t.after(() => server.stop());
-    const { data } = znodes('before');
-    const [first, second] = Object.keys(data).toSorted() as [string, string];
-    server.shell('create', '/mesos');
+test('with a real ZooKeeper, the client pings and follows a change of leader', { skip: realZooKeeperIsMissing }, async (t) => {
+  const server = await RealZooKeeper.start();
+  t.after(() => server.stop());
+  const { data } = znodes('before');
+  const [first, second] = Object.keys(data).toSorted() as [string, string];
+  server.shell('create', '/mesos');
 
-    const seen: (string | null)[] = [];
-    const controller = new AbortController();
-    t.after(() => controller.abort());
-    let wake: () => void = () => undefined;
-    const following = followLeader({ servers: [server.address], path: '/mesos', signal: controller.signal }, (node) => {
-      seen.push(node === null ? null : masterUrl(node, 'http'));
-      wake();
-    });
-    const until = async (count: number): Promise<void> => {
-      while (seen.length < count) await new Promise<void>((resolve) => (wake = resolve));
-    };
-    await until(1);
-    server.shell('create', `/mesos/${first}`, data[first] ?? '');
-    await until(2);
-    server.shell('create', `/mesos/${second}`, data[second] ?? '');
-    await until(3);
-    // Longer than the session would live without a ping.
-    await sleep(5_000);
-    server.shell('delete', `/mesos/${first}`);
-    await until(4);
-    assert.deepEqual(seen, [null, 'http://127.0.0.1:5050', 'http://127.0.0.1:5050', 'http://127.0.0.1:5052']);
-    controller.abort();
-    await following;
-  },
-);
+  const seen: (string | null)[] = [];
+  const controller = new AbortController();
+  t.after(() => controller.abort());
+  const following = followLeader({ servers: [server.address], path: '/mesos', signal: controller.signal }, (node) => {
+    seen.push(node === null ? null : masterUrl(node, 'http'));
+  });
+  const reported = (count: number): Promise<boolean> => until(`${count} reports`, () => seen.length >= count);
+  await reported(1);
+  server.shell('create', `/mesos/${first}`, data[first] ?? '');
+  await reported(2);
+  server.shell('create', `/mesos/${second}`, data[second] ?? '');
+  await reported(3);
+  await until('the server answers a ping', () => server.hasAnsweredPing(), 20_000, 100);
+  server.shell('delete', `/mesos/${first}`);
+  await reported(4);
+  assert.deepEqual(seen, [null, 'http://127.0.0.1:5050', 'http://127.0.0.1:5050', 'http://127.0.0.1:5052']);
+  controller.abort();
+  await following;
+});
 
 test('the client learns of the next master from another ZooKeeper server, while the stream of the old master stays open', async (t) => {
   const master = await started(t, new FakeMaster());
   const lost = await started(t, new FakeZooKeeper('/mesos', { 'json.info_0000000001': info(master.url) }));
-  const left = await started(t, new FakeZooKeeper('/mesos', { 'json.info_0000000002': info((await started(t, new FakeMaster())).url) }));
-  const client = createMesosClient({ masters: `zk://${lost.address},${left.address}/mesos`, framework });
+  const remaining = await started(
+    t,
+    new FakeZooKeeper('/mesos', { 'json.info_0000000002': info((await started(t, new FakeMaster())).url) }),
+  );
+  const client = createMesosClient({ masters: `zk://${lost.address},${remaining.address}/mesos`, framework });
   t.after(() => client.close());
-  const heard = new Listening<SubscriptionNews>();
-  client.subscribe({ frameworkId: null }, heard.listener);
-  await master.seen('SUBSCRIBE');
+  const log = new EventLog<SubscriptionNews>();
+  client.subscribe({ frameworkId: null }, log.listener);
+  await master.waitForCalls('SUBSCRIBE');
   master.subscribed('F-1');
-  await heard.heard('event');
+  await log.waitFor('event');
   await lost.stop();
-  assert.equal((await heard.heard('ended')).error.code, 'REGENT_MESOS_LEADER_CHANGED');
+  assert.equal((await log.waitFor('ended')).error.code, 'REGENT_MESOS_LEADER_CHANGED');
 });

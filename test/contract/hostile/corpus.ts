@@ -1,4 +1,4 @@
-/** What frameworks, operators, agents and the master say when they mean well. */
+/** Valid messages of frameworks, operators, agents and the master, as seeds for mutation. */
 import { encode, decode, type Message } from '../../../src/protocols/mesos/codec.ts';
 import type { Registration, Report, ToAgent } from '../../../src/embedded/mesos/agent-protocol.ts';
 import { readScenario } from '../mesos/recordings.ts';
@@ -8,7 +8,7 @@ const exchanges = ['life', 'faults', 'protobuf']
   .filter(({ method, body }) => method === 'POST' && body.length > 2);
 const frameworkId = /[0-9a-f-]{36}-\d{4}|never-was-0001/g;
 
-/** Recorded calls as a framework of this id would make them, in both encodings. */
+/** The recorded calls in both encodings, with this framework id. */
 export function calls(
   type: 'scheduler.Call' | 'master.Call',
   id: string,

@@ -1,17 +1,17 @@
-/** Hostile input, made from real input: cut, flipped, spliced, blown up. The seed decides all of it. */
+/** A seeded mutation fuzzer: it truncates, flips, splices and extends valid input. */
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { uniformInt } from 'pure-rand/distribution/uniformInt';
 
 export const seed = Number(process.env['REGENT_LAW_SEED'] ?? 20_261_125);
 
-export class Chance {
+export class Random {
   readonly #generator;
 
   constructor(salt: number) {
     this.#generator = xoroshiro128plus(seed + salt);
   }
 
-  /** A whole number from 0 to `below`, without it. */
+  /** A random integer from 0 up to, but excluding, `below`. */
   below(below: number): number {
     return below <= 1 ? 0 : uniformInt(this.#generator, 0, below - 1);
   }
@@ -25,8 +25,8 @@ export class Chance {
   }
 }
 
-/** Numbers, names and lengths that others have stumbled over. */
-const spikes: readonly Buffer[] = [
+/** Values that commonly break parsers. */
+const edgeCases: readonly Buffer[] = [
   '',
   '{}',
   '[]',
@@ -64,45 +64,45 @@ const spikes: readonly Buffer[] = [
     Buffer.alloc(64, 0xff),
   ]);
 
-/** One hostile variant of a message. */
-export function mutated(chance: Chance, corpus: readonly Buffer[]): Buffer {
-  let bytes = chance.of(corpus);
-  for (let rounds = 1 + chance.below(3); rounds > 0; rounds -= 1) bytes = mutatedOnce(chance, bytes, corpus);
+/** Picks an input from the corpus and applies one to three mutations. */
+export function mutated(random: Random, corpus: readonly Buffer[]): Buffer {
+  let bytes = random.of(corpus);
+  for (let rounds = 1 + random.below(3); rounds > 0; rounds -= 1) bytes = mutatedOnce(random, bytes, corpus);
   return bytes;
 }
 
-function mutatedOnce(chance: Chance, bytes: Buffer, corpus: readonly Buffer[]): Buffer {
-  const at = chance.below(bytes.length + 1);
-  const until = Math.min(bytes.length, at + chance.below(20));
-  switch (chance.below(8)) {
+function mutatedOnce(random: Random, bytes: Buffer, corpus: readonly Buffer[]): Buffer {
+  const at = random.below(bytes.length + 1);
+  const end = Math.min(bytes.length, at + random.below(20));
+  switch (random.below(8)) {
     case 0:
       return bytes.subarray(0, at);
     case 1: {
       const flipped = Buffer.from(bytes);
-      if (flipped.length > 0) flipped[at % flipped.length] = (flipped[at % flipped.length] ?? 0) ^ (1 << chance.below(8));
+      if (flipped.length > 0) flipped[at % flipped.length] = (flipped[at % flipped.length] ?? 0) ^ (1 << random.below(8));
       return flipped;
     }
     case 2:
-      return Buffer.concat([bytes.subarray(0, at), chance.of(spikes), bytes.subarray(until)]);
+      return Buffer.concat([bytes.subarray(0, at), random.of(edgeCases), bytes.subarray(end)]);
     case 3:
-      return Buffer.concat([bytes.subarray(0, at), bytes.subarray(until)]);
+      return Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
     case 4:
-      return Buffer.concat([bytes.subarray(0, at), bytes.subarray(at, until), bytes.subarray(at)]);
+      return Buffer.concat([bytes.subarray(0, at), bytes.subarray(at, end), bytes.subarray(at)]);
     case 5: {
-      const other = chance.of(corpus);
-      return Buffer.concat([bytes.subarray(0, at), other.subarray(chance.below(other.length))]);
+      const other = random.of(corpus);
+      return Buffer.concat([bytes.subarray(0, at), other.subarray(random.below(other.length))]);
     }
     case 6:
-      return chance.bytes(chance.below(200));
+      return random.bytes(random.below(200));
     default: {
-      // A value of another kind, where JSON has one.
+      // Replaces a JSON value, if there is one.
       const text = bytes.toString('latin1');
       const values = [...text.matchAll(/"(?:[^"\\]|\\.)*"(?!:)|-?\d+(?:\.\d+)?|true|false/g)];
-      const value = values[chance.below(values.length)];
+      const value = values[random.below(values.length)];
       return value === undefined
         ? bytes
         : Buffer.from(
-            text.slice(0, value.index) + chance.of(spikes).toString('latin1') + text.slice(value.index + value[0].length),
+            text.slice(0, value.index) + random.of(edgeCases).toString('latin1') + text.slice(value.index + value[0].length),
             'latin1',
           );
     }

@@ -1,4 +1,4 @@
-/** A Mesos master of which a test decides every byte; it listens on loopback. */
+/** A scriptable fake of the Mesos scheduler API, on loopback. */
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -7,17 +7,17 @@ import { decode, encode, mediaTypes, type Encoding, type Message } from '../../.
 import type { SchedulerCall, SchedulerEvent } from '../../../src/protocols/mesos/generated/messages.ts';
 import { encodeRecord } from '../../../src/protocols/record-io.ts';
 
-export interface Asked {
+export interface ReceivedCall {
   readonly call: SchedulerCall;
   readonly headers: IncomingHttpHeaders;
   readonly path: string;
 }
 
 export class FakeMaster {
-  readonly asked: Asked[] = [];
-  /** Answers anything else than what a leading master would; `true` where it did. */
-  answer: (asked: Asked, response: ServerResponse) => boolean | Promise<boolean> = () => false;
-  /** Streams that are open, the youngest last. */
+  readonly requests: ReceivedCall[] = [];
+  /** Overrides the response. It returns `true` if it has handled the request, and `false` for a leading master's response. */
+  intercept: (received: ReceivedCall, response: ServerResponse) => boolean | Promise<boolean> = () => false;
+  /** The subscription streams, newest last. */
   readonly streams: ServerResponse[] = [];
   url = '';
   readonly #scheme: 'http' | 'https';
@@ -44,21 +44,21 @@ export class FakeMaster {
     await once(this.#server, 'close').catch(() => undefined);
   }
 
-  /** Says an event on the youngest stream, or on another. */
-  say(event: SchedulerEvent, stream = this.streams.at(-1)): void {
+  /** Sends an event, by default on the newest stream. */
+  send(event: SchedulerEvent, stream = this.streams.at(-1)): void {
     stream?.write(encodeRecord(encode('scheduler.Event', event as Message, this.#encoding)));
   }
 
   subscribed(frameworkId = 'F-1', heartbeatSeconds = 15): void {
-    this.say({ type: 'SUBSCRIBED', subscribed: { framework_id: { value: frameworkId }, heartbeat_interval_seconds: heartbeatSeconds } });
+    this.send({ type: 'SUBSCRIBED', subscribed: { framework_id: { value: frameworkId }, heartbeat_interval_seconds: heartbeatSeconds } });
   }
 
   calls(type: string): readonly SchedulerCall[] {
-    return this.asked.map(({ call }) => call).filter((call) => call.type === type);
+    return this.requests.map(({ call }) => call).filter((call) => call.type === type);
   }
 
-  /** Waits until so many calls of a type have come. */
-  async seen(type: string, count = 1): Promise<void> {
+  /** Waits until `count` calls of this type have arrived. */
+  async waitForCalls(type: string, count = 1): Promise<void> {
     if (this.calls(type).length >= count) return;
     await new Promise<void>((resolve) => this.#waiting.add({ type, count, resolve }));
   }
@@ -68,10 +68,10 @@ export class FakeMaster {
     for await (const chunk of request) chunks.push(chunk as Buffer);
     this.#encoding = request.headers['content-type'] === mediaTypes.json ? 'json' : 'protobuf';
     const call = decode('scheduler.Call', Buffer.concat(chunks), this.#encoding) as SchedulerCall;
-    const asked = { call, headers: request.headers, path: request.url ?? '' };
-    this.asked.push(asked);
+    const received = { call, headers: request.headers, path: request.url ?? '' };
+    this.requests.push(received);
     response.on('error', () => undefined);
-    if (!(await this.answer(asked, response))) {
+    if (!(await this.intercept(received, response))) {
       if (call.type === 'SUBSCRIBE') {
         response.writeHead(200, { 'content-type': mediaTypes[this.#encoding], 'mesos-stream-id': `stream-${this.streams.length + 1}` });
         response.flushHeaders();

@@ -1,6 +1,6 @@
 /**
- * A ZooKeeper with one folder, of which a test decides what is in it, and clients, too, may make nodes in it; those that are bound to
- * a session go when it has been without a connection for `sessionMs`. It listens on loopback.
+ * A fake ZooKeeper on loopback, with one parent node whose children both the test and clients can change. A session's ephemeral nodes are
+ * deleted once it has been disconnected for `sessionMs`.
  */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
@@ -8,15 +8,16 @@ import { errors, FrameDecoder, FrameReader, nodeModes, operations, xids } from '
 
 export class FakeZooKeeper {
   readonly path: string;
-  /** Name of a node → its data; `null` where there is no such folder. */
+  /** The children's data by name; `null` if the parent node does not exist. */
   nodes: Map<string, string> | null;
-  /** Answers with raw bytes what a server would answer otherwise. */
-  instead: ((frame: Buffer, socket: Socket) => boolean) | null = null;
+  /** Sees every request first. If it returns `true`, the server does not handle that request. */
+  intercept: ((frame: Buffer, socket: Socket) => boolean) | null = null;
   credentials: string | null = null;
-  asked = 0;
-  /** What every session gets. */
+  /** The session timeout that the server grants, whatever the client requests. */
   sessionMs = 3_000;
   address = '';
+  /** The number of pings answered so far. */
+  pings = 0;
   readonly sockets = new Set<Socket>();
   readonly #watching = new Set<Socket>();
   readonly #server: Server;
@@ -44,34 +45,44 @@ export class FakeZooKeeper {
     await once(this.#server, 'close').catch(() => undefined);
   }
 
-  /** Changes the folder and tells the clients that watch, once each, as ZooKeeper does. */
+  /** Replaces the children and fires the watches, which are one-time triggers as in ZooKeeper. */
   change(nodes: Readonly<Record<string, string>>): void {
     this.nodes = new Map(Object.entries(nodes));
-    this.#changed();
+    this.#fireWatches();
   }
 
-  #changed(): void {
+  /** The ids of the sessions that have a connection, in the order of their creation. */
+  get connectedSessions(): readonly bigint[] {
+    return [...this.#sessions].filter(([, { end }]) => end === null).map(([id]) => id);
+  }
+
+  /** Breaks every connection, and resolves once all are closed. The sessions remain. */
+  async disconnectAll(): Promise<void> {
+    await Promise.all([...this.sockets].map((socket) => once(socket.destroy(), 'close')));
+  }
+
+  #fireWatches(): void {
     for (const socket of this.#watching) socket.write(reply(xids.watch, 0, int(4), int(3), text(this.path)));
     this.#watching.clear();
   }
 
-  /** The session that a client names, or a new one; `null` where it has expired. */
+  /** Resumes the session named in the handshake, or creates one. Returns `null` if it has expired. */
   #sessionOf(handshake: Buffer): bigint | null {
     const reader = new FrameReader(handshake);
     reader.int();
     reader.long();
     reader.int();
-    const asked = reader.long();
-    if (asked === 0n) {
+    const requestedId = reader.long();
+    if (requestedId === 0n) {
       const id = this.#nextSession++;
       this.#sessions.set(id, { nodes: new Set(), end: null });
       return id;
     }
-    const session = this.#sessions.get(asked);
+    const session = this.#sessions.get(requestedId);
     if (session === undefined) return null;
     clearTimeout(session.end ?? undefined);
     session.end = null;
-    return asked;
+    return requestedId;
   }
 
   #endSession(id: bigint): void {
@@ -79,13 +90,13 @@ export class FakeZooKeeper {
     this.#sessions.delete(id);
     if (session === undefined || session.nodes.size === 0) return;
     for (const name of session.nodes) this.nodes?.delete(name);
-    this.#changed();
+    this.#fireWatches();
   }
 
   #serve(socket: Socket): void {
     const frames = new FrameDecoder();
     let sessionId: bigint | null = null;
-    let isKnown = this.credentials === null;
+    let isAuthenticated = this.credentials === null;
     this.sockets.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => {
@@ -96,10 +107,9 @@ export class FakeZooKeeper {
     });
     socket.on('data', (chunk: Buffer) => {
       for (const frame of frames.push(chunk)) {
-        // As a real server, which says nothing more to a client whose session has expired.
+        // Like a real server, this one ignores a client whose session has expired.
         if (socket.writableEnded) continue;
-        this.asked += 1;
-        if (this.instead?.(frame, socket) === true) continue;
+        if (this.intercept?.(frame, socket) === true) continue;
         if (sessionId === null) {
           sessionId = this.#sessionOf(frame);
           socket.write(
@@ -111,17 +121,19 @@ export class FakeZooKeeper {
         const reader = new FrameReader(frame);
         const xid = reader.int();
         const operation = reader.int();
-        if (operation === operations.ping) socket.write(reply(xids.ping, 0));
-        else if (operation === operations.close) {
+        if (operation === operations.ping) {
+          this.pings += 1;
+          socket.write(reply(xids.ping, 0));
+        } else if (operation === operations.close) {
           this.#endSession(sessionId);
           socket.end(reply(xid, 0));
         } else if (operation === operations.auth) {
           reader.int();
-          isKnown = reader.text() === 'digest' && reader.bytes().toString() === this.credentials;
-          socket.write(reply(xids.auth, isKnown ? 0 : errors.authFailed));
+          isAuthenticated = reader.text() === 'digest' && reader.bytes().toString() === this.credentials;
+          socket.write(reply(xids.auth, isAuthenticated ? 0 : errors.authFailed));
         } else if (operation === operations.create || operation === operations.setData)
           this.#write(socket, xid, operation, reader, sessionId);
-        else this.#read(socket, xid, operation, reader.text(), isKnown);
+        else this.#read(socket, xid, operation, reader.text(), isAuthenticated);
       }
     });
   }
@@ -144,17 +156,18 @@ export class FakeZooKeeper {
       reader.text();
     }
     const isEphemeral = reader.int() === nodeModes.ephemeralSequential;
-    const made = isEphemeral ? `${name}${String(this.#nextNode++).padStart(10, '0')}` : name;
-    if (path === this.path ? this.nodes !== null : this.nodes?.has(made) === true) return void socket.write(reply(xid, errors.nodeExists));
+    const created = isEphemeral ? `${name}${String(this.#nextNode++).padStart(10, '0')}` : name;
+    if (path === this.path ? this.nodes !== null : this.nodes?.has(created) === true)
+      return void socket.write(reply(xid, errors.nodeExists));
     if (path === this.path) this.nodes = new Map();
-    else this.nodes?.set(made, data);
-    if (isEphemeral) this.#sessions.get(sessionId)?.nodes.add(made);
-    socket.write(reply(xid, 0, text(path === this.path ? path : `${this.path}/${made}`)));
-    this.#changed();
+    else this.nodes?.set(created, data);
+    if (isEphemeral) this.#sessions.get(sessionId)?.nodes.add(created);
+    socket.write(reply(xid, 0, text(path === this.path ? path : `${this.path}/${created}`)));
+    this.#fireWatches();
   }
 
-  #read(socket: Socket, xid: number, operation: number, path: string, isKnown: boolean): void {
-    if (!isKnown) return void socket.write(reply(xid, errors.noAuth));
+  #read(socket: Socket, xid: number, operation: number, path: string, isAuthenticated: boolean): void {
+    if (!isAuthenticated) return void socket.write(reply(xid, errors.noAuth));
     if (operation === operations.getData) {
       const data = this.nodes?.get(path.slice(this.path.length + 1));
       const stat = Buffer.alloc(68);

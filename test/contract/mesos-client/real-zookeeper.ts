@@ -1,4 +1,4 @@
-/** A real ZooKeeper of the test's own, from Debian's package, on loopback. */
+/** A private ZooKeeper server from Debian's package, on loopback. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ const classpath = ['zookeeper.jar', 'zookeeper-jute.jar']
   .concat(join(jars, '*'))
   .join(':');
 
-/** Why there is none, in words; `false` where there is. */
+/** The reason to skip, or `false` if ZooKeeper is installed. */
 export const realZooKeeperIsMissing = skipUnless(
   existsSync(join(jars, 'zookeeper.jar')) && existsSync('/usr/bin/java'),
   'ZooKeeper or Java is missing',
@@ -35,14 +35,15 @@ export class RealZooKeeper {
 
   static async start(): Promise<RealZooKeeper> {
     const folder = mkdtempSync(join(tmpdir(), 'regent-zookeeper-'));
-    // An address of its own: while it is started again, no other test's program can take its port.
+    // With a private address, no other test can take the port during a restart.
     const ip = ['127', ...Array.from({ length: 3 }, () => randomInt(1, 255))].join('.');
     writeFileSync(
       join(folder, 'zoo.cfg'),
-      `tickTime=500\ndataDir=${folder}/data\nclientPort=2181\nclientPortAddress=${ip}\nadmin.enableServer=false\nmaxSessionTimeout=60000\n`,
+      `tickTime=500\ndataDir=${folder}/data\nclientPort=2181\nclientPortAddress=${ip}\nadmin.enableServer=false\n` +
+        'maxSessionTimeout=60000\n4lw.commands.whitelist=srvr,cons\n',
     );
     const server = new RealZooKeeper(folder, `${ip}:2181`);
-    await serves(server.address);
+    await waitUntilServing(server.address);
     return server;
   }
 
@@ -54,20 +55,25 @@ export class RealZooKeeper {
     );
   }
 
-  /** SIGKILL and a new start: its sessions are kept on disk. */
+  /** Kills and restarts the server. Its sessions survive on disk. */
   async restart(): Promise<void> {
     await this.#kill();
     this.#process = this.#run();
-    await serves(this.address);
+    await waitUntilServing(this.address);
   }
 
-  /** ZooKeeper's own shell, one command a start. */
+  /** Runs one command in ZooKeeper's own CLI. */
   shell(...command: string[]): string {
     return execFileSync('java', ['-Xmx64m', '-cp', classpath, 'org.apache.zookeeper.ZooKeeperMain', '-server', this.address, ...command], {
       encoding: 'utf8',
-      // What it says of a failure is part of the error.
+      // This includes stderr in the error.
       stdio: 'pipe',
     });
+  }
+
+  /** Whether the last request on some connection was a ping. */
+  async hasAnsweredPing(): Promise<boolean> {
+    return (await fourLetterCommand(this.address, 'cons')).includes('lop=PING');
   }
 
   async stop(): Promise<void> {
@@ -81,22 +87,16 @@ export class RealZooKeeper {
   }
 }
 
-/** Whether the server serves: it takes connections before that, and may answer none of them (ZooKeeper's command `srvr`). */
-async function serves(address: string): Promise<void> {
-  const asks = new URL(`tcp://${address}`);
-  await until(
-    'ZooKeeper serves',
-    async () => {
-      const socket = connect(Number(asks.port), asks.hostname);
-      socket.setTimeout(2_000, () => socket.destroy());
-      socket.once('connect', () => socket.end('srvr'));
-      try {
-        return (await text(socket)).startsWith('Zookeeper version');
-      } catch {
-        return false;
-      }
-    },
-    60_000,
-    100,
-  );
+/** Sends one of ZooKeeper's four-letter commands. Resolves with an empty string if the server does not respond. */
+function fourLetterCommand(address: string, command: string): Promise<string> {
+  const { hostname, port } = new URL(`tcp://${address}`);
+  const socket = connect(Number(port), hostname);
+  socket.setTimeout(2_000, () => socket.destroy());
+  socket.once('connect', () => socket.end(command));
+  return text(socket).catch(() => '');
+}
+
+/** An open port is not enough: a starting server accepts connections, and may never answer them. */
+async function waitUntilServing(address: string): Promise<void> {
+  await until('ZooKeeper serves', async () => (await fourLetterCommand(address, 'srvr')).startsWith('Zookeeper version'), 60_000, 100);
 }

@@ -1,25 +1,23 @@
-/** Sends exactly what was recorded, with nothing added, and gives back exactly what came. */
+/** A raw HTTP client: it adds nothing to a recorded request, and returns the response unprocessed. */
 import { request, type IncomingMessage } from 'node:http';
 import { decode, type Encoding, type Message } from '../../../src/protocols/mesos/codec.ts';
 import { RecordDecoder } from '../../../src/protocols/record-io.ts';
-import { encodingOf, type Answer } from './recordings.ts';
+import { encodingOf, type RawResponse } from './recordings.ts';
 
-const answerWithinMs = 20_000;
+const timeoutMs = 20_000;
 
-export interface Asked {
+export interface RawRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
 }
 
-function open(url: string, { method, path, headers, body }: Asked): Promise<IncomingMessage> {
+function open(url: string, { method, path, headers, body }: RawRequest): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const length = method === 'GET' ? {} : { 'content-length': String(body.length) };
     const outgoing = request(new URL(path, url), { method, headers: { ...headers, ...length }, agent: false }, resolve);
-    outgoing.setTimeout(answerWithinMs, () =>
-      outgoing.destroy(new Error(`${method} ${path} was not answered within ${answerWithinMs} ms`)),
-    );
+    outgoing.setTimeout(timeoutMs, () => outgoing.destroy(new Error(`${method} ${path} was not answered within ${timeoutMs} ms`)));
     outgoing.on('error', reject);
     outgoing.end(body);
   });
@@ -28,22 +26,27 @@ function open(url: string, { method, path, headers, body }: Asked): Promise<Inco
 const headersOf = ({ headers }: IncomingMessage): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)]));
 
-export async function ask(url: string, asked: Asked): Promise<Answer> {
-  const response = await open(url, asked);
+export async function sendRequest(url: string, rawRequest: RawRequest): Promise<RawResponse> {
+  const response = await open(url, rawRequest);
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(chunk as Buffer);
   return { status: response.statusCode ?? 0, headers: headersOf(response), body: Buffer.concat(chunks) };
 }
 
-export const postJson = (url: string, path: string, message: Message, headers: Readonly<Record<string, string>> = {}): Promise<Answer> =>
-  ask(url, {
+export const postJson = (
+  url: string,
+  path: string,
+  message: Message,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<RawResponse> =>
+  sendRequest(url, {
     method: 'POST',
     path,
     headers: { 'content-type': 'application/json', accept: 'application/json', ...headers },
     body: Buffer.from(JSON.stringify(message)),
   });
 
-/** An answer that goes on. */
+/** A streaming response, decoded into events as they arrive. */
 export class Stream {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -51,7 +54,7 @@ export class Stream {
   readonly startedAtMs = performance.now();
   isEnded = false;
   #endedAtMs: number | null = null;
-  /** Called after every event, and at the end. */
+  /** Called after each chunk of events, and when the stream ends. */
   onChange: () => void = () => undefined;
   readonly #response: IncomingMessage;
 
@@ -74,10 +77,10 @@ export class Stream {
     response.on('error', () => undefined);
   }
 
-  static async open(url: string, asked: Asked): Promise<Stream> {
-    const response = await open(url, asked);
+  static async open(url: string, rawRequest: RawRequest): Promise<Stream> {
+    const response = await open(url, rawRequest);
     response.socket.setTimeout(0);
-    return new Stream(response, asked.path === '/api/v1' ? 'master.Event' : 'scheduler.Event');
+    return new Stream(response, rawRequest.path === '/api/v1' ? 'master.Event' : 'scheduler.Event');
   }
 
   get endedAtMs(): number {

@@ -1,4 +1,4 @@
-/** A master and an agent of our own, as real processes on loopback, with what the recordings had: resources, an image, a network. */
+/** Embedded masters and an agent as real processes on loopback, with the resources, image and network of the recordings. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
@@ -10,23 +10,22 @@ import { FakeZooKeeper } from '../mesos-client/fake-zookeeper.ts';
 import { FakeDocker } from './fake-docker.ts';
 
 const programs = join(import.meta.dirname, '../../../src/embedded/mesos');
-const answerWithinMs = 40_000;
-/** What does not answer yet does not hold yet. */
-const answered = (what: string, holds: () => Promise<boolean>): Promise<boolean> =>
-  until(what, () => holds().catch(() => false), answerWithinMs);
+const timeoutMs = 40_000;
+/** Polls a condition. A failed request counts as false. */
+const waitFor = (what: string, condition: () => Promise<boolean>): Promise<boolean> =>
+  until(what, () => condition().catch(() => false), timeoutMs);
 const networkName = 'calico-net';
-/** What the recorded agent had. */
 const recordedResources = 'cpus:2;mem:23081;disk:252899;ports:[31000-32000]';
 
 export interface ClusterOptions {
-  /** Milliseconds without an agent until it is unreachable. */
+  /** How long an agent may be unresponsive before the master marks it unreachable. */
   readonly agentLostAfterMs?: number;
-  /** Of the agent; what the recorded one had where nothing is said. */
+  /** The agent's resources. Default: those of the recorded agent. */
   readonly resources?: string;
   readonly hostname?: string;
-  /** How many masters stand for election in a ZooKeeper; one by itself where nothing is said. */
+  /** The number of masters in a ZooKeeper election. Default: one standalone master. */
   readonly masters?: number;
-  /** `host:port` of a ZooKeeper that runs; where nothing is said, one of the test's. */
+  /** `host:port` of a running ZooKeeper. Default: the cluster's own fake. */
   readonly zookeeper?: string;
 }
 
@@ -46,15 +45,15 @@ interface RunningMaster {
   readonly process: ChildProcess;
 }
 
-const folderOfMasters = '/mesos';
+const electionPath = '/mesos';
 
 export class Cluster {
   readonly docker = new FakeDocker(['regent-node:latest']);
-  readonly zookeeper = new FakeZooKeeper(folderOfMasters, null);
+  readonly zookeeper = new FakeZooKeeper(electionPath, null);
   readonly #folder = mkdtempSync(join(tmpdir(), 'regent-mesos-'));
   readonly #agentPort: number;
   readonly #options: ClusterOptions;
-  /** In the order in which they were started: so they stand in line. */
+  /** In the order of their start, which is their order of succession. */
   readonly #masters: RunningMaster[] = [];
   #agent: ChildProcess | undefined;
 
@@ -65,16 +64,16 @@ export class Cluster {
 
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePort(), options);
-    await cluster.#begin();
+    await cluster.#startProcesses();
     return cluster;
   }
 
-  /** Of the leading master. */
+  /** The leading master's URL. */
   get url(): string {
     return this.#masters[0]?.url ?? '';
   }
 
-  /** Of the one that stands last in line. */
+  /** The URL of the last master in the order of succession. */
   get standbyUrl(): string {
     return this.#masters.at(-1)?.url ?? '';
   }
@@ -87,23 +86,23 @@ export class Cluster {
     return `http://127.0.0.1:${this.#agentPort}`;
   }
 
-  async #begin(): Promise<void> {
+  async #startProcesses(): Promise<void> {
     const folder = this.#folder;
     mkdirSync(join(folder, 'cni'));
     mkdirSync(join(folder, 'net.d'));
-    writeFileSync(join(folder, 'net.d/10-calico.conf'), JSON.stringify({ cniVersion: '0.3.1', name: networkName, type: 'pretend' }));
-    // The address that the recorded container had; what the real plugin does is tried in cni.test.ts.
+    writeFileSync(join(folder, 'net.d/10-calico.conf'), JSON.stringify({ cniVersion: '0.3.1', name: networkName, type: 'stub' }));
+    // The stub plugin returns the recorded container's address. cni.test.ts covers the real plugin.
     writeFileSync(
-      join(folder, 'cni/pretend'),
+      join(folder, 'cni/stub'),
       '#!/bin/sh\ncat > /dev/null\necho \'{"cniVersion":"0.3.1","ips":[{"version":"4","address":"10.99.0.2/24"}]}\'\n',
       { mode: 0o755 },
     );
     await this.docker.listen(join(folder, 'docker.sock'));
     const { masters = 0, agentLostAfterMs: lostAfterMs = 75_000, zookeeper } = this.#options;
-    // A master that a busy machine holds up for longer ends itself.
+    // A master exits if it is stalled for longer than this, as it may be on a busy machine.
     this.zookeeper.sessionMs = 4_000;
     if (masters > 0 && zookeeper === undefined) await this.zookeeper.start();
-    // A real server that is started again needs its time, on a busy machine half a minute, and the sessions must outlive that.
+    // The sessions must survive the restart of a real server, which takes up to half a minute on a busy machine.
     const sessionMs = zookeeper === undefined ? 10_000 : 60_000;
     for (let number = 0; number < Math.max(1, masters); number += 1) {
       const port = await freePort();
@@ -124,26 +123,29 @@ export class Cluster {
         ...(masters === 0 ? [] : ['--zk', this.#zk, '--zk-session-timeout', String(sessionMs)]),
       ]);
       this.#masters.push({ url, process });
-      await answered(`master ${number}`, async () => (await fetch(`${url}/redirect`, { redirect: 'manual' })).status === 307);
+      await waitFor(`master ${number}`, async () => (await fetch(`${url}/redirect`, { redirect: 'manual' })).status === 307);
     }
     await this.startAgent();
   }
 
   get #zk(): string {
-    return `zk://${this.#options.zookeeper ?? this.zookeeper.address}${folderOfMasters}`;
+    return `zk://${this.#options.zookeeper ?? this.zookeeper.address}${electionPath}`;
   }
 
-  /** SIGKILL to the leading master, or SIGTERM where its session would live long after it; ends once the next one leads. */
+  /**
+   * Kills the leading master, and resolves once another leads. With a real ZooKeeper it sends SIGTERM, because the session would otherwise
+   * outlive the master by a minute.
+   */
   async killMaster(): Promise<void> {
-    await answered('a leading master', () => this.#leaderFirst());
+    await waitFor('a leading master', () => this.#moveLeaderFirst());
     const killed = this.#masters.shift();
     if (killed === undefined) return;
     killed.process.kill(this.#options.zookeeper === undefined ? 'SIGKILL' : 'SIGTERM');
-    await answered('another leading master', () => this.#leaderFirst());
+    await waitFor('another leading master', () => this.#moveLeaderFirst());
   }
 
-  /** Puts the master that leads first. On a busy machine one may have lost its session, and the next in line leads. */
-  async #leaderFirst(): Promise<boolean> {
+  /** Moves the leader to the front. On a busy machine, the first master may have lost its session to the next. */
+  async #moveLeaderFirst(): Promise<boolean> {
     for (const master of this.#masters) {
       const isLeading = await fetch(`${master.url}/state`, { redirect: 'manual' }).then(
         ({ status }) => status === 200,
@@ -154,8 +156,8 @@ export class Cluster {
     return false;
   }
 
-  /** The exit status of the leading master, once it has ended. */
-  masterEnded(): Promise<number | null> {
+  /** Resolves with the leading master's exit status. */
+  masterExit(): Promise<number | null> {
     const [leader] = this.#masters;
     return new Promise((resolve) =>
       leader?.process.once('exit', (status) => {
@@ -165,17 +167,17 @@ export class Cluster {
     );
   }
 
-  /** Stops the agent, as it stands, once it has heard of all acknowledgements. */
-  async holdAgent(): Promise<void> {
-    await this.#acknowledged();
+  /** Sends SIGSTOP to the agent, once it has received all acknowledgements. */
+  async pauseAgent(): Promise<void> {
+    await this.#awaitAcknowledgements();
     this.#agent?.kill('SIGSTOP');
   }
 
-  letAgentGo(): void {
+  resumeAgent(): void {
     this.#agent?.kill('SIGCONT');
   }
 
-  /** Starts the agent, again where it was killed, and waits until the master has it. */
+  /** Starts or restarts the agent, and waits until it has registered. */
   async startAgent(): Promise<void> {
     const folder = this.#folder;
     this.#agent = this.#run('agent.ts', [
@@ -198,10 +200,10 @@ export class Cluster {
       '--resources',
       this.#options.resources ?? recordedResources,
     ]);
-    await answered('the agent', async () => (await fetch(`${this.agentUrl}/health`)).ok);
+    await waitFor('the agent', async () => (await fetch(`${this.agentUrl}/health`)).ok);
   }
 
-  /** Another agent, of another master; its caller ends it. */
+  /** Starts a second agent, which registers with the given master. The caller must stop it. */
   async startAgentOf(master: string): Promise<ChildProcess> {
     return this.#run('agent.ts', [
       '--master',
@@ -219,14 +221,14 @@ export class Cluster {
     ]);
   }
 
-  /** SIGKILL, once it has heard of all acknowledgements; its tasks go on. */
+  /** Sends SIGKILL to the agent, once it has received all acknowledgements. Its tasks keep running. */
   async killAgent(): Promise<void> {
-    await this.#acknowledged();
+    await this.#awaitAcknowledgements();
     await this.killAgentNow();
   }
 
-  async #acknowledged(): Promise<void> {
-    await answered(
+  async #awaitAcknowledgements(): Promise<void> {
+    await waitFor(
       'the last acknowledgement',
       async () =>
         ((await (await fetch(`${this.agentUrl}/state`)).json()) as { unacknowledged_updates: number }).unacknowledged_updates === 0,
@@ -236,9 +238,9 @@ export class Cluster {
   async killAgentNow(): Promise<void> {
     const agent = this.#agent;
     if (agent === undefined || agent.exitCode !== null || agent.signalCode !== null) return;
-    const gone = new Promise((resolve) => agent.once('exit', resolve));
+    const exited = new Promise((resolve) => agent.once('exit', resolve));
     agent.kill('SIGKILL');
-    await gone;
+    await exited;
   }
 
   async end(): Promise<void> {

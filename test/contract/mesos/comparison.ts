@@ -1,147 +1,148 @@
 /**
- * Whether what a master answered is what the real one did. Values are compared one by one, events in their order, except what
- * differs on every run: ids, uuids, ports and process ids must correspond one to one through all exchanges of a cluster, times must
- * be times, and the same where the recorded ones were the same.
+ * Compares a master's responses with the recorded ones, value by value and event by event. Ids, uuids, ports and pids differ on every run,
+ * so they only have to map one to one across all exchanges of a cluster. Timestamps must be positive, and equal if the recorded ones were.
  */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
-import type { Answer } from './recordings.ts';
+import type { RawResponse } from './recordings.ts';
 
-/** What an exchange said, in the words of either side. */
+/** The comparable parts of a recorded or observed response. */
 export interface Facts {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Parsed where it is JSON. */
+  /** Parsed if it is JSON, otherwise text. */
   readonly body?: unknown;
   readonly events?: readonly Message[];
 }
 
 export interface Verdict {
-  /** Values that were recorded. */
+  /** The number of recorded values. */
   readonly recorded: number;
-  /** Those of them that have a counterpart. */
+  /** The number of recorded values that have an observed counterpart. */
   readonly compared: number;
   readonly differences: readonly string[];
 }
 
-/** When, how long, and how the connection is kept is no part of the protocol. */
-const ofTheConnection = new Set(['date', 'content-length', 'connection', 'keep-alive']);
+/** These headers describe the HTTP transport, not the Mesos protocol. */
+const transportHeaders = new Set(['date', 'content-length', 'connection', 'keep-alive']);
 
-export function headOf({ status, headers }: Pick<Answer, 'status' | 'headers'>): Facts {
+export function headOf({ status, headers }: Pick<RawResponse, 'status' | 'headers'>): Facts {
   return {
     status,
     headers: Object.fromEntries(
       Object.entries(headers)
-        .filter(([name]) => !ofTheConnection.has(name))
+        .filter(([name]) => !transportHeaders.has(name))
         .toSorted(([a], [b]) => (a < b ? -1 : 1)),
     ),
   };
 }
 
-export function factsOf({ status, headers, body }: Answer): Facts {
+export function factsOf({ status, headers, body }: RawResponse): Facts {
   const text = body.toString('utf8');
   return { ...headOf({ status, headers }), body: headers['content-type'] === 'application/json' ? (JSON.parse(text) as unknown) : text };
 }
 
-/** Ids of masters, agents, frameworks, offers and containers; uuids of updates; ids of Docker; addresses with a port. */
-const made =
+/** Matches what differs on every run: Mesos ids, update uuids, Docker ids and the port of an address. */
+const generatedId =
   /([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}(?:-[SO]\d+|-\d{4})?|(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{22}==|\b[0-9a-f]{64}\b|\bnever-was-\d+|(?<=\d:)\d{4,5}\b)/;
 const isTime = (path: string): boolean => / (?:timestamp|\w+_time|\w+_time nanoseconds)$/.test(path) && !path.endsWith(' build_time');
-const isNumbered = (path: string): boolean => / (?:port|executor_pid)$/.test(path);
+const isPortOrPid = (path: string): boolean => / (?:port|executor_pid)$/.test(path);
 
 export class Comparison {
-  readonly #own = new Map<string, string>();
+  readonly #observed = new Map<string, string>();
   readonly #recorded = new Map<string, string>();
   readonly #times = new Map<unknown, unknown>();
 
   copy(): Comparison {
     const copy = new Comparison();
-    for (const [recorded, own] of this.#own) copy.learn(recorded, own);
-    for (const [recorded, own] of this.#times) copy.#times.set(recorded, own);
+    for (const [recorded, observed] of this.#observed) copy.learn(recorded, observed);
+    for (const [recorded, observed] of this.#times) copy.#times.set(recorded, observed);
     return copy;
   }
 
-  learn(recorded: string, own: string): void {
-    this.#own.set(recorded, own);
-    this.#recorded.set(own, recorded);
+  learn(recorded: string, observed: string): void {
+    this.#observed.set(recorded, observed);
+    this.#recorded.set(observed, recorded);
   }
 
-  /** Ours for a recorded id, where one is known. */
+  /** Replaces each recorded id in the text with its observed counterpart, if that is known. */
   translate(text: string): string {
     return text
-      .split(made)
-      .map((part, k) => (k % 2 === 0 ? part : (this.#own.get(named(part))?.replace('port ', '') ?? part)))
+      .split(generatedId)
+      .map((part, k) => (k % 2 === 0 ? part : (this.#observed.get(mappingKey(part))?.replace('port ', '') ?? part)))
       .join('');
   }
 
-  compare(recorded: unknown, own: unknown): Verdict {
+  compare(recorded: unknown, observed: unknown): Verdict {
     const differences: string[] = [];
-    const counted = { recorded: 0, compared: 0 };
-    this.#walk('', recorded, own, differences, counted);
-    return { ...counted, differences };
+    const counts = { recorded: 0, compared: 0 };
+    this.#walk('', recorded, observed, differences, counts);
+    return { ...counts, differences };
   }
 
-  #walk(path: string, recorded: unknown, own: unknown, differences: string[], counted: { recorded: number; compared: number }): void {
+  #walk(path: string, recorded: unknown, observed: unknown, differences: string[], counts: { recorded: number; compared: number }): void {
     if (typeof recorded !== 'object' || recorded === null) {
-      counted.recorded += 1;
-      counted.compared += 1;
-      if (!this.#isSame(path, recorded, own)) differences.push(`${path}: recorded ${show(recorded)}, ours ${show(own)}`);
+      counts.recorded += 1;
+      counts.compared += 1;
+      if (!this.#isSame(path, recorded, observed)) differences.push(`${path}: recorded ${show(recorded)}, observed ${show(observed)}`);
       return;
     }
-    if (typeof own !== 'object' || own === null || Array.isArray(own) !== Array.isArray(recorded)) {
-      counted.recorded += 1;
-      differences.push(`${path}: recorded ${show(recorded)}, ours ${show(own)}`);
+    if (typeof observed !== 'object' || observed === null || Array.isArray(observed) !== Array.isArray(recorded)) {
+      counts.recorded += 1;
+      differences.push(`${path}: recorded ${show(recorded)}, observed ${show(observed)}`);
       return;
     }
     const left = recorded as Message;
-    const right = own as Message;
+    const right = observed as Message;
     for (const key of Object.keys(left)) {
-      if (key in right) this.#walk(`${path} ${key}`, left[key], right[key], differences, counted);
+      if (key in right) this.#walk(`${path} ${key}`, left[key], right[key], differences, counts);
       else {
-        counted.recorded += 1;
-        differences.push(`${path} ${key}: recorded ${show(left[key])}, not there`);
+        counts.recorded += 1;
+        differences.push(`${path} ${key}: recorded ${show(left[key])}, missing`);
       }
     }
     for (const key of Object.keys(right)) if (!(key in left)) differences.push(`${path} ${key}: not recorded, ${show(right[key])}`);
   }
 
-  #isSame(path: string, recorded: unknown, own: unknown): boolean {
-    if (isTime(path)) return typeof own === typeof recorded && Number(own) > 0 && this.#isSameTime(recorded, own);
-    if (isNumbered(path)) {
+  #isSame(path: string, recorded: unknown, observed: unknown): boolean {
+    if (isTime(path)) return typeof observed === typeof recorded && Number(observed) > 0 && this.#isSameTime(recorded, observed);
+    if (isPortOrPid(path)) {
       const kind = path.endsWith('port') ? 'port' : 'pid';
-      return typeof own === 'number' && this.#corresponds(`${kind} ${String(recorded)}`, `${kind} ${own}`);
+      return typeof observed === 'number' && this.#corresponds(`${kind} ${String(recorded)}`, `${kind} ${observed}`);
     }
-    if (typeof recorded !== 'string' || typeof own !== 'string') return recorded === own;
-    const parts = recorded.split(made);
-    const ownParts = own.split(made);
+    if (typeof recorded !== 'string' || typeof observed !== 'string') return recorded === observed;
+    const parts = recorded.split(generatedId);
+    const observedParts = observed.split(generatedId);
     return (
-      parts.length === ownParts.length &&
-      parts.every((part, k) => (k % 2 === 0 ? part === ownParts[k] : this.#corresponds(named(part), named(ownParts[k] ?? ''))))
+      parts.length === observedParts.length &&
+      parts.every((part, k) =>
+        k % 2 === 0 ? part === observedParts[k] : this.#corresponds(mappingKey(part), mappingKey(observedParts[k] ?? '')),
+      )
     );
   }
 
-  #isSameTime(recorded: unknown, own: unknown): boolean {
+  #isSameTime(recorded: unknown, observed: unknown): boolean {
     const known = this.#times.get(recorded);
-    this.#times.set(recorded, own);
-    return known === undefined || known === own;
+    this.#times.set(recorded, observed);
+    return known === undefined || known === observed;
   }
 
-  #corresponds(recorded: string, own: string): boolean {
-    const known = this.#own.get(recorded);
-    const reverse = this.#recorded.get(own);
+  #corresponds(recorded: string, observed: string): boolean {
+    const known = this.#observed.get(recorded);
+    const reverse = this.#recorded.get(observed);
     if (known === undefined && reverse === undefined) {
-      if (shapeOf(recorded) !== shapeOf(own)) return false;
-      this.learn(recorded, own);
+      if (kindOf(recorded) !== kindOf(observed)) return false;
+      this.learn(recorded, observed);
       return true;
     }
-    return known === own && reverse === recorded;
+    return known === observed && reverse === recorded;
   }
 }
 
-/** A number in a text is a port. */
-const named = (part: string): string => (/^\d+$/.test(part) ? `port ${part}` : part);
+/** The key of an id in the mapping. A bare number that `generatedId` matched is a port. */
+const mappingKey = (part: string): string => (/^\d+$/.test(part) ? `port ${part}` : part);
 
-/** An id may stand only for an id of the same kind. */
-function shapeOf(id: string): string {
+/** The kind of an id. An id maps only to an id of the same kind. */
+function kindOf(id: string): string {
   if (/^(?:port|pid) /.test(id)) return id.replace(/\d+/, '');
   if (/^[0-9a-f]{64}$/.test(id)) return 'hex';
   return id.endsWith('==') ? 'base64' : id.replace(/^[0-9a-f-]{36}/, '').replace(/\d+/, '');
@@ -157,7 +158,7 @@ const show = (value: unknown): string => {
   return text.length > 300 ? `${text.slice(0, 300)}…` : text;
 };
 
-/** All that one changed byte can do to what was recorded, but for what differs on every run anyway. */
+/** Yields copies of a recorded value, each with one key or leaf changed. Timestamps, ports and pids are left alone. */
 export function* tampered(value: unknown, path = ''): Generator<readonly [where: string, changed: unknown]> {
   if (typeof value === 'object' && value !== null) {
     for (const [key, inner] of Object.entries(value)) {
@@ -171,7 +172,7 @@ export function* tampered(value: unknown, path = ''): Generator<readonly [where:
     }
     return;
   }
-  if (isTime(path) || isNumbered(path)) return;
+  if (isTime(path) || isPortOrPid(path)) return;
   if (typeof value === 'number') yield [path, value + 1];
   else if (typeof value === 'boolean') yield [path, !value];
   else if (typeof value === 'string' && value !== '') yield [path, `${value.slice(0, -1)}${value.endsWith('~') ? '!' : '~'}`];

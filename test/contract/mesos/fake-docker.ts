@@ -1,4 +1,4 @@
-/** A Docker engine as the embedded agent sees it, with containers that only pretend to run: no contract needs more of them. */
+/** A fake of the Docker API that the embedded agent uses. Its containers run no process. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 
@@ -11,8 +11,8 @@ interface Container {
     readonly Cmd?: readonly string[];
     readonly HostConfig: { readonly NetworkMode: string };
   };
-  readonly ended: Promise<number>;
-  /** Ends it, as the engine would with SIGKILL. */
+  readonly exited: Promise<number>;
+  /** Makes the container exit as if by SIGKILL. */
   readonly kill: () => void;
 }
 
@@ -30,11 +30,11 @@ export class FakeDocker {
       request.on('data', (chunk: Buffer) => chunks.push(chunk));
       request.on('end', () => {
         const url = new URL(request.url ?? '/', 'http://docker');
-        const say = (status: number, body?: unknown): void => {
+        const respond = (status: number, body?: unknown): void => {
           response.writeHead(status, { 'content-type': 'application/json' });
           response.end(body === undefined ? '' : JSON.stringify(body));
         };
-        this.#answer(request.method ?? '', url, Buffer.concat(chunks).toString('utf8'), say);
+        this.#handle(request.method ?? '', url, Buffer.concat(chunks).toString('utf8'), respond);
       });
     });
   }
@@ -48,58 +48,58 @@ export class FakeDocker {
     this.#server.closeAllConnections();
   }
 
-  /** Whether the kernel ended processes for memory a moment ago. */
+  /** Whether `/events` reports a recent OOM kill. */
   isOutOfMemory = false;
 
-  /** `docker kill` of every container. */
+  /** Runs the equivalent of `docker kill` on every container. */
   killAll(): void {
     for (const { kill } of this.#containers.values()) kill();
   }
 
-  #answer(method: string, url: URL, body: string, say: (status: number, body?: unknown) => void): void {
-    if (url.pathname === '/version') return say(200, { ApiVersion: '1.41', MinAPIVersion: '1.12' });
-    if (url.pathname.endsWith('/events')) return say(200, this.isOutOfMemory ? { Action: 'oom' } : undefined);
+  #handle(method: string, url: URL, body: string, respond: (status: number, body?: unknown) => void): void {
+    if (url.pathname === '/version') return respond(200, { ApiVersion: '1.41', MinAPIVersion: '1.12' });
+    if (url.pathname.endsWith('/events')) return respond(200, this.isOutOfMemory ? { Action: 'oom' } : undefined);
     const [, , , id = '', verb = ''] = url.pathname.split('/');
-    if (id === 'create') return this.#create(url.searchParams.get('name') ?? '', JSON.parse(body) as Container['config'], say);
-    if (id === 'json') return say(200, []);
+    if (id === 'create') return this.#create(url.searchParams.get('name') ?? '', JSON.parse(body) as Container['config'], respond);
+    if (id === 'json') return respond(200, []);
     const container = this.#containers.get(id);
-    if (container === undefined) return say(404, { message: `No such container: ${id}` });
+    if (container === undefined) return respond(404, { message: `No such container: ${id}` });
     if (method === 'DELETE') {
       this.#containers.delete(id);
       container.kill();
-      return say(204);
+      return respond(204);
     }
-    if (verb === 'start') return say(204);
-    if (verb === 'json') return say(200, inspect(container));
-    if (verb === 'wait') return void container.ended.then((code) => say(200, { StatusCode: code }));
+    if (verb === 'start') return respond(204);
+    if (verb === 'json') return respond(200, inspect(container));
+    if (verb === 'wait') return void container.exited.then((code) => respond(200, { StatusCode: code }));
     if (verb === 'kill') {
       container.kill();
-      return say(204);
+      return respond(204);
     }
-    // What runs as process 1 and does not ask for it gets no SIGTERM: it lives until the grace is over.
+    // Pid 1 ignores SIGTERM unless it installs a handler, so the container runs until the grace period ends.
     if (verb === 'stop') {
       setTimeout(container.kill, Number(url.searchParams.get('t')) * 1000);
-      return void container.ended.then(() => say(204));
+      return void container.exited.then(() => respond(204));
     }
-    return say(404, { message: `page not found: ${method} ${url.pathname}` });
+    return respond(404, { message: `page not found: ${method} ${url.pathname}` });
   }
 
-  #create(name: string, config: Container['config'], say: (status: number, body?: unknown) => void): void {
-    if (!this.#images.includes(config.Image)) return say(404, { message: `No such image: ${config.Image}` });
+  #create(name: string, config: Container['config'], respond: (status: number, body?: unknown) => void): void {
+    if (!this.#images.includes(config.Image)) return respond(404, { message: `No such image: ${config.Image}` });
     const id = randomBytes(32).toString('hex');
     const { promise, resolve } = Promise.withResolvers<number>();
-    this.#containers.set(id, { id, name, config, ended: promise, kill: () => resolve(killedStatus) });
-    say(201, { Id: id });
+    this.#containers.set(id, { id, name, config, exited: promise, kill: () => resolve(killedStatus) });
+    respond(201, { Id: id });
   }
 }
 
 function inspect({ id, name, config }: Container): object {
-  const [path = '', ...words] = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
+  const [path = '', ...args] = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
   return {
     Id: id,
     Name: `/${name}`,
     Path: path,
-    Args: words,
+    Args: args,
     State: { Status: 'running', Running: true, Pid: process.pid, ExitCode: 0 },
     Config: config,
     NetworkSettings: { IPAddress: config.HostConfig.NetworkMode === 'bridge' ? '172.17.0.2' : '' },

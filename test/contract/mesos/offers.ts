@@ -1,4 +1,4 @@
-/** Offers of a master whose agents are its own: which of those that stand would do for a recorded call. */
+/** Finds an outstanding offer for a recorded call, on a master whose agents differ from the recorded one. */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
 
 interface Offer {
@@ -24,13 +24,13 @@ const tasksOf = (call: Message | null): readonly Message[] =>
   ).flatMap(({ launch }) => launch?.task_infos ?? []);
 
 export class Offers {
-  readonly #standing: readonly Offer[];
+  readonly #outstanding: readonly Offer[];
 
   /** @param taken ids of offers that were accepted or declined */
   constructor(events: readonly Message[], taken: ReadonlySet<string>) {
     const rescinded = new Set(events.map((event) => (event['rescind'] as { offer_id: Value } | undefined)?.offer_id.value));
     const offered = events.flatMap((event) => (event['offers'] as { offers: readonly Message[] } | undefined)?.offers ?? []);
-    this.#standing = offered
+    this.#outstanding = offered
       .map((offer) => ({
         id: (offer['id'] as Value).value,
         agentId: (offer['agent_id'] as Value).value,
@@ -39,7 +39,7 @@ export class Offers {
       .filter(({ id }) => !taken.has(id) && !rescinded.has(id));
   }
 
-  /** Ids of the recorded offers that a call takes; ids that no master gives are not meant to be found. */
+  /** The ids of the recorded offers that a call uses. Deliberately invalid ids are left out. */
   static wantedBy(call: Message | null): readonly string[] {
     const { offer_ids: ids = [] } = (call?.['accept'] ?? call?.['decline'] ?? {}) as { offer_ids?: readonly Value[] };
     return ids.map(({ value }) => value).filter((id) => /-O\d+$/.test(id));
@@ -49,11 +49,12 @@ export class Offers {
     return (tasksOf(call)[0]?.['agent_id'] as Value | undefined)?.value;
   }
 
-  /** The oldest that has what the call's tasks need; more than any has may be asked of any. */
+  /** The oldest offer with twice the resources of the call's first task. Any offer serves a deliberately oversized task. */
   find(call: Message | null, agentId: string | undefined): Offer | undefined {
     const [needed = new Map<string, number>()] = tasksOf(call).map((task) => scalarsOf(task['resources'] as readonly Resource[]));
-    const isAbsurd = (needed.get('cpus') ?? 0) > 1_000;
-    const fits = ({ scalars }: Offer): boolean => isAbsurd || [...needed].every(([name, amount]) => (scalars.get(name) ?? 0) >= 2 * amount);
-    return this.#standing.find((offer) => (agentId === undefined || offer.agentId === agentId) && fits(offer));
+    const isOversized = (needed.get('cpus') ?? 0) > 1_000;
+    const fits = ({ scalars }: Offer): boolean =>
+      isOversized || [...needed].every(([name, amount]) => (scalars.get(name) ?? 0) >= 2 * amount);
+    return this.#outstanding.find((offer) => (agentId === undefined || offer.agentId === agentId) && fits(offer));
   }
 }

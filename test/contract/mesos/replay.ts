@@ -1,16 +1,16 @@
-/** Makes the recorded exchanges again, on a cluster of one's own, and compares as it goes: what ids stand for which shows on the way. */
+/** Replays the recorded exchanges. It compares each response at once, because later requests need the id mapping that this yields. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decode, encode, type Message } from '../../../src/protocols/mesos/codec.ts';
 import { Deadline } from '../../patience.ts';
-import { ask, postJson, Stream } from './client.ts';
+import { sendRequest, postJson, Stream } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { countValues, factsOf, headOf, type Comparison, type Facts, type Verdict } from './comparison.ts';
-import { ownFacts, recordedFacts, statusOf, withoutEngine, type Manner } from './manner.ts';
+import { observedFacts, recordedFacts, statusOf, withoutEngineFields, type ComparisonMode } from './comparison-mode.ts';
 import { Offers } from './offers.ts';
 import { encodingOf, eventsOf, isStream, readScenario, recordingsFolder, type Exchange } from './recordings.ts';
 import type { Action, Scenario } from './scenarios.ts';
 
-const eventWithinMs = 20_000;
+const eventTimeoutMs = 20_000;
 const heartbeatMs = 15_000;
 
 export interface Outcome {
@@ -20,56 +20,56 @@ export interface Outcome {
   readonly verdict: Verdict;
 }
 
-interface Open {
+interface OpenStream {
   readonly exchange: Exchange;
   readonly recorded: readonly Message[];
   readonly stream: Stream;
   readonly differences: string[];
-  /** Values that were compared. */
+  /** The number of values compared so far. */
   values: number;
-  /** Events that were compared. */
+  /** The number of events compared so far. */
   compared: number;
 }
 
 export interface ReplayOptions {
-  /** Of the leading master: another one after it was killed. */
+  /** The leading master's URL, which changes after a failover. */
   readonly url: () => string;
-  /** What is done to processes is done to these. */
+  /** The target of the scenario's actions. */
   readonly cluster?: Cluster;
   readonly comparison: Comparison;
-  readonly manner: Manner;
+  readonly mode: ComparisonMode;
 }
 
 export class Replay {
   readonly #url: () => string;
   readonly #cluster: Cluster | undefined;
-  readonly #manner: Manner;
+  readonly #mode: ComparisonMode;
   readonly #comparison: Comparison;
-  readonly #open: Open[] = [];
-  readonly #madeAtMs = new Map<string, number>();
+  readonly #open: OpenStream[] = [];
+  readonly #sentAtMs = new Map<string, number>();
   readonly #taken = new Set<string>();
-  readonly #neverWas = `never-was-${Date.now()}`;
+  readonly #unknownFrameworkId = `never-was-${Date.now()}`;
   #agentId: string | undefined;
   readonly outcomes: Outcome[] = [];
 
-  constructor({ url, cluster, comparison, manner }: ReplayOptions) {
+  constructor({ url, cluster, comparison, mode }: ReplayOptions) {
     this.#url = url;
     this.#cluster = cluster;
     this.#comparison = comparison;
-    this.#manner = manner;
+    this.#mode = mode;
   }
 
   async run({ name, steps }: Scenario, folder: string = recordingsFolder): Promise<void> {
-    const exchanges = readScenario(name, folder).filter((exchange) => this.#manner.skips(exchange.name) === undefined);
+    const exchanges = readScenario(name, folder).filter((exchange) => this.#mode.skipReason(exchange.name) === undefined);
     for (const exchange of exchanges) {
       const short = exchange.name.replace(`${name}/`, '');
-      const { after = [], since, before = [], closeAfter, isOfStandby = false } = steps[short] ?? {};
+      const { after = [], since, before = [], closeAfter, isForStandby = false } = steps[short] ?? {};
       for (const action of before) await this.#act(action);
-      await this.#seen(exchange, after);
-      if (this.#manner.offers === 'any') await this.#takeOffers(exchange);
-      if (since !== undefined) await sleep((this.#madeAtMs.get(since.exchange) ?? 0) + since.ms - performance.now());
-      this.#madeAtMs.set(short, performance.now());
-      await this.#make(exchange, isOfStandby ? (this.#cluster?.standbyUrl ?? this.#url()) : this.#url(), closeAfter);
+      await this.#awaitEvents(exchange, after);
+      if (this.#mode.offers === 'any') await this.#takeOffers(exchange);
+      if (since !== undefined) await sleep((this.#sentAtMs.get(since.exchange) ?? 0) + since.ms - performance.now());
+      this.#sentAtMs.set(short, performance.now());
+      await this.#send(exchange, isForStandby ? (this.#cluster?.standbyUrl ?? this.#url()) : this.#url(), closeAfter);
     }
     for (const open of this.#open) {
       await this.#until(() => this.#matched(open) >= open.recorded.length, `all events of ${open.exchange.name}`).catch((error: unknown) =>
@@ -81,29 +81,29 @@ export class Replay {
     this.outcomes.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  async #make(exchange: Exchange, url: string, closeAfter: number | undefined): Promise<void> {
-    const asked = {
+  async #send(exchange: Exchange, url: string, closeAfter: number | undefined): Promise<void> {
+    const request = {
       method: exchange.method,
       path: exchange.path,
       headers: this.#translated(exchange.headers),
       body: this.#translatedBody(exchange),
     };
     if (!isStream(exchange)) {
-      const recorded = recordedFacts(this.#manner, exchange);
-      const observed = ownFacts(this.#manner, exchange.name, await ask(url, asked));
+      const recorded = recordedFacts(this.#mode, exchange);
+      const observed = observedFacts(this.#mode, exchange.name, await sendRequest(url, request));
       this.outcomes.push({
         name: exchange.name,
         recorded,
         observed,
-        verdict: { ...this.#comparison.compare(recorded, observed), recorded: countValues(factsOf(exchange.answer)) },
+        verdict: { ...this.#comparison.compare(recorded, observed), recorded: countValues(factsOf(exchange.response)) },
       });
       return;
     }
-    const { events: recorded = [] } = recordedFacts(this.#manner, exchange);
-    const stream = await Stream.open(url, asked);
-    const open: Open = { exchange, recorded, stream, differences: [], values: 0, compared: 0 };
+    const { events: recorded = [] } = recordedFacts(this.#mode, exchange);
+    const stream = await Stream.open(url, request);
+    const open: OpenStream = { exchange, recorded, stream, differences: [], values: 0, compared: 0 };
     this.#open.push(open);
-    const { compared, differences } = this.#comparison.compare(headOf(exchange.answer), headOf(stream));
+    const { compared, differences } = this.#comparison.compare(headOf(exchange.response), headOf(stream));
     open.values = compared;
     open.differences.push(...differences);
     if (closeAfter === undefined) return;
@@ -111,12 +111,12 @@ export class Replay {
     stream.close();
   }
 
-  /** Compares what has come of a stream since; returns how many events have come. */
-  #matched(open: Open): number {
-    const own = this.#ownEvents(open);
-    while (open.compared < Math.min(own.length, open.recorded.length)) {
+  /** Compares a stream's new events, and returns the number of events compared so far. */
+  #matched(open: OpenStream): number {
+    const observed = this.#observedEvents(open);
+    while (open.compared < Math.min(observed.length, open.recorded.length)) {
       const k = open.compared;
-      const { compared, differences } = this.#comparison.compare(open.recorded[k], own[k]);
+      const { compared, differences } = this.#comparison.compare(open.recorded[k], observed[k]);
       open.values += compared;
       open.differences.push(...differences.map((difference) => `event ${k}${difference}`));
       open.compared += 1;
@@ -124,22 +124,22 @@ export class Replay {
     return open.compared;
   }
 
-  #finish(open: Open): void {
+  #finish(open: OpenStream): void {
     const { exchange, recorded, stream, differences, values } = open;
-    const own = this.#ownEvents(open);
-    const surplus = own.slice(recorded.length);
+    const observed = this.#observedEvents(open);
+    const surplus = observed.slice(recorded.length);
     if (surplus.length > 0) differences.push(`${surplus.length} events were not recorded: ${JSON.stringify(surplus).slice(0, 400)}`);
     const beats = heartbeats(stream.events);
     const dueBeats = Math.floor((stream.endedAtMs - stream.startedAtMs) / heartbeatMs);
-    // One may have been under way when the stream was ended.
+    // A heartbeat may have been in flight when the stream was closed.
     if (stream.status === 200 && recorded.length > 1 && Math.abs(beats - 1 - dueBeats) > 1)
       differences.push(`${beats} heartbeats in ${Math.round(stream.endedAtMs - stream.startedAtMs)} ms`);
     this.outcomes.push({
       name: exchange.name,
-      recorded: { ...headOf(exchange.answer), events: recorded },
-      observed: { ...headOf(stream), events: own },
+      recorded: { ...headOf(exchange.response), events: recorded },
+      observed: { ...headOf(stream), events: observed },
       verdict: {
-        recorded: countValues({ ...headOf(exchange.answer), events: eventsOf(exchange).map(withoutEngine) }),
+        recorded: countValues({ ...headOf(exchange.response), events: eventsOf(exchange).map(withoutEngineFields) }),
         compared: values,
         differences,
       },
@@ -147,11 +147,11 @@ export class Replay {
     stream.close();
   }
 
-  #ownEvents({ exchange, stream }: Open): readonly Message[] {
-    return this.#manner.expected(exchange.name, { ...headOf(stream), events: this.#manner.inOrder(stream.events) }).events ?? [];
+  #observedEvents({ exchange, stream }: OpenStream): readonly Message[] {
+    return this.#mode.expected(exchange.name, { ...headOf(stream), events: this.#mode.comparedEvents(stream.events) }).events ?? [];
   }
 
-  /** Finds offers for an exchange that took recorded ones, and lets them stand for those. */
+  /** Waits for a suitable offer, and maps the exchange's recorded offer and agent ids to it. */
   async #takeOffers({ name, headers, body }: Exchange): Promise<void> {
     const call = this.#decoded(headers, body);
     const wanted = Offers.wantedBy(call);
@@ -169,18 +169,18 @@ export class Replay {
     this.#comparison.learn(Offers.agentOf(call) ?? '', agentId);
   }
 
-  /** Waits for the events that an exchange refers to, and for others where that was so. */
-  async #seen(exchange: Exchange, after: readonly string[]): Promise<void> {
-    const words = exchange.body.toString('latin1');
+  /** Waits for the events whose ids an exchange uses, and for those in `after`. */
+  async #awaitEvents(exchange: Exchange, after: readonly string[]): Promise<void> {
+    const bodyText = exchange.body.toString('latin1');
     for (const open of this.#open) {
       const ids = open.recorded.map(idOf);
       const needed = open.recorded.findLastIndex((event, k) => {
         const id = ids[k] ?? null;
-        // What came again was not waited for.
+        // The recorder did not wait for a resent update.
         if (id === null || ids.indexOf(id) < k) return false;
         return (
-          words.includes(id) ||
-          words.includes(Buffer.from(id, 'base64').toString('latin1')) ||
+          bodyText.includes(id) ||
+          bodyText.includes(Buffer.from(id, 'base64').toString('latin1')) ||
           after.some((end) => id.endsWith(end) || stateOf(event) === end)
         );
       });
@@ -188,11 +188,11 @@ export class Replay {
     }
   }
 
-  async #until(holds: () => boolean, what: string): Promise<void> {
-    const deadline = new Deadline(eventWithinMs);
-    while (!holds()) {
+  async #until(condition: () => boolean, what: string): Promise<void> {
+    const deadline = new Deadline(eventTimeoutMs);
+    while (!condition()) {
       const { leftMs } = deadline;
-      if (leftMs <= 0) throw new Error(`${what}: did not come within ${eventWithinMs} ms`);
+      if (leftMs <= 0) throw new Error(`timed out after ${eventTimeoutMs} ms waiting for ${what}`);
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, leftMs);
         for (const { stream } of this.#open) {
@@ -207,16 +207,16 @@ export class Replay {
 
   async #act(action: Action): Promise<void> {
     const cluster = this.#cluster;
-    if (cluster === undefined) throw new Error(`"${action}" needs a cluster of one's own`);
+    if (cluster === undefined) throw new Error(`"${action}" needs an embedded cluster`);
     switch (action) {
       case 'kill the agent':
         return cluster.killAgent();
       case 'start the agent':
         return cluster.startAgent();
-      case 'hold the agent':
-        return cluster.holdAgent();
-      case 'let the agent go':
-        return cluster.letAgentGo();
+      case 'pause the agent':
+        return cluster.pauseAgent();
+      case 'resume the agent':
+        return cluster.resumeAgent();
       case 'kill the leading master':
         return cluster.killMaster();
       case 'kill the container':
@@ -227,7 +227,7 @@ export class Replay {
         process.kill(status.container_status.executor_pid, 'SIGKILL');
         return undefined;
       }
-      case 'wait until the agent is given up':
+      case 'wait until the agent is unreachable':
         for (const open of this.#open) await this.#until(() => open.stream.events.some(({ type }) => type === 'FAILURE'), 'FAILURE');
     }
     return undefined;
@@ -240,14 +240,14 @@ export class Replay {
   #translatedBody({ headers, body }: Exchange): Buffer {
     if (encodingOf(headers) === 'json') return Buffer.from(this.#comparison.translate(this.#renamed(body.toString('utf8'))));
     const call = this.#decoded(headers, body);
-    // Some are meant to be nonsense.
+    // Some recorded requests are deliberately malformed.
     if (call === null) return body;
     return Buffer.from(encode('scheduler.Call', JSON.parse(this.#comparison.translate(JSON.stringify(call))) as Message, 'protobuf'));
   }
 
-  /** On a master that goes on afterwards an id may be used once. */
+  /** A long-lived master remembers framework ids, so each run needs a new one. */
   #renamed(text: string): string {
-    return this.#manner.offers === 'any' ? text.replaceAll('never-was-0001', this.#neverWas) : text;
+    return this.#mode.offers === 'any' ? text.replaceAll('never-was-0001', this.#unknownFrameworkId) : text;
   }
 
   #decoded(headers: Readonly<Record<string, string>>, body: Buffer): Message | null {
@@ -261,7 +261,7 @@ export class Replay {
 
 const heartbeats = (events: readonly Message[]): number => events.filter(({ type }) => type === 'HEARTBEAT').length;
 
-/** Task and state of an update that wants to be acknowledged. */
+/** The task id and state of an update that needs an acknowledgement; `null` for any other event. */
 function stateOf(event: Message): string | null {
   const { task_id: task, state, uuid } = statusOf(event) ?? {};
   return uuid === undefined ? null : `${(task as { value: string }).value} ${String(state)}`;
@@ -276,15 +276,13 @@ function idOf(event: Message): string | null {
 }
 
 const sleepCommand = { shell: true, value: 'sleep 1000' };
-const small = [
+const smallResources = [
   { name: 'cpus', type: 'SCALAR', scalar: { value: 0.1 } },
   { name: 'mem', type: 'SCALAR', scalar: { value: 32 } },
 ];
 
-/**
- * What had been done to a recorded master before: a framework with one task. Its stream stays open where the framework is to live.
- */
-export async function haveFramework(
+/** Recreates the history of a recorded master: a framework with one running task. Its stream stays open until `close` or `teardown`. */
+export async function startFramework(
   url: string,
   info: Message,
   task: { readonly id: string; readonly name: string },
@@ -293,9 +291,9 @@ export async function haveFramework(
   const id = info['id'] as { value: string };
   const body = Buffer.from(JSON.stringify({ type: 'SUBSCRIBE', framework_id: id, subscribe: { framework_info: info } }));
   const headers = { 'content-type': 'application/json', accept: 'application/json' };
-  const asked = { method: 'POST', path: '/api/v1/scheduler', headers, body };
-  const first = await Stream.open(url, asked);
-  const stream = isSubscribedTwice ? await Stream.open(url, asked) : first;
+  const request = { method: 'POST', path: '/api/v1/scheduler', headers, body };
+  const first = await Stream.open(url, request);
+  const stream = isSubscribedTwice ? await Stream.open(url, request) : first;
   const call = (message: Message): Promise<unknown> =>
     postJson(url, '/api/v1/scheduler', { framework_id: id, ...message }, { 'mesos-stream-id': stream.headers['mesos-stream-id'] ?? '' });
   const next = async (matches: (event: Message) => boolean): Promise<Message> => {
@@ -316,7 +314,7 @@ export async function haveFramework(
           type: 'LAUNCH',
           launch: {
             task_infos: [
-              { name: task.name, task_id: { value: task.id }, agent_id: offer?.agent_id, resources: small, command: sleepCommand },
+              { name: task.name, task_id: { value: task.id }, agent_id: offer?.agent_id, resources: smallResources, command: sleepCommand },
             ],
           },
         },

@@ -1,19 +1,19 @@
 /**
- * When the recorded exchanges were made, and what was done to processes between them (recordings/mesos/actions.json). An exchange
- * follows the one before it and the events whose ids it names; what else it waited for is written down here.
+ * The timing of the recorded exchanges, and the faults injected between them (recordings/mesos/actions.json). An exchange always waits for
+ * its predecessor and for the events whose ids it uses. Any further precondition is listed here.
  */
 
 export interface Step {
-  /** Events that were waited for: an offer's number, or a task and its state. */
+  /** Events to wait for: an offer id's suffix, or a task and its state. */
   readonly after?: readonly string[];
-  /** At least so long after another exchange. */
+  /** The minimum delay after an earlier exchange. */
   readonly since?: { readonly exchange: string; readonly ms: number };
-  /** What is done first. */
+  /** Actions to perform before the exchange. */
   readonly before?: readonly Action[];
-  /** The client has seen enough of this exchange's stream once so many events were there. */
+  /** Closes the exchange's stream after this number of events. */
   readonly closeAfter?: number;
-  /** Asked of a master that does not lead. */
-  readonly isOfStandby?: boolean;
+  /** Sends the request to a standby master. */
+  readonly isForStandby?: boolean;
 }
 
 export type Action =
@@ -21,9 +21,9 @@ export type Action =
   | 'kill the container'
   | 'kill the agent'
   | 'start the agent'
-  | 'wait until the agent is given up'
-  | 'hold the agent'
-  | 'let the agent go'
+  | 'wait until the agent is unreachable'
+  | 'pause the agent'
+  | 'resume the agent'
   | 'kill the leading master';
 
 export interface Scenario {
@@ -41,7 +41,7 @@ export const life: Scenario = {
     '40-kill': { after: ['-O6'] },
     '54-kill-dup': { after: ['dup-1 TASK_STARTING', '-O10'] },
     '58-ack-docker-1-task_failed': { before: ['kill the container'] },
-    // An update without acknowledgement (dup-1) comes again after 10 s: the container's grace of 5 s must end after that.
+    // The unacknowledged update of dup-1 is resent after 10 s. The container's grace period of 5 s must end after that.
     '62-kill-docker-2': { after: ['-O12'], since: { exchange: '53-accept-duplicate-ids', ms: 7_500 } },
     '68-subscribe-failover': { after: ['-O14'] },
     '69-reconcile-after-failover': { after: ['dup-1 TASK_STARTING', '-O15'] },
@@ -53,19 +53,22 @@ export const faults: Scenario = {
   steps: {
     '05-ack-exec-dies-task_failed': { before: ['kill the executor'] },
     '09-reconcile-after-agent-restart': { before: ['kill the agent', 'start the agent'], after: ['-O22'] },
-    '10-reconcile-after-agent-back': { before: ['kill the agent', 'wait until the agent is given up', 'start the agent'], after: ['-O23'] },
+    '10-reconcile-after-agent-back': {
+      before: ['kill the agent', 'wait until the agent is unreachable', 'start the agent'],
+      after: ['-O23'],
+    },
   },
 };
 
-/** Three masters. The one agent that came back before it was asked for is held until then. */
+/** Three masters. The agent is paused during the failover, so that it registers again at the same point as in the recording. */
 export const masters: Scenario = {
   name: 'masters',
   steps: {
-    '01-follower-subscribe': { isOfStandby: true },
-    '02-follower-state': { isOfStandby: true },
-    '03-follower-operator-get-master': { isOfStandby: true },
-    '08-recovering-subscribe': { before: ['hold the agent', 'kill the leading master'], closeAfter: 2 },
-    '09-resubscribe-0': { before: ['let the agent go'] },
+    '01-follower-subscribe': { isForStandby: true },
+    '02-follower-state': { isForStandby: true },
+    '03-follower-operator-get-master': { isForStandby: true },
+    '08-recovering-subscribe': { before: ['pause the agent', 'kill the leading master'], closeAfter: 2 },
+    '09-resubscribe-0': { before: ['resume the agent'] },
     '10-reconcile-before-agents-are-back': { after: ['-O1'] },
   },
 };

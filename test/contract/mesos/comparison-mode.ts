@@ -1,31 +1,31 @@
-/** In what manner recorded and own answers are held against each other: exactly, or as far as any other master is comparable. */
+/** Two ways to compare responses with the recordings: exactly, or loosely enough for any running master. */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
 import { factsOf, headOf, type Facts } from './comparison.ts';
-import { meant } from './meant.ts';
-import { eventsOf, isStream, type Answer, type Exchange } from './recordings.ts';
+import { intendedDifferences } from './intended-differences.ts';
+import { eventsOf, isStream, type RawResponse, type Exchange } from './recordings.ts';
 
-export interface Manner {
-  /** Why an exchange is not made. */
-  skips(name: string): string | undefined;
-  /** What of an answer is compared. */
+export interface ComparisonMode {
+  /** The reason why an exchange is skipped, if it is. */
+  skipReason(name: string): string | undefined;
+  /** Reduces a response to the parts that are compared. */
   expected(name: string, facts: Facts): Facts;
-  /** The events of a stream that are compared, in their order. */
-  inOrder(events: readonly Message[]): readonly Message[];
-  /** Whether an exchange takes the offer that stands for the recorded one, or any that fits. */
-  readonly offers: 'the recorded' | 'any';
+  /** Selects the events of a stream that are compared, keeping their order. */
+  comparedEvents(events: readonly Message[]): readonly Message[];
+  /** Whether an exchange uses the counterpart of the recorded offer, or any offer that is large enough. */
+  readonly offers: 'recorded' | 'any';
 }
 
 export const statusOf = (event: Message): Message | undefined => (event['update'] as { status: Message } | undefined)?.status;
 
-export function recordedFacts(manner: Manner, exchange: Exchange): Facts {
+export function recordedFacts(mode: ComparisonMode, exchange: Exchange): Facts {
   return isStream(exchange)
-    ? manner.expected(exchange.name, { ...headOf(exchange.answer), events: manner.inOrder(eventsOf(exchange)) })
-    : manner.expected(exchange.name, factsOf(exchange.answer));
+    ? mode.expected(exchange.name, { ...headOf(exchange.response), events: mode.comparedEvents(eventsOf(exchange)) })
+    : mode.expected(exchange.name, factsOf(exchange.response));
 }
 
-export const ownFacts = (manner: Manner, name: string, answer: Answer): Facts => manner.expected(name, factsOf(answer));
+export const observedFacts = (mode: ComparisonMode, name: string, response: RawResponse): Facts => mode.expected(name, factsOf(response));
 
-/** Heartbeats after the first stand where the clock puts them. */
+/** Drops all heartbeats but the first, because their position depends on timing. */
 const withOneHeartbeat = (events: readonly Message[]): readonly Message[] => {
   const first = events.findIndex(({ type }) => type === 'HEARTBEAT');
   return events.filter(({ type }, k) => type !== 'HEARTBEAT' || k === first);
@@ -40,8 +40,8 @@ interface Inspected {
   readonly Config: { readonly Image: string };
 }
 
-/** Of `docker inspect` in a status' `data` only what comes from Mesos; the rest is the Docker engine's. */
-export function withoutEngine(event: Message): Message {
+/** Reduces the `docker inspect` output in a status' `data` to the fields that Mesos determines. */
+export function withoutEngineFields(event: Message): Message {
   const status = statusOf(event);
   if (typeof status?.['data'] !== 'string') return event;
   const [{ Id, Name, Path, Args, State, Config }] = JSON.parse(Buffer.from(status['data'], 'base64').toString('utf8')) as [Inspected];
@@ -51,26 +51,26 @@ export function withoutEngine(event: Message): Message {
   };
 }
 
-/** With the embedded master, on an agent like the recorded one. */
-export const exactly: Manner = {
-  skips: () => undefined,
-  expected: (name, facts) => meant[name]?.without(facts) ?? facts,
-  inOrder: (events) => withOneHeartbeat(events).map(withoutEngine),
-  offers: 'the recorded',
+/** For the embedded master, with an agent like the recorded one. */
+export const exactly: ComparisonMode = {
+  skipReason: () => undefined,
+  expected: (name, facts) => intendedDifferences[name]?.without(facts) ?? facts,
+  comparedEvents: (events) => withOneHeartbeat(events).map(withoutEngineFields),
+  offers: 'recorded',
 };
 
-const ofDocker = /^life\/(?:5[5-9]|6[0-5])-/;
-const ofHistory = /^life\/(?:03|04|1[0-4])-/;
+const needsDocker = /^life\/(?:5[5-9]|6[0-5])-/;
+const dependsOnHistory = /^life\/(?:03|04|1[0-4])-/;
 
 /**
- * With any running master, whose agents, history and other frameworks are its own: offers are taken as they come, views are compared
- * by the names of their fields, and places, versions and flags not at all.
+ * For any running master, which has its own agents, history and frameworks. Any suitable offer is used, state responses are compared by
+ * their field names, and addresses, versions and flags are ignored.
  */
-export const loosely: Manner = {
-  skips(name) {
-    if (name.startsWith('faults/')) return "it needs power over the master's agents";
-    if (name.startsWith('masters/')) return 'it needs three masters under ZooKeeper, and power over them';
-    if (ofDocker.test(name)) return "it needs Docker, and the recorded image, on the master's agents";
+export const loosely: ComparisonMode = {
+  skipReason(name) {
+    if (name.startsWith('faults/')) return "it needs control of the master's agents";
+    if (name.startsWith('masters/')) return 'it needs control of three masters under ZooKeeper';
+    if (needsDocker.test(name)) return "it needs Docker, and the recorded image, on the master's agents";
     return undefined;
   },
   expected(name, facts) {
@@ -82,20 +82,25 @@ export const loosely: Manner = {
         ...facts,
         headers: { ...facts.headers, location: String(facts.headers['location']).replace(/^\/\/[^/:]+:\d+/, '//host:port') },
       };
-    if (ofHistory.test(name))
-      return { ...facts, ...(events === undefined ? { body: view(facts.body) } : { events: events.map(view) as readonly Message[] }) };
+    if (dependsOnHistory.test(name))
+      return {
+        ...facts,
+        ...(events === undefined ? { body: structureOf(facts.body) } : { events: events.map(structureOf) as readonly Message[] }),
+      };
     return {
       ...facts,
-      ...(events === undefined ? { body: withoutPlaces(facts.body) } : { events: events.map((event) => withoutPlaces(event) as Message) }),
+      ...(events === undefined
+        ? { body: withoutAddresses(facts.body) }
+        : { events: events.map((event) => withoutAddresses(event) as Message) }),
     };
   },
-  inOrder(events) {
-    const told = new Set<unknown>();
+  comparedEvents(events) {
+    const seenUuids = new Set<unknown>();
     return withOneHeartbeat(events).filter((event) => {
       const { uuid, task_id: task } = statusOf(event) ?? {};
-      // An update that is not acknowledged comes again when the clock says so.
-      if (uuid !== undefined && told.has(uuid)) return false;
-      told.add(uuid);
+      // An unacknowledged update is resent on a timer, so repetitions are dropped.
+      if (uuid !== undefined && seenUuids.has(uuid)) return false;
+      seenUuids.add(uuid);
       return (
         ![
           'OFFERS',
@@ -114,13 +119,13 @@ export const loosely: Manner = {
   offers: 'any',
 };
 
-/** A value without what depends on where a master and its agents stand, and which version they are. */
-function withoutPlaces(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutPlaces);
+/** Removes the fields that depend on the addresses and versions of the master and its agents. */
+function withoutAddresses(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutAddresses);
   if (typeof value !== 'object' || value === null)
     return typeof value === 'string' ? value.replace(/(?<=is more than available ).*/s, '') : value;
-  const held = value as Message;
-  const left = Object.entries(held).filter(
+  const message = value as Message;
+  const kept = Object.entries(message).filter(
     ([name]) =>
       ![
         'ip',
@@ -139,16 +144,16 @@ function withoutPlaces(value: unknown): unknown {
         'networks',
       ].includes(name),
   );
-  return Object.fromEntries(left.map(([name, item]) => [name, withoutPlaces(item)]));
+  return Object.fromEntries(kept.map(([name, item]) => [name, withoutAddresses(item)]));
 }
 
-/** Fields that depend on how a cluster is used. */
+/** Fields whose presence depends on a cluster's configuration and use. */
 const optional =
   /^(?:cluster|reregistered_time|git_\w+|domain|drain_info|resource_providers|estimated_drain_start_time|reserved_resources_full|\w*allocated_resources|offered_resources|attributes|orphan_\w+|log_dir|external_log_file|authentication_id|deactivated|recovered_agents|recovered_slaves)$/;
 
-/** What a view has fields for, in lists of the first item; histories are left out. */
-function view(value: unknown): unknown {
-  if (Array.isArray(value)) return value.length === 0 ? [] : [view(value[0])];
+/** Reduces a state response to its structure. A list keeps only its first item, and tasks, resources and flags only their presence. */
+function structureOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length === 0 ? [] : [structureOf(value[0])];
   if (typeof value !== 'object' || value === null) return typeof value === 'string' ? '1' : Number(typeof value === 'number');
   return Object.fromEntries(
     Object.entries(value)
@@ -158,8 +163,8 @@ function view(value: unknown): unknown {
         /^(?:flags|resources|\w+_resources|get_tasks|get_executors|get_frameworks|frameworks|completed_frameworks|tasks|capabilities|\w+_full)$/.test(
           name,
         )
-          ? 'there'
-          : view(item),
+          ? 'present'
+          : structureOf(item),
       ]),
   );
 }

@@ -1,17 +1,17 @@
 /**
- * Where the embedded Mesos is meant to answer otherwise than the recorded one; docs/mesos-differences.md says why. What is named here
- * is taken out of both sides before they are compared.
+ * Intended differences between the embedded and the recorded Mesos, as explained in docs/mesos-differences.md. They are removed from both
+ * sides before the comparison.
  */
 import type { Message } from '../../../src/protocols/mesos/codec.ts';
 import type { Facts } from './comparison.ts';
 
 interface Difference {
-  /** In words, after "equal but for". */
+  /** A description that completes the phrase "equal but for". */
   readonly what: string;
   readonly without: (facts: Facts) => Facts;
 }
 
-/** Flags that any master has, whose values the test gave it. */
+/** Flags that both masters have, and that the test sets to the recorded values. */
 const sharedFlags = ['agent_ping_timeout', 'cluster', 'hostname', 'ip', 'max_agent_ping_timeouts'];
 
 function withSharedFlags(facts: Facts): Facts {
@@ -31,8 +31,8 @@ function withoutPullReason(facts: Facts): Facts {
   return { ...facts, events: (facts.events ?? []).map(cut) };
 }
 
-export const meant: Readonly<Record<string, Difference>> = {
+export const intendedDifferences: Readonly<Record<string, Difference>> = {
   'life/03-get-state': { what: "the flags, which are the program's own", without: withSharedFlags },
   'life/06-get-flags': { what: "the flags, which are the program's own", without: withSharedFlags },
-  'life/29-subscribe': { what: "Docker's own words about an image that it has not", without: withoutPullReason },
+  'life/29-subscribe': { what: "Docker's error message for a missing image", without: withoutPullReason },
 };
