@@ -202,7 +202,9 @@ for (const [what, create, code, message] of [
 ] as const) {
   test(`a ZooKeeper ${what} ends the subscription with a specific error`, async (t) => {
     const zookeeper = await started(t, create());
-    const client = createMesosClient({ masters: `zk://${zookeeper.address}/mesos`, framework, timeoutMs: 200 });
+    // Only the wait for a leader ends by timeout. In the other cases, a short timeout could fire first on a busy machine.
+    const timeoutMs = code === 'REGENT_MESOS_UNREACHABLE' ? 200 : 20_000;
+    const client = createMesosClient({ masters: `zk://${zookeeper.address}/mesos`, framework, timeoutMs });
     t.after(() => client.close());
     const log = new EventLog<SubscriptionNews>();
     client.subscribe({ frameworkId: null }, log.listener);
