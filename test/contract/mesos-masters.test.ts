@@ -237,7 +237,7 @@ test('a master skips an unresponsive ZooKeeper server within its session timeout
   t.after(() => Promise.all([unresponsive.stop(), zookeeper.stop()]));
   unresponsive.intercept = () => true;
   const servers = [unresponsive.address, zookeeper.address];
-  const sessionMs = 20_000;
+  const sessionMs = 8_000;
   const startMs = performance.now();
   const { promise: leads, resolve, reject } = Promise.withResolvers<boolean>();
   const election = new Election(
