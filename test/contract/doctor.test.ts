@@ -9,7 +9,7 @@ import { rigPaths } from '../../src/targets/local/description.ts';
 import { resourcesOf } from '../../src/protocols/calico/resources.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
 import { Cluster } from './mesos/cluster.ts';
-import { listening, OwnEtcd } from './own.ts';
+import { listening, TestEtcd } from './servers.ts';
 
 const main = join(import.meta.dirname, '../../src/cli/main.ts');
 const folder = mkdtempSync(join(tmpdir(), 'regent-doctor-'));
@@ -77,7 +77,7 @@ test('all problems of a run deployment are reported at once', async () => {
 });
 
 test('a working deployment passes, and neither its key file nor an etcd key is written', async (t) => {
-  const etcd = await OwnEtcd.start();
+  const etcd = await TestEtcd.start();
   t.after(() => etcd.stop());
   const mesos = await Cluster.start();
   t.after(() => mesos.end());

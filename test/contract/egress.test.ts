@@ -15,7 +15,7 @@ import { ConnectionPool } from '../../src/adapters/ssh/pool.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until, within } from '../patience.ts';
 import { prepareNamespaces, siteProxy, startSite } from './egress/site.ts';
-import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 
 const node = { taskId: 'lab-s0-g1-i1', address: '127.61.0.1' };
@@ -223,5 +223,5 @@ function cases(): void {
   });
 }
 
-if (isInOwnNetwork) describe('egress', { concurrency: 1 }, cases);
-else test('egress', { skip: noNode }, (t) => againInOwnNetwork(t, import.meta.filename, prepareNamespaces));
+if (isInNamespace) describe('egress', { concurrency: 1 }, cases);
+else test('egress', { skip: noNode }, (t) => rerunInNamespace(t, import.meta.filename, prepareNamespaces));

@@ -6,7 +6,7 @@ import { connect } from '../../src/adapters/store/connection.ts';
 import { createDaemonLock } from '../../src/adapters/store/daemon-lock.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { until, within } from '../patience.ts';
-import { lacksEtcd, listening } from './own.ts';
+import { noEtcd, listening } from './servers.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
 const address = '127.60.9.11';
@@ -30,7 +30,7 @@ async function startMember(t: TestContext) {
   return member;
 }
 
-describe('an etcd client with several endpoints', { skip: lacksEtcd }, () => {
+describe('an etcd client with several endpoints', { skip: noEtcd }, () => {
   let etcd: EtcdProcess;
   before(async () => {
     etcd = spawnEtcd('m', address, ['--initial-cluster', `m=http://${address}:2380`]);

@@ -10,7 +10,7 @@ import { compileEtcd, installEtcd } from '../../src/provision/image/etcd-layer.t
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
-import { freePort, start } from './own.ts';
+import { freePort, start } from './servers.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });

@@ -5,7 +5,7 @@ import { createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { FakeEtcd } from './gateway/fake-etcd.ts';
-import { freePort, lacksEtcd, listening } from './own.ts';
+import { freePort, noEtcd, listening } from './servers.ts';
 import { until, within } from '../patience.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
@@ -60,7 +60,7 @@ describe('a watch', () => {
   });
 });
 
-describe('a watch at a member of a real etcd', { skip: lacksEtcd }, () => {
+describe('a watch at a member of a real etcd', { skip: noEtcd }, () => {
   const addresses = ['127.60.9.1', '127.60.9.2', '127.60.9.3'];
   let members: EtcdProcess[] = [];
   before(async () => {

@@ -9,7 +9,8 @@ import { initialRoute, opening } from '../../src/domain/exposure.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { forgetTheDead } from '../../src/targets/local/forget.ts';
-import { stopEtcdProcess, eventually, noEtcd, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { noEtcd } from './servers.ts';
 
 describe('the containers that died with the machine', { skip: noEtcd }, () => {
   const infraEtcd = ['http://127.60.1.11:2379'];

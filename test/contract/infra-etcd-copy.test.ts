@@ -8,12 +8,12 @@ import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import { copyInfraEtcd, mendInfraEtcd } from '../../src/targets/local/infra-etcd-copy.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { stopEtcdProcess, eventually, noEtcd, programs, spawnEtcd } from './ports/real-etcd.ts';
+import { stopEtcdProcess, eventually, etcdctl, spawnEtcd } from './ports/real-etcd.ts';
+import { noEtcd } from './servers.ts';
 
 describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   const address = '127.60.1.10';
   const peerUrl = `https://${address}:2380`;
-  const etcdctl = join(programs, 'etcdctl');
   const authority = await openEtcdAuthority('infra', memorySecrets());
   let folder = '';
   const data = (): string => join(folder, 'infra-etcd');

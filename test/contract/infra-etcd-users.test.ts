@@ -11,12 +11,12 @@ import { guardInfraEtcd, loginFile, makeLogins } from '../../src/targets/local/i
 import type { InfraUser } from '../../src/provision/infra-etcd.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { within } from '../patience.ts';
-import { stopEtcdProcess, eventually, noEtcd, programs, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { stopEtcdProcess, eventually, etcdctl, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { noEtcd } from './servers.ts';
 
 describe('the users of an infra etcd', { skip: noEtcd }, () => {
   const address = '127.60.1.12';
   const stateDir = mkdtempSync(join(tmpdir(), 'regent-infra-users-'));
-  const etcdctl = join(programs, 'etcdctl');
   let etcd: EtcdProcess;
   let access: EtcdAccess & { readonly endpoints: readonly string[] };
   let asRoot: typeof access;

@@ -9,7 +9,8 @@ import { openEtcdAuthority, type EtcdAuthority } from '../../src/adapters/etcd/a
 import { issueCertificate, makeTlsAuthority } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, EtcdError, type EtcdServers, type EtcdAccess } from '../../src/adapters/clients/etcd-json.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { stopEtcdProcess, eventually, noEtcd, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
+import { noEtcd } from './servers.ts';
 
 describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
   const address = '127.60.1.9';

@@ -10,7 +10,7 @@ import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell, type NodeShellOptions } from '../../src/adapters/ssh/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until, within } from '../patience.ts';
-import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { NodeRoot, type RealNode } from './ports/real-node.ts';
 
 function cases(): void {
@@ -143,5 +143,5 @@ function cases(): void {
   });
 }
 
-if (isInOwnNetwork) describe('Jupyter', cases);
-else test('token rotation and readiness in a real container', (t) => againInOwnNetwork(t, import.meta.filename));
+if (isInNamespace) describe('Jupyter', cases);
+else test('token rotation and readiness in a real container', (t) => rerunInNamespace(t, import.meta.filename));

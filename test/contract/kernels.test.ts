@@ -5,7 +5,7 @@ import { leaseCases } from './kernels/lease.ts';
 import { pageCases } from './kernels/page.ts';
 import { spareCases } from './kernels/spare.ts';
 import { survivalCases } from './kernels/survival.ts';
-import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { noNode } from './ports/real-node.ts';
 
 function cases(): void {
@@ -24,5 +24,5 @@ function cases(): void {
   leaseCases(() => fleet);
 }
 
-if (isInOwnNetwork) describe('kernels', cases);
-else test('kernels in real containers', { skip: noNode, timeout: 900_000 }, (t) => againInOwnNetwork(t, import.meta.filename));
+if (isInNamespace) describe('kernels', cases);
+else test('kernels in real containers', { skip: noNode, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));

@@ -14,7 +14,7 @@ import type { Node, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { until } from '../patience.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
-import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { rerunInNamespace, isInNamespace } from './namespace.ts';
 
 const hourMs = 3_600_000;
 const never = new AbortController().signal;
@@ -245,8 +245,8 @@ setsid sh /run/log-in.sh >/dev/null 2>&1 &`,
   });
 }
 
-if (isInOwnNetwork) {
+if (isInNamespace) {
   describe('logins between containers', cases);
 } else {
-  test('logins between containers', { skip: noNode, timeout: 900_000 }, (t) => againInOwnNetwork(t, import.meta.filename));
+  test('logins between containers', { skip: noNode, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
 }

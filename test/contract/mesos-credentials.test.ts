@@ -9,7 +9,7 @@ import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
 import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { makeMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
-import { freePort, start, type Program } from './own.ts';
+import { freePort, start, type Program } from './servers.ts';
 import { until } from '../patience.ts';
 
 describe('a master with credentials', () => {

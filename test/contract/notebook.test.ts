@@ -16,7 +16,7 @@ import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until } from '../patience.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
-import { againInOwnNetwork, isInOwnNetwork } from './own-network.ts';
+import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { saveCases } from './saves.ts';
 
 const address = '127.61.0.1';
@@ -337,9 +337,9 @@ print('took', int(time.time() - began))`);
   saveCases({ share, api, inside: (command) => node.inside(command), failOver: () => serveFrom('contract-s0-g3-i3') });
 }
 
-if (isInOwnNetwork) {
+if (isInNamespace) {
   describe('a notebook', cases);
 } else {
   // Two containers and a dozen kernels, which take minutes where others compute.
-  test('a notebook in real containers', { skip: noNode, timeout: 900_000 }, (t) => againInOwnNetwork(t, import.meta.filename));
+  test('a notebook in real containers', { skip: noNode, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
 }

@@ -5,7 +5,7 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ownNetworkVariable } from '../contract/own-network.ts';
+import { namespaceVariable } from '../contract/namespace.ts';
 import type { Mutant } from './mutants.ts';
 import { marker, type Result } from './reporter.ts';
 
@@ -40,7 +40,7 @@ export async function runIsolated({ mutant, args, timeoutMs, stopsAt }: Run): Pr
       NODE_TEST_CONTEXT: undefined,
       TMPDIR: scratch.path,
       // Tests with containers then run in this process and report each result at once.
-      ...(canIsolate && { [ownNetworkVariable]: '1' }),
+      ...(canIsolate && { [namespaceVariable]: '1' }),
     },
   });
   const results: Result[] = [];

@@ -19,10 +19,10 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'adapters/ssh/egress-files': ['contract/egress'],
   'adapters/mesos': ['contract/mesos-client'],
 
-  gateway: gateway('main', 'unseen-end', 'headers', 'floods', 'drain', 'gateway', 'browsers', 'monitoring'),
+  gateway: gateway('main', 'unnotified-closure', 'headers', 'floods', 'drain', 'gateway', 'browsers', 'monitoring'),
   'gateway/browsers': gateway('browsers', 'headers'),
-  'gateway/connections': gateway('proxy', 'floods', 'unseen-end'),
-  'gateway/exchanges': gateway('drain', 'unseen-end', 'gateway'),
+  'gateway/connections': gateway('proxy', 'floods', 'unnotified-closure'),
+  'gateway/exchanges': gateway('drain', 'unnotified-closure', 'gateway'),
   'gateway/exposure-follower': gateway('main', 'follower', 'drain', 'failsafe', 'gateway'),
   'gateway/handover': gateway('handover'),
   'gateway/headers': gateway('proxy', 'headers', 'browsers'),

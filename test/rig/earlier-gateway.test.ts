@@ -4,14 +4,14 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { rigPaths } from '../../src/targets/local/description.ts';
-import { ask, Upstream } from '../contract/gateway/rig.ts';
-import { freePort, OwnEtcd, start, type Program } from '../contract/own.ts';
+import { ask, Upstream } from '../contract/gateway/fixtures.ts';
+import { freePort, TestEtcd, start, type Program } from '../contract/servers.ts';
 import { until, within } from '../patience.ts';
 
 test("the gateway follows a format 1 cluster's unsigned routes, only from its etcd and into its pool", async (t) => {
   const name = `gw${process.pid.toString(36)}`;
   const { run } = rigPaths(name);
-  const etcd = await OwnEtcd.start();
+  const etcd = await TestEtcd.start();
   t.after(() => etcd.stop());
   const jupyter = await Upstream.start('leader');
   t.after(() => jupyter.close());

@@ -10,13 +10,13 @@ import { exportSecrets } from '../../../src/adapters/backup/stored-secrets.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { tryCommand } from '../../../src/util/process.ts';
-import { OwnEtcd } from '../own.ts';
+import { TestEtcd } from '../servers.ts';
 import { archiveOf, cluster, newFolder, sampleFiles } from './fixtures.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 
 test('a restore for run writes the share, the secrets and a configuration, under another name and only once', async () => {
-  const { url } = await OwnEtcd.start();
+  const { url } = await TestEtcd.start();
   const [lost, original, share, configDir, location] = [newFolder(), newFolder(), newFolder(), newFolder(), newFolder()];
   const [keyFile, mesosSecretFile, backupPasswordFile] = [join(lost, 'key'), join(lost, 'mesos'), join(lost, 'password')];
   writeFileSync(mesosSecretFile, 'mesos secret', { mode: 0o600 });

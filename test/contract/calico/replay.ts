@@ -13,7 +13,7 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters
 import { until } from '../../patience.ts';
 import { embeddedBin, sh, World } from '../../rig/felix/agents.ts';
 import type { Facts } from './comparison.ts';
-import { passOn } from './door.ts';
+import { passOn } from './socket-relay.ts';
 import type { Recording } from './recordings.ts';
 
 export const calicoBin = process.env['REGENT_CALICO_BIN'] ?? embeddedBin;
@@ -145,7 +145,7 @@ export class Replay {
   /** A port of this machine's loopback that leads to the etcd in the hub. */
   async #openDoor(): Promise<string> {
     const socket = join(this.world.folder, 'etcd.sock');
-    await this.#helper('door.ts', [socket, '10.50.0.1', '2379']);
+    await this.#helper('socket-relay.ts', [socket, '10.50.0.1', '2379']);
     const outside = passOn(() => connect(socket));
     await new Promise<void>((resolve) => void outside.listen(0, '127.0.0.1', resolve));
     this.#closeDoor = () => void outside.close();
@@ -167,7 +167,7 @@ export class Replay {
   async etcdUntil(count: number, way: 'break' | 'silence'): Promise<string> {
     this.#lastPort += 1;
     const port = this.#lastPort;
-    await this.#helper('cut.ts', [String(port), 'http://10.50.0.1:2379', String(count), way]);
+    await this.#helper('failing-proxy.ts', [String(port), 'http://10.50.0.1:2379', String(count), way]);
     return `http://10.50.0.1:${port}`;
   }
 

@@ -10,21 +10,21 @@ import { connect as connectSecurely } from 'node:tls';
 import { WebSocket } from 'ws';
 import { makeCertificate, type OwnCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import { freePort, lacksEtcd, OwnEtcd, start } from '../own.ts';
+import { freePort, noEtcd, TestEtcd, start } from '../servers.ts';
 import { until, within } from '../../patience.ts';
-import { ask, Gateway, Upstream } from './rig.ts';
+import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
 
-describe('browser security of the gateway', { skip: lacksEtcd }, () => {
+describe('browser security of the gateway', { skip: noEtcd }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-tls-'));
-  let etcd: OwnEtcd;
+  let etcd: TestEtcd;
   let jupyter: Upstream;
   let plain: Gateway;
   let secure: Gateway;
   let made: OwnCertificate;
   let ca: Buffer;
   before(async () => {
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
     jupyter = await Upstream.start('jupyter', (incoming, outgoing) => {
       outgoing.setHeader('Set-Cookie', ['login=1; HttpOnly; Path=/', '_xsrf=2; Path=/', 'own=3; SameSite=Lax; Secure']);
       outgoing.end(JSON.stringify(incoming.headers));
@@ -61,8 +61,8 @@ describe('browser security of the gateway', { skip: lacksEtcd }, () => {
       socket.write(`${head}\r\n${smuggled}`);
       const [answer] = (await within('it is answered', once(socket, 'data'))) as [string];
       assert.ok(answer.startsWith(`HTTP/1.1 ${status} `), `${head} ${answer}`);
-      const { inward } = jupyter.door;
-      assert.ok(!inward.includes('Upgrade: x') && !inward.includes(`\r\n\r\n${smuggled}`), inward);
+      const { received } = jupyter.link;
+      assert.ok(!received.includes('Upgrade: x') && !received.includes(`\r\n\r\n${smuggled}`), received);
       socket.destroy();
     }
   });

@@ -6,13 +6,13 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { WebSocket } from 'ws';
 import { closing } from '../../../src/domain/exposure.ts';
 import { until } from '../../patience.ts';
-import { lacksEtcd, OwnEtcd } from '../own.ts';
-import { Gateway, Upstream } from './rig.ts';
+import { noEtcd, TestEtcd } from '../servers.ts';
+import { Gateway, Upstream } from './fixtures.ts';
 
-describe('a planned move', { skip: lacksEtcd }, () => {
-  let etcd: OwnEtcd;
+describe('a planned move', { skip: noEtcd }, () => {
+  let etcd: TestEtcd;
   before(async () => {
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
   });
   after(() => etcd.stop());
 

@@ -5,7 +5,7 @@ import { BlockList } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
 import { until } from '../../patience.ts';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';
 

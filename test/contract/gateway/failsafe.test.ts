@@ -5,12 +5,12 @@ import { after, before, describe, test, type TestContext } from 'node:test';
 import { WebSocket } from 'ws';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { until, within } from '../../patience.ts';
-import { Door, freePort, lacksEtcd, OwnEtcd } from '../own.ts';
-import { ask, Gateway, Upstream } from './rig.ts';
+import { TcpProxy, freePort, noEtcd, TestEtcd } from '../servers.ts';
+import { ask, Gateway, Upstream } from './fixtures.ts';
 
-describe('failsafe mode', { skip: lacksEtcd }, () => {
-  let etcd: OwnEtcd;
-  before(async () => void (etcd = await OwnEtcd.start()));
+describe('failsafe mode', { skip: noEtcd }, () => {
+  let etcd: TestEtcd;
+  before(async () => void (etcd = await TestEtcd.start()));
   after(() => etcd.stop());
 
   /** A gateway whose lease has expired, and a WebSocket from before the outage. */
@@ -24,7 +24,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
       }
       incoming.resume().on('end', () => outgoing.end(incoming.url === leaseProofPath ? JSON.stringify(proof) : 'served'));
     });
-    const link = await Door.to(Number(new URL(etcd.url).port));
+    const link = await TcpProxy.to(Number(new URL(etcd.url).port));
     t.after(() => [jupyter, link].forEach((server) => server.close()));
     const metricsPort = await freePort();
     const gateway = await Gateway.start(etcd, {
@@ -46,7 +46,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
   test('serves during the outage, and keeps its WebSockets when etcd returns', async (t) => {
     const { jupyter, link, gateway, socket, metric } = await cutOff(t);
     assert.equal((await ask(gateway.port, '/save', { method: 'PUT', body: 'notebook' })).body, 'served');
-    assert.match(jupyter.door.inward, /notebook/);
+    assert.match(jupyter.link.received, /notebook/);
     assert.equal(await metric(), '1');
     link.release();
     await gateway.confirmed(1, 'open');
@@ -59,7 +59,7 @@ describe('failsafe mode', { skip: lacksEtcd }, () => {
     const { proof, jupyter, gateway, socket } = await cutOff(t);
     proof.container = 'b';
     assert.ok((await ask(gateway.port, '/secret')).status >= 502);
-    assert.doesNotMatch(jupyter.door.inward, /secret/);
+    assert.doesNotMatch(jupyter.link.received, /secret/);
     await until('the WebSocket closes', () => socket.readyState === WebSocket.CLOSED);
   });
 

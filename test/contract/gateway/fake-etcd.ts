@@ -1,6 +1,6 @@
 /** An in-process fake of etcd's JSON gateway. Tests control it to produce behaviour that a real etcd shows only rarely. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 
 const decode = (text: string): string => Buffer.from(text, 'base64').toString('utf8');
 const encode = (text: string): string => Buffer.from(text, 'utf8').toString('base64');

@@ -6,9 +6,9 @@ import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { Proxy } from '../../../src/gateway/proxy.ts';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 import { until, within } from '../../patience.ts';
-import { ask, Upstream } from './rig.ts';
+import { ask, Upstream } from './fixtures.ts';
 
 const many = 400;
 const limits = { maxPerAddress: 50, maxTotal: 100 };
@@ -97,7 +97,7 @@ describe('the gateway with stalled clients', () => {
         if (k % 20 === 19) await until('they are connected', () => [...flood].every(({ connecting }) => !connecting));
       }
       await until('the gateway keeps no more than it may', () => many - left <= limits.maxPerAddress);
-      assert.ok(!jupyter.door.inward.includes('/slow-body'), 'incomplete bodies never reach Jupyter');
+      assert.ok(!jupyter.link.received.includes('/slow-body'), 'incomplete bodies never reach Jupyter');
       for (const localAddress of ['127.0.0.1', '127.0.0.2']) {
         const { status, body } = await within('others are served', ask(one.port, '/', { method: 'POST', body: 'abc', localAddress }));
         assert.deepEqual([status, body], [200, '3']);
@@ -163,8 +163,8 @@ describe('the gateway with stalled clients', () => {
         .on('error', () => undefined)
         .pause();
       unread.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
-      await until('it is asked for', () => large.door.connections === 1);
-      await until('it is given up', () => large.door.connections === 0);
+      await until('it is asked for', () => large.link.connections === 1);
+      await until('it is given up', () => large.link.connections === 0);
       unread.destroy();
     } finally {
       large.close();

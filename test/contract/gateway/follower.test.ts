@@ -5,7 +5,7 @@ import { BlockList, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
 import type { Exposure } from '../../../src/domain/exposure.ts';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 import { until } from '../../patience.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';

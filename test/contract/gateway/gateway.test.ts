@@ -5,21 +5,21 @@ import { createServer } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { Door, freePort, lacksEtcd, listening, OwnEtcd, start } from '../own.ts';
+import { TcpProxy, freePort, noEtcd, listening, TestEtcd, start } from '../servers.ts';
 import { until, within } from '../../patience.ts';
-import { ask, Gateway, Upstream } from './rig.ts';
+import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
 
 /** Pads the start of a body beyond the gateway's buffer, so that Jupyter receives it before the rest is sent. */
 const padded = (text: string): string => text.padEnd(70_000, '.');
 const closedRoute = (epoch: number) => ({ epoch, container: null });
 
-describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
-  let etcd: OwnEtcd;
+describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
+  let etcd: TestEtcd;
   let a: Upstream;
   let b: Upstream;
   const gateways: Gateway[] = [];
-  const doors: Door[] = [];
+  const links: TcpProxy[] = [];
   const upstreams: Upstream[] = [];
   const gateway = async (options: Parameters<typeof Gateway.start>[1] = {}): Promise<Gateway> => {
     const started = await Gateway.start(etcd, options);
@@ -33,12 +33,12 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
   };
 
   before(async () => {
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
     [a, b] = [await upstream('a'), await upstream('b')];
   });
   after(async () => {
     await Promise.all(gateways.map((one) => one.stop()));
-    for (const one of [...upstreams, ...doors]) one.close();
+    for (const one of [...upstreams, ...links]) one.close();
     await etcd.stop();
   });
 
@@ -89,7 +89,7 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
       half('/early', `Content-Length: 100000\r\n\r\n${padded('begin-early')}`),
     ];
     await until('all bodies have begun to arrive', () =>
-      ['begin-half', 'begin-chunked', 'begin-early'].every((text) => old.door.inward.includes(text)),
+      ['begin-half', 'begin-chunked', 'begin-early'].every((text) => old.link.received.includes(text)),
     );
     await until('the early answer is there', () => (clients[2]?.bytesRead ?? 0) > 0);
     const idle = await ask(one.port, '/early');
@@ -97,13 +97,13 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
 
     await one.follow(closedRoute(2));
     // The closure is confirmed, so no further byte may reach the old Jupyter.
-    const seen = old.door.inward.length;
+    const seen = old.link.received.length;
     const raw = (socket as unknown as { _socket: Socket | null })._socket;
     raw?.write('LATE');
     for (const client of clients) client.write('LATE');
     assert.equal((await ask(one.port, '/new?LATE')).status, 503);
-    await until('every connection with the old Jupyter has ended', () => old.door.connections === 0, 1_000);
-    assert.equal(old.door.inward.length, seen);
+    await until('every connection with the old Jupyter has ended', () => old.link.connections === 0, 1_000);
+    assert.equal(old.link.received.length, seen);
     await until(
       'clients are told by their connections',
       () => socket.readyState === WebSocket.CLOSED && clients.every((client) => client.closed || client.readableEnded || client.destroyed),
@@ -196,7 +196,7 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
   });
 
   test('closes without etcd before its lease can expire, and reopens when etcd returns', async () => {
-    const own = await OwnEtcd.start();
+    const own = await TestEtcd.start();
     try {
       const one = await Gateway.start(own, { waitMs: 100 });
       gateways.push(one);
@@ -218,15 +218,15 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
   });
 
   test('closes before its lease expires if it is silently partitioned from etcd', async () => {
-    const door = await Door.to(Number(new URL(etcd.url).port));
-    doors.push(door);
+    const link = await TcpProxy.to(Number(new URL(etcd.url).port));
+    links.push(link);
     const old = await upstream('cut-off');
-    const one = await gateway({ waitMs: 50, etcdUrl: `http://127.0.0.1:${door.port}` });
+    const one = await gateway({ waitMs: 50, etcdUrl: `http://127.0.0.1:${link.port}` });
     await one.follow(old.under(1));
     const socket = new WebSocket(`ws://127.0.0.1:${one.port}/kernel`);
     socket.on('error', () => undefined);
     await within('the WebSocket opens', once(socket, 'open'));
-    door.hold();
+    link.hold();
     const sent: { readonly k: number; readonly atMs: number }[] = [];
     let isGone = false;
     const load = (async () => {
@@ -242,15 +242,15 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
     isGone = true;
     await load;
     const first = sent.find(({ atMs }) => atMs > goneMs - 5)?.k ?? 0;
-    assert.ok(old.door.inward.includes('/r-0-'), 'it served while its lease was valid');
+    assert.ok(old.link.received.includes('/r-0-'), 'it served while its lease was valid');
     for (const { k } of sent.slice(first))
       assert.ok(
-        !old.door.inward.includes(`/r-${k}-`),
+        !old.link.received.includes(`/r-${k}-`),
         `a request was forwarded ${(sent[k]?.atMs ?? 0) - goneMs} ms after the gateway's lease expired`,
       );
-    await until('no connection outlasts a request for a proof', () => old.door.connections === 0);
+    await until('no connection outlasts a request for a proof', () => old.link.connections === 0);
     assert.notEqual(socket.readyState, WebSocket.OPEN);
-    door.release();
+    link.release();
     await until('it is heard of again', async () => (await one.report())?.state === 'open', 8_000);
   });
 
@@ -263,7 +263,7 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
     await within('the WebSocket opens', once(socket, 'open'));
     const half = connect(one.port, '127.0.0.1').on('error', () => undefined);
     half.write(`POST /half HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n${padded('begin-half')}`);
-    await until('its body has begun to arrive', () => old.door.inward.includes('begin-half'));
+    await until('its body has begun to arrive', () => old.link.received.includes('begin-half'));
     one.program.child.kill('SIGSTOP');
     try {
       await until('etcd takes it for gone', async () => (await one.report()) === null, 8_000);
@@ -277,8 +277,8 @@ describe('the gateway', { skip: lacksEtcd, concurrency: 4 }, () => {
     } finally {
       one.program.child.kill('SIGCONT');
     }
-    await until('every connection with the old Jupyter has ended', () => old.door.connections === 0, 1_000);
-    assert.ok(!old.door.inward.includes('LATE'), old.door.inward.slice(-300));
+    await until('every connection with the old Jupyter has ended', () => old.link.connections === 0, 1_000);
+    assert.ok(!old.link.received.includes('LATE'), old.link.received.slice(-300));
     half.destroy();
   });
 

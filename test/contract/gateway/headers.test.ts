@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { lacksEtcd, OwnEtcd } from '../own.ts';
+import { noEtcd, TestEtcd } from '../servers.ts';
 import { until, within } from '../../patience.ts';
-import { ask, Gateway, Upstream } from './rig.ts';
+import { ask, Gateway, Upstream } from './fixtures.ts';
 
-describe('request headers through the gateway', { skip: lacksEtcd }, () => {
-  let etcd: OwnEtcd;
+describe('request headers through the gateway', { skip: noEtcd }, () => {
+  let etcd: TestEtcd;
   let jupyter: Upstream;
   let gateway: Gateway;
   before(async () => {
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
     jupyter = await Upstream.start('jupyter', (incoming, outgoing) => {
       incoming.resume();
       outgoing.writeHead(200, [
@@ -53,8 +53,8 @@ describe('request headers through the gateway', { skip: lacksEtcd }, () => {
     return (JSON.parse(body) as { headers: Readonly<Record<string, readonly string[]>> }).headers;
   };
   const lastHead = (): string => {
-    const { inward } = jupyter.door;
-    return inward.slice(Math.max(inward.lastIndexOf('GET /'), inward.lastIndexOf('POST /')));
+    const { received } = jupyter.link;
+    return received.slice(Math.max(received.lastIndexOf('GET /'), received.lastIndexOf('POST /')));
   };
 
   test('cookies of 24 kB and of nearly 64 kB are forwarded', async () => {

@@ -17,10 +17,10 @@ import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import { openBrowser } from '../../browser/visitor.ts';
 import { until } from '../../patience.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
-import { listening, OwnEtcd } from '../own.ts';
+import { listening, TestEtcd } from '../servers.ts';
 import { noNode, NodeRoot, type RealNode } from '../ports/real-node.ts';
-import { Gateway } from './rig.ts';
-import { againInOwnNetwork, isInOwnNetwork } from '../own-network.ts';
+import { Gateway } from './fixtures.ts';
+import { rerunInNamespace, isInNamespace } from '../namespace.ts';
 import { skipUnless } from '../../prerequisites.ts';
 
 const address = '127.61.0.2';
@@ -34,7 +34,7 @@ function cases(): void {
   let serving: Node = { taskId: '', address };
   let node: RealNode;
   let shell: NodeShell;
-  let etcd: OwnEtcd;
+  let etcd: TestEtcd;
   let gateway: Gateway;
   let browser: Browser;
   let context: BrowserContext;
@@ -65,7 +65,7 @@ function cases(): void {
       standby: 'cold',
     });
     daemonKey = authority.daemonKeys[0]?.publicKey ?? '';
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
     // After a failed request, JupyterLab shows a modal dialog about the lost server, so the gateway must queue requests long enough.
     gateway = await Gateway.start(etcd, { waitMs: timeoutMs });
     await serveFrom('lab-s0-g1-i1', 1);
@@ -222,11 +222,9 @@ function cases(): void {
   });
 }
 
-if (isInOwnNetwork) {
+if (isInNamespace) {
   describe('JupyterLab in a browser', cases);
 } else {
   const lacks = noNode === false ? skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing') : noNode;
-  test('JupyterLab in a browser, through the gateway', { skip: lacks, timeout: 600_000 }, (t) =>
-    againInOwnNetwork(t, import.meta.filename),
-  );
+  test('JupyterLab in a browser, through the gateway', { skip: lacks, timeout: 600_000 }, (t) => rerunInNamespace(t, import.meta.filename));
 }

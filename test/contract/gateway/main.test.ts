@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { WebSocket, WebSocketServer } from 'ws';
 import { until, within } from '../../patience.ts';
-import { freePort, listening, start } from '../own.ts';
+import { freePort, listening, start } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
-import { ask } from './rig.ts';
+import { ask } from './fixtures.ts';
 import { signedFor, signer } from './signer.ts';
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'regent-gateway-'));

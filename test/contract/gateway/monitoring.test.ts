@@ -14,15 +14,15 @@ import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../..
 import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
 import { until, within } from '../../patience.ts';
-import { listening, OwnEtcd, start } from '../own.ts';
-import { ask, Gateway, Upstream } from './rig.ts';
+import { listening, TestEtcd, start } from '../servers.ts';
+import { ask, Gateway, Upstream } from './fixtures.ts';
 
 describe('gateway monitoring', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-gateway-'));
   const files = makeCertificate(folder, 'test', []);
   const ca = readFileSync(files.authority);
   const occupant = createServer((_, response) => response.end('{}'));
-  let etcd: OwnEtcd;
+  let etcd: TestEtcd;
   let jupyter: Upstream;
   let gateway: Gateway;
   let metricsPort = 0;
@@ -31,7 +31,7 @@ describe('gateway monitoring', () => {
   let probeAnswer: number | 'hang' | 'reset' = 204;
 
   before(async () => {
-    etcd = await OwnEtcd.start();
+    etcd = await TestEtcd.start();
     jupyter = await Upstream.start('jupyter', ({ url }, response) => {
       if (url !== '/.regent/ready') return void response.end('from Jupyter');
       probes += 1;

@@ -9,7 +9,7 @@ import type { Exposure } from '../../../src/domain/exposure.ts';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
 import { until, within } from '../../patience.ts';
-import { freePort, listening } from '../own.ts';
+import { freePort, listening } from '../servers.ts';
 import { holdTimers } from '../virtual-timers.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';

@@ -11,7 +11,7 @@ import { startRelay } from '../../../src/gateway/relay.ts';
 import { takePath } from '#inspector/take-path.ts';
 import { freePort } from '../../../src/targets/local/preconditions.ts';
 import { until, within } from '../../patience.ts';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 
 /** A fake daemon that sends its name and then echoes its input. With `hangs`, it sends nothing. */
 async function daemon(t: TestContext, path: string, name: string, hangs = false): Promise<Server> {

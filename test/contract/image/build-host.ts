@@ -1,7 +1,7 @@
 /** Runs a part of the image build as on a host with other mounts and variables. */
 import { join } from 'node:path';
 import { imageSources } from '../../../src/provision/image/image.ts';
-import { start } from '../own.ts';
+import { start } from '../servers.ts';
 
 export interface BuildHost {
   /** Shell commands that prepare the private mount namespace. */

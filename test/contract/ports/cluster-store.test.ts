@@ -18,7 +18,8 @@ import { Network } from '../../../src/sim/network.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { SimStore } from '../../../src/sim/store.ts';
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
-import { stopEtcdProcess, eventually, noEtcd, spawnEtcd, type EtcdProcess } from './real-etcd.ts';
+import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './real-etcd.ts';
+import { noEtcd } from '../servers.ts';
 import { pass, passUntil } from './virtual-time.ts';
 
 /** One cluster's store, shared by several daemons and gateways. */

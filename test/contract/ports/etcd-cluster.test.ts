@@ -14,7 +14,8 @@ import { Network } from '../../../src/sim/network.ts';
 import { Random } from '../../../src/sim/random.ts';
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
-import { stopEtcdProcess, noEtcd, spawnEtcd, type EtcdProcess } from './real-etcd.ts';
+import { stopEtcdProcess, spawnEtcd, type EtcdProcess } from './real-etcd.ts';
+import { noEtcd } from '../servers.ts';
 import { pass, passUntil } from './virtual-time.ts';
 
 /** A set of etcd members, and the port under test. */

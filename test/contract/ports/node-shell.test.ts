@@ -21,7 +21,7 @@ import { VirtualClock } from '../../../src/sim/virtual-clock.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
 import { noNode, NodeRoot, type RealNode } from './real-node.ts';
 import { pass, passUntil } from './virtual-time.ts';
-import { againInOwnNetwork, isInOwnNetwork } from '../own-network.ts';
+import { rerunInNamespace, isInNamespace } from '../namespace.ts';
 
 /** One address, and the container that currently has it, if any. */
 interface World {
@@ -458,9 +458,9 @@ async function real(): Promise<World> {
   };
 }
 
-if (isInOwnNetwork) {
+if (isInNamespace) {
   describe('the SSH shell with a real container', () => cases(real));
 } else {
   describe('the simulated shell', () => cases(simulated));
-  test('the SSH shell with a real container', { skip: noNode }, (t) => againInOwnNetwork(t, import.meta.filename));
+  test('the SSH shell with a real container', { skip: noNode }, (t) => rerunInNamespace(t, import.meta.filename));
 }

@@ -1,21 +1,15 @@
 /** Real etcd processes on loopback. Each has its own address, so that all can use the standard ports. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
 import { Deadline } from '../../patience.ts';
 import type { Node } from '../../../src/ports/node-shell.ts';
-import { skipUnless } from '../../prerequisites.ts';
+import { etcdProgram } from '../servers.ts';
 
-const cache = process.env['REGENT_CACHE'] ?? join(import.meta.dirname, '../../../.cache');
-/** The folder that contains `etcd` and `etcdctl`. */
-export const programs = join(cache, 'bin');
-const program = join(programs, 'etcd');
-
-/** The reason to skip tests that need a real etcd, or false. */
-export const noEtcd = skipUnless(existsSync(program), `${program} is missing`);
+export const etcdctl = join(dirname(etcdProgram), 'etcdctl');
 
 export interface EtcdProcess {
   readonly child: ChildProcess;
@@ -30,7 +24,7 @@ export function spawnEtcd(name: string, address: string, extraArgs: readonly str
   const folder = mkdtempSync(join(tmpdir(), 'regent-etcd-'));
   const scheme = authority === undefined ? 'http' : 'https';
   const child = spawn(
-    program,
+    etcdProgram,
     [
       '--name',
       name,

@@ -7,7 +7,7 @@ import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/
 import { defaultOrders } from '../../../src/domain/orders.ts';
 import { rolloutPhases } from '../../../src/domain/rollout.ts';
 import { until, within } from '../../patience.ts';
-import { lacksEtcd, listening } from '../own.ts';
+import { noEtcd, listening } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
 const unset = { replaces: null, address: null, containerId: null, hostKeyFingerprint: null, initialCluster: null };
@@ -20,7 +20,7 @@ const empty = { frameworkId: null, names: [], orders: defaultOrders, intents: []
 const corrupt = { code: 'REGENT_STORE_CORRUPT' };
 const deposed = { code: 'REGENT_DEPOSED' };
 
-describe('the cluster store', { skip: lacksEtcd }, () => {
+describe('the cluster store', { skip: noEtcd }, () => {
   const parts = useStoreParts();
 
   async function cluster(t: TestContext) {

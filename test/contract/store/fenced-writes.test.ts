@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
-import { lacksEtcd } from '../own.ts';
+import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
-describe('fenced writes', { skip: lacksEtcd }, () => {
+describe('fenced writes', { skip: noEtcd }, () => {
   const parts = useStoreParts();
   const deposed = { code: 'REGENT_DEPOSED' };
   async function active(t: TestContext) {

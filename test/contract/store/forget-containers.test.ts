@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { forgetContainers } from '../../../src/adapters/store/forget-containers.ts';
-import { lacksEtcd } from '../own.ts';
+import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
-describe('forgetting containers', { skip: lacksEtcd }, () => {
+describe('forgetting containers', { skip: noEtcd }, () => {
   const parts = useStoreParts();
 
   test('the format, the secrets and a valid framework id stay, and the route is closed under the next epoch', async (t) => {

@@ -9,14 +9,14 @@ import { createFencedWrites } from '../../../src/adapters/store/fenced-writes.ts
 import { createRouteStore } from '../../../src/adapters/store/route-store.ts';
 import { createTamperCheck } from '../../../src/adapters/store/tamper-check.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
-import { OwnEtcd } from '../own.ts';
+import { TestEtcd } from '../servers.ts';
 
 /** Call it in a suite. The function that it returns makes a daemon's parts, for a new cluster unless one is named. */
 export function useStoreParts() {
-  let server: OwnEtcd;
+  let server: TestEtcd;
   let clusters = 0;
   const folder = mkdtempDisposableSync(join(tmpdir(), 'regent-store-'));
-  before(async () => void (server = await OwnEtcd.start()));
+  before(async () => void (server = await TestEtcd.start()));
   after(async () => {
     folder.remove();
     await server.stop();

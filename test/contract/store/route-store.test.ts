@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
 import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/exposure.ts';
-import { lacksEtcd } from '../own.ts';
+import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
-describe('the stored route', { skip: lacksEtcd }, () => {
+describe('the stored route', { skip: noEtcd }, () => {
   const parts = useStoreParts();
   const changed = { code: 'REGENT_EXPOSURE_CHANGED' };
   const open = opening(initialRoute, { container: 'a', address: '10.0.0.1', port: 8888 });

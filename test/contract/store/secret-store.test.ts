@@ -6,7 +6,7 @@ import { readKeyFile } from '../../../src/adapters/store/key-file.ts';
 import { createSecretStore } from '../../../src/adapters/store/secret-store.ts';
 import { isBoundSecret, sealSecret } from '../../../src/adapters/store/secrets.ts';
 import { within } from '../../patience.ts';
-import { lacksEtcd } from '../own.ts';
+import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
 const bytes = randomBytes(32);
@@ -19,7 +19,7 @@ function sealUnbound(secret: string): string {
   return Buffer.concat([nonce, cipher.getAuthTag(), data]).toString('base64');
 }
 
-describe('the stored secrets', { skip: lacksEtcd }, () => {
+describe('the stored secrets', { skip: noEtcd }, () => {
   const parts = useStoreParts();
 
   /** With a key file of format 1. */

@@ -9,7 +9,7 @@ import { keyPath, readCluster, socketPath } from '../../../src/targets/local/acc
 import type { Backup } from '../../../src/domain/backups.ts';
 import { readRig, rigPaths } from '../../../src/targets/local/description.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
-import { start } from '../../contract/own.ts';
+import { start } from '../../contract/servers.ts';
 import { until } from '../../patience.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 

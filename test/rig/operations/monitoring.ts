@@ -16,7 +16,7 @@ import { brickStates } from '../../../src/targets/local/bricks.ts';
 import { rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
 import { startService, stopService } from '../../../src/targets/local/services.ts';
 import { rules } from '../../alert-rules.ts';
-import { ask, type Answer } from '../../contract/gateway/rig.ts';
+import { ask, type Answer } from '../../contract/gateway/fixtures.ts';
 import { until, within } from '../../patience.ts';
 import { freePorts } from '../free-ports.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';

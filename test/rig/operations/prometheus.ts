@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rulesFile } from '../../alert-rules.ts';
-import { start } from '../../contract/own.ts';
+import { start } from '../../contract/servers.ts';
 import { until } from '../../patience.ts';
 import { scratch } from '../test-cluster.ts';
 import { freePort } from '../free-ports.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { requestLeaseProof } from '../../../src/gateway/lease-proof.ts';
-import { listening } from '../../contract/own.ts';
+import { listening } from '../../contract/servers.ts';
 import { until, within } from '../../patience.ts';
 
 test('only a complete, short and successful response is a proof', async () => {

@@ -3,7 +3,7 @@ import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import type { Exposure } from '../../../src/domain/exposure.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
-import { listening } from '../../contract/own.ts';
+import { listening } from '../../contract/servers.ts';
 import { until, within } from '../../patience.ts';
 
 test('an expired certificate or a missing route fails readiness without a probe', async () => {

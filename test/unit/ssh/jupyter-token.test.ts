@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { Agent, Client, MockAgent, setGlobalDispatcher } from 'undici';
 import { tokenCommands } from '../../../src/adapters/ssh/jupyter-token.ts';
-import { listening } from '../../contract/own.ts';
+import { listening } from '../../contract/servers.ts';
 import { node, scriptedPool, signal } from './scripted-pool.ts';
 
 /** @param statuses the HTTP statuses of successive requests with the token; later requests fail */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { isWrongPassword, setEtcdUsers } from '../../../src/adapters/store/etcd-users.ts';
-import { listening } from '../../contract/own.ts';
+import { listening } from '../../contract/servers.ts';
 
 /** Sets up one user in an etcd that answers every `add` with this error, and returns the calls that it got. */
 async function setUp(t: TestContext, error: string, setsPasswords = false): Promise<string> {

@@ -4,7 +4,7 @@ import { request as secureRequest, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { WebSocketServer } from 'ws';
 import { parseGatewayReport, type Exposure, type GatewayReport } from '../../../src/domain/exposure.ts';
-import { Door, freePort, listening, start, type OwnEtcd, type Program } from '../own.ts';
+import { TcpProxy, freePort, listening, start, type TestEtcd, type Program } from '../servers.ts';
 import { until } from '../../patience.ts';
 import { signedFor, signer } from './signer.ts';
 
@@ -60,12 +60,12 @@ export function ask(
 /** A fake Jupyter behind a TCP proxy that records every byte sent to it. */
 export class Upstream {
   readonly name: string;
-  readonly door: Door;
+  readonly link: TcpProxy;
   readonly #close: () => void;
 
-  private constructor(name: string, door: Door, close: () => void) {
+  private constructor(name: string, link: TcpProxy, close: () => void) {
     this.name = name;
-    this.door = door;
+    this.link = link;
     this.#close = close;
   }
 
@@ -89,16 +89,16 @@ export class Upstream {
       socket.on('error', () => undefined);
       socket.on('message', (data) => socket.send(`${name} heard ${(data as Buffer).toString()}`));
     });
-    const door = await Door.to(await listening(server));
-    return new Upstream(name, door, () => {
-      door.close();
+    const link = await TcpProxy.to(await listening(server));
+    return new Upstream(name, link, () => {
+      link.close();
       server.close();
       server.closeAllConnections();
     });
   }
 
   under(epoch: number): Exposure {
-    return { epoch, container: this.name, address: '127.0.0.1', port: this.door.port };
+    return { epoch, container: this.name, address: '127.0.0.1', port: this.link.port };
   }
 
   close(): void {
@@ -111,9 +111,9 @@ export class Gateway {
   readonly id: string;
   readonly port: number;
   readonly program: Program;
-  readonly #etcd: OwnEtcd;
+  readonly #etcd: TestEtcd;
 
-  private constructor(etcd: OwnEtcd, cluster: string, id: string, port: number, program: Program) {
+  private constructor(etcd: TestEtcd, cluster: string, id: string, port: number, program: Program) {
     this.#etcd = etcd;
     this.cluster = cluster;
     this.id = id;
@@ -122,7 +122,7 @@ export class Gateway {
   }
 
   static async start(
-    etcd: OwnEtcd,
+    etcd: TestEtcd,
     options: {
       readonly waitMs?: number;
       readonly maxWaiting?: number;

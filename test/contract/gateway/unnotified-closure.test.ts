@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Exposure } from '../../../src/domain/exposure.ts';
 import { Proxy } from '../../../src/gateway/proxy.ts';
-import { listening } from '../own.ts';
+import { listening } from '../servers.ts';
 import { within } from '../../patience.ts';
 
 describe('a route that closed without the proxy being notified', () => {

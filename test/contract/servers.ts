@@ -1,6 +1,4 @@
-/**
- * What a test starts for itself: free ports, an etcd, a door on the way to a server. All of it ends with the test, also with a failed one.
- */
+/** Programs, free ports, an etcd and a TCP proxy for tests. Child processes are killed when the test process exits. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -12,9 +10,10 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/cl
 import { until } from '../patience.ts';
 import { skipUnless } from '../prerequisites.ts';
 
-const etcdProgram = join(cacheDirectory(), 'bin/etcd');
-/** For `skip`: etcd comes with the node image. */
-export const lacksEtcd = skipUnless(existsSync(etcdProgram), `${etcdProgram} is missing`);
+/** The image build installs it, with `etcdctl` beside it. */
+export const etcdProgram = join(cacheDirectory(), 'bin/etcd');
+/** The reason to skip tests that need a real etcd, or false. */
+export const noEtcd = skipUnless(existsSync(etcdProgram), `${etcdProgram} is missing`);
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -23,9 +22,9 @@ process.on('exit', () => {
 
 export interface Program {
   readonly child: ChildProcess;
-  /** All that it wrote so far. */
+  /** Its stdout and stderr so upstream. */
   readonly output: () => string;
-  /** Resolves with its exit status, or the signal that ended it. */
+  /** Resolves with its exit status, or the signal that killed it. */
   readonly ended: Promise<number | string>;
 }
 
@@ -63,8 +62,8 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
-/** One etcd, in memory as far as possible; it can be killed and started again with what it knew. */
-export class OwnEtcd {
+/** A single-member etcd on free ports, with its data on tmpfs if possible. The data survives `kill` and `start`. */
+export class TestEtcd {
   readonly url: string;
   readonly client: EtcdJsonClient;
   readonly #folder: string;
@@ -79,8 +78,8 @@ export class OwnEtcd {
     process.on('exit', () => rmSync(this.#folder, { recursive: true, force: true }));
   }
 
-  static async start(): Promise<OwnEtcd> {
-    const etcd = new OwnEtcd(await freePort(), await freePort());
+  static async start(): Promise<TestEtcd> {
+    const etcd = new TestEtcd(await freePort(), await freePort());
     await etcd.start();
     return etcd;
   }
@@ -89,7 +88,7 @@ export class OwnEtcd {
     const peer = `http://127.0.0.1:${this.#peerPort}`;
     const program = start(etcdProgram, [
       '--name',
-      'own',
+      'test',
       '--data-dir',
       this.#folder,
       '--unsafe-no-fsync',
@@ -104,7 +103,7 @@ export class OwnEtcd {
       '--initial-advertise-peer-urls',
       peer,
       '--initial-cluster',
-      `own=${peer}`,
+      `test=${peer}`,
       '--heartbeat-interval',
       '20',
       '--election-timeout',
@@ -114,7 +113,7 @@ export class OwnEtcd {
     await until(
       'etcd answers',
       async () => {
-        if (program.child.exitCode !== null) throw new Error(`etcd ended: ${program.output()}`);
+        if (program.child.exitCode !== null) throw new Error(`etcd exited: ${program.output()}`);
         return this.client.get('/').then(
           () => true,
           () => false,
@@ -135,55 +134,50 @@ export class OwnEtcd {
   }
 }
 
-/** A door on the way to a port: sees all bytes that go in, and can hold them back or slam shut. */
-export class Door {
+/** A proxy to a loopback port. It records what clients send, and can stall or reset their connections. */
+export class TcpProxy {
   readonly #server: Server;
   readonly #pairs = new Set<readonly [Socket, Socket]>();
-  #inward = '';
+  #received = '';
   #isHeld = false;
-  #isShut = false;
   port = 0;
 
   private constructor(target: number) {
-    this.#server = createServer((near) => {
-      if (this.#isShut) {
-        near.destroy();
-        return;
-      }
-      const far = connect(target, '127.0.0.1');
-      const pair = [near, far] as const;
+    this.#server = createServer((client) => {
+      const upstream = connect(target, '127.0.0.1');
+      const pair = [client, upstream] as const;
       this.#pairs.add(pair);
       const end = (): void => {
         this.#pairs.delete(pair);
-        near.destroy();
-        far.destroy();
+        client.destroy();
+        upstream.destroy();
       };
       for (const socket of pair) socket.on('error', end).on('close', end);
-      near.on('data', (bytes: Buffer) => {
-        this.#inward += bytes.toString('latin1');
-        far.write(bytes);
+      client.on('data', (bytes: Buffer) => {
+        this.#received += bytes.toString('latin1');
+        upstream.write(bytes);
       });
-      far.on('data', (bytes: Buffer) => near.write(bytes));
+      upstream.on('data', (bytes: Buffer) => client.write(bytes));
       if (this.#isHeld) for (const socket of pair) socket.pause();
     });
   }
 
-  static async to(target: number): Promise<Door> {
-    const door = new Door(target);
-    door.port = await listening(door.#server);
-    return door;
+  static async to(target: number): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target);
+    proxy.port = await listening(proxy.#server);
+    return proxy;
   }
 
-  /** All that came in, of all connections. */
-  get inward(): string {
-    return this.#inward;
+  /** The bytes that clients have sent, on all connections. */
+  get received(): string {
+    return this.#received;
   }
 
   get connections(): number {
     return this.#pairs.size;
   }
 
-  /** Nothing passes and neither end is told: what a broken link looks like. */
+  /** Stops forwarding without closing a connection, as a network partition does. */
   hold(): void {
     this.#isHeld = true;
     for (const pair of this.#pairs) for (const socket of pair) socket.pause();
@@ -194,18 +188,8 @@ export class Door {
     for (const pair of this.#pairs) for (const socket of pair) socket.resume();
   }
 
-  /** Ends what is open; refuses what comes, until it is opened again. */
-  shut(): void {
-    this.#isShut = true;
-    for (const [near] of this.#pairs) near.resetAndDestroy();
-  }
-
-  open(): void {
-    this.#isShut = false;
-  }
-
   close(): void {
-    this.shut();
+    for (const [client] of this.#pairs) client.resetAndDestroy();
     this.#server.close();
   }
 }

@@ -2,7 +2,7 @@
  * Stands in a namespace and passes connections on, from a socket in a folder to an address there: folders are shared between
  * namespaces, so a program outside can talk to one inside.
  *
- *     node door.ts /tmp/…/door.sock 10.50.0.1 2379
+ *     node socket-relay.ts /tmp/…/door.sock 10.50.0.1 2379
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 

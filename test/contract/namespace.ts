@@ -3,24 +3,24 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
 
-export const ownNetworkVariable = 'REGENT_CONTRACT_INSIDE';
+export const namespaceVariable = 'REGENT_CONTRACT_INSIDE';
 
 /** Whether this process is the one inside. */
-export const isInOwnNetwork = process.env[ownNetworkVariable] !== undefined;
+export const isInNamespace = process.env[namespaceVariable] !== undefined;
 
 /**
  * Runs a test file inside, and tells each of its results as a part of this test.
  *
  * @param prepare a shell command that runs first; its mounts are private too
  */
-export async function againInOwnNetwork(t: TestContext, file: string, prepare = ':'): Promise<void> {
+export async function rerunInNamespace(t: TestContext, file: string, prepare = ':'): Promise<void> {
   const again = [process.execPath, '--test', '--test-isolation=none', '--test-reporter=tap', file];
   const script = `ip link set lo up && ${prepare} && exec "$@"`;
   const { stdout, stderr, status } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, 'sh', ...again], {
     encoding: 'utf8',
     // The runner's timeout cannot interrupt this call.
     timeout: 600_000,
-    env: { ...process.env, [ownNetworkVariable]: '1', NODE_TEST_CONTEXT: undefined },
+    env: { ...process.env, [namespaceVariable]: '1', NODE_TEST_CONTEXT: undefined },
   });
   const results = [...stdout.matchAll(/^ {4}(not )?ok \d+ - (.+)\n((?: {6}.*\n)*)/gm)];
   for (const [, failed, title = '', details = ''] of results) await t.test(title, () => assert.equal(failed, undefined, details));

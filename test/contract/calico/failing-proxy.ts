@@ -1,7 +1,7 @@
 /**
  * Stands before an etcd in its namespace: passes so many requests on and then breaks every connection, or falls silent.
  *
- *     node cut.ts 3001 http://10.50.0.1:2379 4 break
+ *     node failing-proxy.ts 3001 http://10.50.0.1:2379 4 break
  */
 import { createServer, request } from 'node:http';
 
