@@ -126,11 +126,11 @@ function cases(): void {
 
   test('JupyterLab reads, writes and opens a terminal', async () => {
     assert.match(await read('/api/contents'), /^200 /);
-    const made = await page.evaluate(
+    const created = await page.evaluate(
       `fetch('/api/terminals', { method: 'POST', headers: { 'X-XSRFToken': ` +
         '/_xsrf=([^;]+)/.exec(document.cookie)[1] } }).then(({ status }) => status)',
     );
-    assert.equal(made, 200);
+    assert.equal(created, 200);
     assert.equal(await openTerminal(), 'opened');
   });
 
@@ -156,54 +156,33 @@ function cases(): void {
   });
 
   test('an open page survives the death of its container: typed text is kept, and the kernel restarts', async () => {
-    const cells = ['import time; answer = 42; time.sleep(600)', ''].map((source, k) => {
+    const cells = ['import time; answer = 42; print("running", flush=True); time.sleep(600)', ''].map((source, k) => {
       return { cell_type: 'code', id: `c${k}`, metadata: {}, source, execution_count: null, outputs: [] };
     });
     const metadata = { kernelspec: { name: 'python3', display_name: 'Python 3 (ipykernel)', language: 'python' } };
-    const made = await fetch(`http://${address}:8888/api/contents/open.ipynb`, {
+    const created = await fetch(`http://${address}:8888/api/contents/open.ipynb`, {
       method: 'PUT',
       headers: { authorization: 'token secret' },
       body: JSON.stringify({ type: 'notebook', content: { cells, metadata, nbformat: 4, nbformat_minor: 5 } }),
     });
-    assert.equal(made.status, 201);
+    assert.equal(created.status, 201);
     const cell = (k: number): Locator => page.locator('.jp-Notebook .jp-Cell').nth(k);
-    const run = async (k: number): Promise<void> => {
-      await cell(k).locator('.cm-content').click();
-      await page.keyboard.press('Control+Enter');
-    };
-    const kernelIsIdle = (): Promise<void> => page.locator('.jp-Notebook-ExecutionIndicator[data-status="idle"]').waitFor();
+    const runActiveCell = (): Promise<void> => page.locator('.jp-NotebookPanel [data-command="notebook:run-cell-and-select-next"]').click();
+    // The toolbar's indicator shows "idle" even before there is a kernel, and running a cell then opens the kernel selection dialog.
+    const kernelIsIdle = (): Promise<void> => page.getByText('Python 3 (ipykernel) | Idle').waitFor();
+    const shows = (k: number, text: string): Promise<void> =>
+      cell(k).locator('.jp-OutputArea-output').getByText(text, { exact: true }).waitFor();
     await page.goto(`${jupyter}/lab/tree/open.ipynb`);
     await kernelIsIdle();
-    // JupyterLab may still be laying out its panels, which takes the keyboard focus from the cell.
-    const appears = (element: Locator): Promise<boolean> =>
-      element.waitFor({ timeout: 5_000 }).then(
-        () => true,
-        () => false,
-      );
-    // JupyterLab may show its kernel selection dialog if the kernel is slow to start.
-    const accept = page.locator('.jp-Dialog .jp-mod-accept');
-    const busy = page.getByText('Python 3 (ipykernel) | Busy');
-    await until(
-      'the cell runs, and the page says that the kernel is busy',
-      async () => {
-        if (await accept.isVisible()) await accept.click();
-        await run(0);
-        if (!(await appears(cell(0).getByText('[*]:')))) return false;
-        const isBusy = await appears(busy);
-        // The page shows the status of the last request, which just after connecting may be one of its debugger's.
-        if (!isBusy) await page.locator('.jp-NotebookPanel [data-command="notebook:interrupt-kernel"]').click();
-        return isBusy;
-      },
-      120_000,
-    );
-    await cell(1).locator('.cm-content').click();
-    await page.keyboard.type('print("answer" in globals(), 6 * 7)');
+    await page.locator('#jupyterlab-splash').waitFor({ state: 'detached' });
+    await runActiveCell();
+    // The status bar need not show "Busy": it follows the latest request, which may be the debugger's.
+    await shows(0, 'running');
+    await cell(1).locator('.cm-content').fill('print("answer" in globals(), 6 * 7)');
+    assert.equal(await page.locator('.jp-Dialog').count(), 0, 'no dialog appears before the failover');
 
     const open = join(share, '.jupyter/open.json');
-    await until(
-      'Jupyter has written down that the notebook is open',
-      () => existsSync(open) && /open\.ipynb/.test(readFileSync(open, 'utf8')),
-    );
+    await until('Jupyter has recorded the open notebook', () => existsSync(open) && /open\.ipynb/.test(readFileSync(open, 'utf8')));
     await node.end();
     shell.forget(serving);
     await gateway.follow({ epoch: 2, container: null });
@@ -213,8 +192,8 @@ function cases(): void {
     await page.locator('.jp-Dialog .jp-mod-accept').click();
     await cell(0).getByText('[*]:').waitFor({ state: 'detached' });
     await kernelIsIdle();
-    await run(1);
-    await cell(1).locator('.jp-OutputArea-output').getByText('False 42', { exact: true }).waitFor();
+    await runActiveCell();
+    await shows(1, 'False 42');
     await page.keyboard.press('Control+s');
     await page.locator('.lm-TabBar-tab.jp-mod-dirty').waitFor({ state: 'detached' });
     assert.equal(await page.locator('.jp-Dialog').count(), 0, 'no dialog reports a changed file');
