@@ -8,6 +8,7 @@ import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from '
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { removeLargeFolder } from '../src/targets/local/mounts.ts';
 import { contractTarget, OptionError } from './contract/options.ts';
 import { runSteps, type ScheduledStep } from './runner/schedule.ts';
 import { reporterOptions } from './runner/steps.ts';
@@ -148,7 +149,7 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
       // For `unit` alone, the launcher installs no tools.
       env:
         name === 'contract'
-          ? { ...target.env, REGENT_CONTRACT_TOTALS: totals }
+          ? { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch }
           : name === 'unit' && asked.length > 0
             ? { REGENT_TEST_SKIP_MISSING: '1' }
             : {},
@@ -226,6 +227,8 @@ const target = await contractTarget({ mesos: options.mesos, calicoBin: options['
 const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.
 const totals = join(reports, 'contract-totals');
+// They share the unpacked node image in this folder.
+const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
 writeFileSync(totals, '');
 const outcomes = await runSteps(
   [
@@ -236,6 +239,7 @@ const outcomes = await runSteps(
   (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
 );
 process.stdout.write(readFileSync(totals, 'utf8'));
+await removeLargeFolder(scratch);
 if (outcomes.length === 0) refuse('no test file found', 1);
 const launcher = { name: 'launcher', ok: true, tookMs: Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000, records: [] };
 process.stdout.write(`\nThe time of every file is in ${reports}.\n`);

@@ -1,4 +1,4 @@
-/** Regent's hand on Calico's datastore (src/adapters/calico) against a real etcd, with Felix and containers to see what comes of it. */
+/** Regent's Calico adapters (src/adapters/calico) against a real etcd. Felix and containers show the effect of their writes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -26,7 +26,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
   });
   after(() => replay.end());
 
-  test('what is there stays as it is, also where it was changed by hand', async () => {
+  test('initializing keeps existing resources, including manual changes', async () => {
     const key = '/calico/resources/v3/projectcalico.org/felixconfigurations/default';
     const changed = (await replay.etcd.get(key))?.value.replace('"Accept"', '"Drop"') ?? '';
     await replay.etcd.put(key, changed);
@@ -34,7 +34,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     assert.equal((await replay.etcd.get(key))?.value, changed);
   });
 
-  test('initializing twice at once makes everything once', async () => {
+  test('two concurrent initializations create each resource once', async () => {
     for (const { key } of (await replay.etcd.list('/calico/')).keys) await replay.etcd.delete(key);
     await Promise.all([replay.datastore.initialize(options), replay.datastore.initialize(options)]);
     const all = (await replay.etcd.list('/calico/')).keys;
@@ -42,7 +42,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     for (const { modRevision, createRevision } of all) assert.equal(modRevision, createRevision);
   });
 
-  test('an overlapping pool is refused with what to do, and nothing is written', async () => {
+  test('an overlapping pool is refused with a remedy, and nothing is written', async () => {
     const keys = await replay.keys();
     for (const pool of ['10.60.1.0/24', '10.0.0.0/8', '10.60.0.0/16']) {
       await assert.rejects(replay.datastore.initialize({ ...options, poolName: 'other', pool }), {
@@ -62,93 +62,93 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     ]);
   });
 
-  test('what other hands take from an endpoint that is in use is put back, and what the CNI plugin takes away is not', async (context) => {
-    const told: RegentEvent[] = [];
+  test('the records of an endpoint in use are restored, but not those that the CNI plugin deletes', async (context) => {
+    const reported: RegentEvent[] = [];
     let completed = 0;
-    /** Of a container that ends the moment after it was asked for. */
-    let ending = '';
-    const keeper = startCalicoRepair([replay.url], {
-      isInUse: ({ interfaceName }) => Promise.resolve([...replay.links(1), ending].includes(interfaceName)),
+    /** The interface of a container that exits just after it was found to be in use. */
+    let exiting = '';
+    const repair = startCalicoRepair([replay.url], {
+      isInUse: ({ interfaceName }) => Promise.resolve([...replay.links(1), exiting].includes(interfaceName)),
       complete: () => Promise.resolve(void (completed += 1)),
-      report: (event) => told.push(event),
+      report: (event) => reported.push(event),
       settleMs: 300,
     });
-    context.after(() => keeper.stop());
-    const isOfUse = (key: string): boolean => /workloadendpoints|\/ipam\//.test(key);
+    context.after(() => repair.stop());
+    const isEndpointRecord = (key: string): boolean => /workloadendpoints|\/ipam\//.test(key);
     const inUse = async (): Promise<readonly (readonly [string, string])[]> =>
-      (await replay.etcd.list('/calico/')).keys.filter(({ key }) => isOfUse(key)).map(({ key, value }) => [key, value] as const);
+      (await replay.etcd.list('/calico/')).keys.filter(({ key }) => isEndpointRecord(key)).map(({ key, value }) => [key, value] as const);
     const before = await inUse();
     assert.equal(before.length, 5);
-    // A key that comes and goes shows whether it listens already.
-    await until('the keeper listens', async () => {
+    // A deletion triggers a repair, which shows that the watch has started.
+    await until('the watch has started', async () => {
       await replay.etcd.put('/calico/comes-and-goes', '{}');
       await replay.etcd.delete('/calico/comes-and-goes');
       await pause(400);
       return completed > 0;
     });
     for (const [key] of before) await replay.etcd.put(key, 'garbage');
-    await until('what was spoilt is put right', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
-    await until('the repair is reported', () => told.length > 0);
-    assert.ok(told.every(({ code, fields }) => code === 'calico.key_restored' && fields.damage === 'corrupted'));
+    await until('the corrupted records are restored', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
+    await until('the repair is reported', () => reported.length > 0);
+    assert.ok(reported.every(({ code, fields }) => code === 'calico.key_restored' && fields.damage === 'corrupted'));
     for (const [key] of before) await replay.etcd.delete(key);
-    await until('all of it is put back', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
+    await until('the deleted records are restored', async () => JSON.stringify(await inUse()) === JSON.stringify(before));
     assert.ok(completed >= 2);
     await replay.cni('ADD', 'c2', 'k02rec0000000');
     await replay.cni('DEL', 'c2', 'k02rec0000000');
     const count = completed;
-    await until('the keeper has looked', () => completed > count);
+    await until('a repair has run', () => completed > count);
     const keysInUse = async (): Promise<string> => (await inUse()).map(([key]) => key).join();
     const keysBefore = before.map(([key]) => key).join();
     assert.equal(await keysInUse(), keysBefore);
     await replay.cni('ADD', 'c2', 'k02rec0000000');
-    ending = 'calik02rec00000';
-    const toldBefore = told.length;
+    exiting = 'calik02rec00000';
+    const reportedBefore = reported.length;
     await replay.cni('DEL', 'c2', 'k02rec0000000');
-    await until('what seems to be in use is put back', () => told.length > toldBefore);
-    ending = '';
-    await until('it goes with its container', async () => (await keysInUse()) === keysBefore);
+    await until('records that seem to be in use are restored', () => reported.length > reportedBefore);
+    exiting = '';
+    await until('they are removed with their container', async () => (await keysInUse()) === keysBefore);
   });
 
-  test('what no container has any more is given back, but not what is just being wired', async (context) => {
+  test('an orphaned address is released, but not one whose ADD is in progress', async (context) => {
     const isHeld = (key: string): boolean => /workloadendpoints|\/ipam\//.test(key);
     const held = async (): Promise<readonly string[]> => (await replay.keys()).filter(isHeld);
-    const standing = await held();
-    const told: RegentEvent[] = [];
-    // A DEL that never came: the links went with the container.
+    const original = await held();
+    const reported: RegentEvent[] = [];
+    // The container and its links are gone, but DEL was never called.
     await replay.cni('ADD', 'c2', 'k03rec0000000');
     sh('ip', ['-n', replay.namespaceOf('c2'), 'link', 'delete', 'eth0']);
-    // An ADD that has its address and no link yet, for as long as it is at work.
+    // An ADD in progress has allocated its address, but has no endpoint yet.
     await replay.cni('ADD', 'c3', 'k04rec0000000', { program: 'calico-ipam' });
-    let isWired = true;
+    let hasLink = true;
     const collector = collectCalico([replay.url], {
       network: 'regent',
       nodes: ['agent1', 'agent2', 'agent3'],
       linksOf: (node) =>
-        Promise.resolve(new Set([...replay.links(Number(node.slice(-1))), ...(isWired && node === 'agent1' ? ['calik04rec00000'] : [])])),
-      report: (event) => told.push(event),
+        Promise.resolve(new Set([...replay.links(Number(node.slice(-1))), ...(hasLink && node === 'agent1' ? ['calik04rec00000'] : [])])),
+      report: (event) => reported.push(event),
       lookEveryMs: 100,
       graceMs: 400,
     });
     context.after(() => collector.stop());
-    await until('the one is given back', () => told.length === 1);
-    const [released] = told;
+    await until('the orphaned address is released', () => reported.length === 1);
+    const [released] = reported;
     assert.ok(released?.code === 'calico.addresses_released');
     assert.equal(released.fields.containerId, 'k03rec0000000');
     assert.match(released.fields.addresses.join(), /^10\.60\.\d+\.\d+$/);
     assert.deepEqual(
-      (await held()).filter((key) => !standing.includes(key)),
+      (await held()).filter((key) => !original.includes(key)),
       ['/calico/ipam/v2/handle/regent.k04rec0000000'],
     );
-    isWired = false;
-    await until('the other is given back as well, once it has no link', () => told.length === 2);
-    assert.deepEqual(await held(), standing);
+    hasLink = false;
+    await until('the other address is released once it has no link', () => reported.length === 2);
+    assert.deepEqual(await held(), original);
     assert.deepEqual(
       (await replay.blocks()).flatMap(({ attributes }) => attributes.map(({ handle_id }) => handle_id)),
       ['regent.k01rec0000000'],
     );
   });
 
-  test('an address that is no endpoint is let in, and only that one', async () => {
+  test('an allowed source outside the pool is admitted, and no other', async () => {
     const [{ addresses: [host = ''] } = { addresses: [] }] = await replay.datastore.endpoints();
     await replay.world.startFelix(1);
     sh('ip', ['-n', replay.world.hub, 'route', 'add', options.pool, 'via', '10.50.0.11']);
@@ -160,14 +160,14 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     await assert.rejects(ask(asked), /timed out/);
     await replay.etcd.delete(policyKey);
     await replay.datastore.allowSource('gateway', '10.50.0.1');
-    await until('the gateway is let in', () => ask(asked).catch(() => null));
+    await until('the gateway is admitted', () => ask(asked).catch(() => null));
     assert.equal(await ask(asked), '10.50.0.1');
     const { metadata, ...policy } = JSON.parse((await replay.etcd.get(policyKey))?.value ?? '') as {
       metadata: { name: string; annotations: object };
     };
     assert.equal(metadata.name, 'default.gateway');
     assert.deepEqual(metadata.annotations, { 'projectcalico.org/metadata': '{"name":"default.gateway"}' });
-    // As calicoctl writes a policy (recording 32).
+    // The field order is calicoctl's (recording 32).
     assert.equal(
       JSON.stringify(policy),
       JSON.stringify({
@@ -186,7 +186,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     );
   });
 
-  test("a cluster's containers are kept to their own network where it is told to, until it has none; what stays open is named", async () => {
+  test("a daemon that may write isolates its cluster's containers until none is left, and reports the services that stay open", async () => {
     const id = 'k05rec0000000';
     const labels = [{ key: 'regent-cluster', value: 'lab' }];
     const { result } = await replay.cni('ADD', 'c4', id, {
@@ -202,8 +202,8 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
         );
     };
     const [own, other] = [await reaches('c4'), await reaches('c1')];
-    const told: RegentEvent[] = [];
-    const enclose = (writes: boolean) =>
+    const reported: RegentEvent[] = [];
+    const isolate = (writes: boolean) =>
       reconcileIsolation([replay.url], {
         cluster: 'lab',
         network: 'regent',
@@ -214,44 +214,44 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
             services: [7_901, 7_902].map((port) => ({ address: '10.50.0.1', port, of: 'a service' })),
             neededPorts: [7_902],
           }),
-        report: (event) => told.push(event),
+        report: (event) => reported.push(event),
         lookEveryMs: 100,
       }).stop;
     await until('it is open', () => own('10.50.0.1', 7_901));
-    const endLook = enclose(false);
-    await until('a word', () => told.length > 0);
+    const stopReader = isolate(false);
+    await until('an event', () => reported.length > 0);
     assert.deepEqual(
-      told.pop(),
+      reported.pop(),
       createEvent('policy.open', {
         services: ['a service at 10.50.0.1:7901 (by the profile regent)', 'a service at 10.50.0.1:7902 (by the profile regent)'],
       }),
     );
-    await endLook();
-    const end = enclose(true);
+    await stopReader();
+    const end = isolate(true);
     await until('it is closed', async () => !(await own('10.50.0.1', 7_901)));
-    assert.deepEqual(told, [createEvent('policy.open', { services: ['a service at 10.50.0.1:7902 (by the profile regent)'] })]);
+    assert.deepEqual(reported, [createEvent('policy.open', { services: ['a service at 10.50.0.1:7902 (by the profile regent)'] })]);
     assert.ok(await own('10.50.0.1', 7_902), 'what Mesos needs is open');
-    const [{ addresses: [neighbour = ''] } = { addresses: [] }] = await replay.datastore.endpoints();
-    assert.ok(await own(neighbour, 9_000), 'its own network is open');
-    assert.ok(await other('10.50.0.1', 7_901), 'containers of others are left alone');
+    const [{ addresses: [peer = ''] } = { addresses: [] }] = await replay.datastore.endpoints();
+    assert.ok(await own(peer, 9_000), 'its own network is open');
+    assert.ok(await other('10.50.0.1', 7_901), 'other workloads are unaffected');
     const key = '/calico/resources/v3/projectcalico.org/globalnetworkpolicies/default.regent-lab';
     await replay.etcd.delete(key);
-    await until('the policy is put back', () => replay.etcd.get(key));
+    await until('the policy is restored', () => replay.etcd.get(key));
     await end();
     assert.notEqual(await replay.etcd.get(key), null, 'containers outlive their daemon');
     await replay.cni('DEL', 'c4', id);
-    await enclose(true)();
+    await isolate(true)();
     assert.equal(await replay.etcd.get(key), null);
   });
 
-  test('endpoints reach their own networks and the services that are named, and nothing else', async () => {
+  test('endpoints reach their own networks and the listed services, and nothing else', async () => {
     await replay.world.serve(replay.world.hub, [7_801, 7_802]);
     const ask = await replay.world.serve(replay.namespaceOf('c1'), [7_803]);
     const reach = (port: number): Promise<unknown> => ask({ do: 'connect', host: '10.50.0.1', port, timeoutMs: 300 });
     await until('both are reached', () => Promise.all([reach(7_801), reach(7_802)]).catch(() => null));
-    const enclose = (): Promise<void> =>
-      replay.datastore.restrictEgress('enclosure', [options.pool], [{ address: '10.50.0.1', port: 7_802 }]);
-    await enclose();
+    const isolate = (): Promise<void> =>
+      replay.datastore.restrictEgress('isolation', [options.pool], [{ address: '10.50.0.1', port: 7_802 }]);
+    await isolate();
     await until('one is denied', () =>
       reach(7_801).then(
         () => null,
@@ -259,14 +259,14 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
       ),
     );
     await reach(7_802);
-    await enclose();
+    await isolate();
   });
 
-  test('the agents that lead to each block, and to what was borrowed out of it, are told at once, on every change, and again when etcd comes back', async (context) => {
+  test('the routes to blocks and borrowed addresses are reported at once, on every change, and after an etcd restart', async (context) => {
     const listen = () => {
-      const told: string[] = [];
+      const reported: string[] = [];
       const watch = replay.datastore.watchRoutes((routes) =>
-        told.push(
+        reported.push(
           routes
             .map(({ destination, node }) => `${node} ${destination}`)
             .toSorted()
@@ -274,32 +274,32 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
         ),
       );
       context.after(() => watch.stop());
-      return { told, watch };
+      return { reported, watch };
     };
     const key = '/calico/ipam/v2/assignment/ipv4/block/10.60.255.0-26';
     const claim = (node: string): Promise<void> => replay.etcd.put(key, stringifyExact(emptyBlock('10.60.255.0/26', node, 1n)));
     const own = `agent1 ${(await replay.blocks())[0]?.cidr}`;
-    const { told, watch } = listen();
-    await until('the first word', () => told.at(-1) === own);
+    const { reported, watch } = listen();
+    await until('the first report', () => reported.at(-1) === own);
     await claim('agent2');
-    await until('a block more', () => told.at(-1) === `${own}, agent2 10.60.255.0/26`);
+    await until('a block is added', () => reported.at(-1) === `${own}, agent2 10.60.255.0/26`);
     const held = { handle_id: 'a container', secondary: { node: 'agent3' } };
     await replay.etcd.put(key, stringifyExact(assign(emptyBlock('10.60.255.0/26', 'agent2', 1n), held, 7)?.block));
-    await until('an address borrowed', () => told.at(-1) === `${own}, agent2 10.60.255.0/26, agent3 10.60.255.7`);
+    await until('an address is borrowed', () => reported.at(-1) === `${own}, agent2 10.60.255.0/26, agent3 10.60.255.7`);
     await replay.etcd.delete(key);
-    await until('a block less', () => told.at(-1) === own);
+    await until('a block is removed', () => reported.at(-1) === own);
     await replay.world.stopEtcd();
     await replay.world.startEtcd();
-    // A connection that was kept breaks when it is used again.
+    // The first request on an old keep-alive connection fails.
     await until('etcd answers again', () => replay.keys().catch(() => null));
     await claim('agent3');
-    await until('a block more after the pause', () => told.at(-1) === `${own}, agent3 10.60.255.0/26`);
+    await until('a block is added after the restart', () => reported.at(-1) === `${own}, agent3 10.60.255.0/26`);
     watch.stop();
-    const count = told.length;
+    const count = reported.length;
     const other = listen();
-    await until('another listener begins', () => other.told.length > 0);
+    await until('another listener begins', () => other.reported.length > 0);
     await replay.etcd.delete(key);
-    await until('another listener has heard', () => other.told.at(-1) === own);
-    assert.equal(told.length, count);
+    await until('the other listener is notified', () => other.reported.at(-1) === own);
+    assert.equal(reported.length, count);
   });
 });

@@ -1,4 +1,4 @@
-/** What Regent reads out of Calico's policies (src/protocols/calico/egress.ts), on resources as Calico's own programs wrote them. */
+/** Regent's evaluation of egress policies (src/protocols/calico/egress.ts), on resources that Calico's own programs wrote. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { allowedBy, type Policies } from '../../src/protocols/calico/egress.ts';
@@ -26,7 +26,7 @@ function after(step: string): Policies {
 const master = { address: '10.50.0.1', port: 5050 };
 const node = { cluster: 'regent', role: 'node' };
 
-/** One more policy, in the shape of the recorded one. */
+/** Adds a policy in the format of the recorded one. */
 function withPolicy(policies: Policies, name: string, spec: PolicySpec): Policies {
   const [recorded] = after('32').policies;
   assert.ok(recorded !== undefined);
@@ -34,20 +34,20 @@ function withPolicy(policies: Policies, name: string, spec: PolicySpec): Policie
   return { ...policies, policies: [...policies.policies, policy] };
 }
 
-describe("what Calico's policies let containers reach outside of their network", () => {
-  test('everything, by the profile that the CNI plugin makes, as long as no policy governs what they send', () => {
+describe("what Calico's policies let containers reach outside their network", () => {
+  test("everything, through the CNI plugin's profile, unless an egress policy applies", () => {
     assert.equal(allowedBy(master, after('14'), 'regent', node), 'the profile regent');
     assert.equal(allowedBy(master, after('05'), 'regent', node), 'the profile regent', 'also before there is a profile');
-    assert.equal(allowedBy(master, after('32'), 'regent', node), 'the profile regent', 'the recorded policy governs what comes in');
+    assert.equal(allowedBy(master, after('32'), 'regent', node), 'the profile regent', 'the recorded policy covers only ingress');
   });
 
-  test('nothing where a policy denies it, and others as before', () => {
+  test('nothing if a policy denies it, which does not affect other containers', () => {
     assert.equal(allowedBy(master, after('30'), 'regent', node), null);
     assert.equal(allowedBy(master, after('30'), 'regent', { role: 'other' }), 'the profile regent');
     assert.equal(allowedBy(master, after('31'), 'regent', node), 'the profile regent', 'the policy is removed again');
   });
 
-  test('the first rule that means the host and its port decides, and what no rule means is denied', () => {
+  test('the first rule that matches the host and port decides, and unmatched traffic is denied', () => {
     const allowing = (destination: object, order = 1): Policies =>
       withPolicy(after('30'), 'default.opening', {
         order: order / 2,
@@ -56,15 +56,15 @@ describe("what Calico's policies let containers reach outside of their network",
         egress: [{ action: 'Allow', protocol: 'TCP', source: {}, destination }],
       });
     assert.equal(allowedBy(master, allowing({ nets: ['10.50.0.0/24'] }), 'regent', node), 'the policy default.opening');
-    assert.equal(allowedBy(master, allowing({ nets: ['10.50.0.0/24'] }, 4), 'regent', node), null, 'it is asked after the quarantine');
+    assert.equal(allowedBy(master, allowing({ nets: ['10.50.0.0/24'] }, 4), 'regent', node), null, 'the quarantine is evaluated first');
     assert.equal(allowedBy(master, allowing({ ports: ['5000:5100'] }), 'regent', node), 'the policy default.opening');
     assert.equal(allowedBy(master, allowing({ ports: [80] }), 'regent', node), null);
     assert.equal(allowedBy(master, allowing({ notNets: ['10.50.0.1/32'] }), 'regent', node), null);
-    assert.equal(allowedBy(master, allowing({ selector: 'has(regent)' }), 'regent', node), null, 'a host is no endpoint');
+    assert.equal(allowedBy(master, allowing({ selector: 'has(regent)' }), 'regent', node), null, 'a host is not an endpoint');
     assert.equal(allowedBy(master, allowing({ ports: [80] }), 'regent', { role: 'other' }), null, 'the tier denies the rest');
   });
 
-  test('a denial that depends on what is not known here counts for nothing', () => {
+  test('a deny rule that depends on the unknown source address is ignored', () => {
     const denying = (source: object): Policies =>
       withPolicy(after('14'), 'default.partly', {
         selector: 'all()',

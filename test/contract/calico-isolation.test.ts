@@ -41,7 +41,7 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
 
   function start(context: TestContext, options: Partial<IsolationOptions>) {
     const events: RegentEvent[] = [];
-    const enclosure = reconcileIsolation([replay.url], {
+    const isolation = reconcileIsolation([replay.url], {
       cluster: 'lab',
       network: 'regent',
       writes: true,
@@ -50,8 +50,8 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
       report: (event) => events.push(event),
       ...options,
     });
-    context.after(() => enclosure.stop());
-    return { ...enclosure, nextEvent: () => until('an event', () => events.shift() ?? null) };
+    context.after(() => isolation.stop());
+    return { ...isolation, nextEvent: () => until('an event', () => events.shift() ?? null) };
   }
 
   const policies = async (): Promise<readonly Resource[]> =>

@@ -4,10 +4,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { tryCommand } from '../../src/util/process.ts';
+import { slowTest } from '../extent.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 
 const folder = join(import.meta.dirname, 'checkpoint');
 const scenarios = readFileSync(join(folder, 'scenarios.py'), 'utf8').matchAll(/^def (test_\w+)/gm);
+
+/** Further variants of the scenarios with a full share and with corrupt files. */
+const slowScenarios = /an_outage_of_the_share|an_unreadable_checkpoint/;
 
 describe('kernel checkpoints', { skip: noNode, concurrency: 2 }, () => {
   let root: NodeRoot;
@@ -15,8 +19,8 @@ describe('kernel checkpoints', { skip: noNode, concurrency: 2 }, () => {
   after(() => root.remove());
 
   for (const [, name = ''] of scenarios)
-    test(name.slice('test_'.length).replaceAll('_', ' '), async () => {
-      const args = [join(folder, 'container.sh'), join(root.folder, 'root'), name];
+    (slowScenarios.test(name) ? slowTest : test)(name.slice('test_'.length).replaceAll('_', ' '), async () => {
+      const args = [join(folder, 'container.sh'), root.image, name, join(root.folder, name)];
       const { exitCode, stdout, stderr } = await tryCommand('sh', args, { timeoutMs: 600_000 });
       assert.equal(exitCode, 0, stdout + stderr);
     });

@@ -1,7 +1,6 @@
 /**
- * The CNI plugins and Regent's writer of Calico's datastore against the recordings of Calico's own programs (recordings/calico): all
- * steps in order, in namespaces and with an etcd of the test's own. `regent test contract --calico-bin DIR` tries the programs of
- * another folder, such as Calico's own.
+ * Compares the CNI plugins and Regent's datastore adapter with recordings of Calico's own programs (recordings/calico). All steps run in
+ * order, in the test's own namespaces and etcd. `regent test contract --calico-bin DIR` uses the programs in that folder instead.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -15,14 +14,11 @@ import { keysAtTheEnd, readRecordings } from './calico/recordings.ts';
 import { calicoBin, factsOf, hasCalicoctl, isEmbedded, Replay } from './calico/replay.ts';
 import { reportLine, reportTotal } from './report.ts';
 
-/** Programs answer at once; Felix and the kernel follow within a second. */
+/** The programs respond at once, but Felix and the kernel take up to a second to converge. */
 const settledWithinMs = 5_000;
 
-/**
- * Where Regent's writer of the datastore, or the embedded programs, are meant to do something else: what they do instead.
- * docs/calico-differences.md says why.
- */
-const meant: Readonly<Record<string, (recorded: Facts) => Partial<Facts>>> = {
+/** What the adapter or the embedded programs do instead of a recorded step. docs/calico-differences.md gives the reasons. */
+const intended: Readonly<Record<string, (recorded: Facts) => Partial<Facts>>> = {
   '06-create-again': () => ({ exitCode: 0 }),
   '24-add-datastore-away': () => ({
     exitCode: 1,
@@ -33,12 +29,11 @@ const meant: Readonly<Record<string, (recorded: Facts) => Partial<Facts>>> = {
   }),
 };
 
-const isMeant = (name: string): boolean => name in meant && (name === '06-create-again' ? !hasCalicoctl : isEmbedded);
+const isIntended = (name: string): boolean => name in intended && (name === '06-create-again' ? !hasCalicoctl : isEmbedded);
 
-if (!canRun)
-  reportTotal("no step of Calico was done: it needs root, for network namespaces, and the cache's etcd, which `./regent up` brings");
+if (!canRun) reportTotal('no Calico step was replayed: that needs root, for network namespaces, and the etcd that `./regent up` installs');
 
-describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "needs root and the cache's etcd" }, () => {
+describe("the CNI plugins match the recordings of Calico's own", { skip: canRun ? false : "needs root and the cache's etcd" }, () => {
   const recordings = readRecordings();
   const replay = new Replay();
   let comparison = new Comparison();
@@ -51,15 +46,15 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
   for (const recording of recordings) {
     test(`${recording.name}: ${recording.what}`, async () => {
       const recorded = factsOf(recording);
-      const exception = isMeant(recording.name) ? meant[recording.name]?.(recorded) : undefined;
+      const exception = isIntended(recording.name) ? intended[recording.name]?.(recorded) : undefined;
       const expected = { ...recorded, ...exception };
-      const told = await replay.act(recording);
+      const output = await replay.act(recording);
       let last: { readonly verdict: Verdict; readonly observed: Facts; readonly after: Comparison } | undefined;
       await until(
-        'it is as recorded',
+        'the state matches the recording',
         async () => {
           const attempt = comparison.copy();
-          const observed = await replay.observe(recording, told);
+          const observed = await replay.observe(recording, output);
           last = { verdict: attempt.compare(expected, observed), observed, after: attempt };
           return last.verdict.differences.length === 0;
         },
@@ -75,17 +70,17 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
       reportLine(
         `calico/${recording.name}`,
         verdict,
-        exception === undefined ? undefined : `the meant difference in ${Object.keys(exception).join(', ')}`,
+        exception === undefined ? undefined : `the intended difference in ${Object.keys(exception).join(', ')}`,
       );
       assert.deepEqual(verdict.differences, []);
       equal += 1;
     });
   }
 
-  test('every recorded step was done, and the same keys are left', async () => {
-    const otherwise = recordings.filter(({ name }) => isMeant(name)).map(({ name }) => name);
-    const meant = otherwise.length === 0 ? '' : `, ${otherwise.length} of them with a meant difference: ${otherwise.join(', ')}`;
-    reportTotal(`${equal} of ${recordings.length} steps of Calico${isEmbedded ? '' : ` on ${calicoBin}`}${meant}`);
+  test('every recorded step was replayed, and the same keys remain', async () => {
+    const differing = recordings.filter(({ name }) => isIntended(name)).map(({ name }) => name);
+    const intended = differing.length === 0 ? '' : `, ${differing.length} of them with an intended difference: ${differing.join(', ')}`;
+    reportTotal(`${equal} of ${recordings.length} steps of Calico${isEmbedded ? '' : ` on ${calicoBin}`}${intended}`);
     assert.equal(recordings.length, 44);
     assert.equal(equal, 44);
     assert.equal((await replay.keys()).length, keysAtTheEnd().length);
@@ -94,7 +89,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
   test('one changed byte of a recording fails its step', () => {
     for (const { expected, observed, before: known } of done) {
       for (const [where, facts] of tampered(expected)) {
-        // Nothing of ours stands against it: calicoctl's words, where Regent writes without it.
+        // Without calicoctl, there is no output to compare with the recorded one.
         const part = where.split(' ')[1] ?? '';
         if (!(part in observed)) continue;
         assert.notDeepEqual(known.copy().compare(facts, observed).differences, [], `unnoticed: ${where}`);
@@ -111,7 +106,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
       ips: [{ interface: 1, address }],
     }),
   };
-  /** Calico's programs leave an empty one out from 1.0.0 on. */
+  /** From CNI 1.0.0 on, Calico omits an empty `dns`. */
   const dnsOf = (version: string): object => (version === '1.0.0' ? {} : { dns: {} });
   const interfaces = (mac: string | undefined): readonly object[] => [
     { name: 'calik50rec00000' },
@@ -129,7 +124,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
       assert.deepEqual(replay.linksInside('c5'), ['lo']);
     });
 
-    test(`calico-ipam alone gives and takes addresses in the shape of CNI ${version}`, async () => {
+    test(`calico-ipam alone allocates and releases addresses in the shape of CNI ${version}`, async () => {
       const { exitCode, stdout, result } = await replay.cni('ADD', 'c5', 'k51rec0000000', { version, program: 'calico-ipam' });
       assert.equal(exitCode, 0, stdout);
       const [address = ''] = /10\.60\.\d+\.\d+\/26/.exec(stdout) ?? [];
@@ -142,7 +137,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
     });
   }
 
-  test('addresses asked for at once by two agents are all different', async () => {
+  test('addresses that two agents request concurrently are distinct', async () => {
     const ids = Array.from({ length: 12 }, (_, k) => `k6${k}rec000000`);
     const answers = await Promise.all(
       ids.map((id, k) => replay.cni('ADD', 'c5', id, { agent: `agent${(k % 2) + 1}`, program: 'calico-ipam' })),
@@ -156,7 +151,7 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
     assert.equal((await replay.keys()).length, keysAtTheEnd().length);
   });
 
-  test('two containers added at once have addresses and links of their own', async () => {
+  test('two containers added concurrently get their own addresses and links', async () => {
     const [one, two] = await Promise.all([replay.cni('ADD', 'c5', 'k70rec0000000'), replay.cni('ADD', 'c4', 'k71rec0000000')]);
     assert.deepEqual([one.exitCode, two.exitCode], [0, 0], `${one.stdout} ${two.stdout}`);
     assert.notEqual(one.result.ips?.[0]?.address, two.result.ips?.[0]?.address);
@@ -172,21 +167,21 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
   });
 
   slowTest(
-    'ADD broken off at each of its requests fails as CNI does, DEL cleans up after it, and ADD again succeeds',
-    { skip: isEmbedded ? false : 'the real one asks other questions' },
+    'an ADD that is interrupted at any request fails with a CNI error, DEL cleans up, and the next ADD succeeds',
+    { skip: isEmbedded ? false : 'the real plugin sends other requests' },
     async () => {
       const before = (await replay.keys()).length;
       let requests = 0;
       for (; ; requests += 1) {
         const { exitCode, stdout, stderr, result } = await replay.cni('ADD', 'c5', 'k80rec0000000', {
-          etcd: await replay.etcdUntil(requests, 'break'),
+          etcd: await replay.failingEtcd(requests, 'break'),
         });
         if (exitCode === 0) break;
         assert.equal(exitCode, 1);
         assert.equal(stderr, '');
         assert.equal(result.code, 999, stdout);
         assert.match(result.msg ?? '', /^etcd at \S+ does not answer: /);
-        // Half of the times without a DEL in between: the caller may have died, too.
+        // Every other round omits the DEL, because the caller may have died too.
         if (requests % 2 === 0) assert.equal((await replay.cni('DEL', 'c5', 'k80rec0000000')).exitCode, 0);
         const again = await replay.cni('ADD', 'c5', 'k80rec0000000');
         assert.equal(again.exitCode, 0, again.stdout);
@@ -205,17 +200,17 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
   );
 
   test(
-    'a datastore that falls silent ends ADD and DEL with an error within 10 s',
-    { skip: isEmbedded ? false : 'the real one waits for ever' },
+    'ADD and DEL fail within 10 s if the datastore stops responding',
+    { skip: isEmbedded ? false : 'the real plugin has no timeout' },
     async () => {
-      // The programs' own limit is 10 s; the second more is for starting them.
+      // The plugins time out after 10 s. The extra second covers their startup.
       const deadline = new Deadline(11_000);
-      const silent = await Promise.all([0, 0, 0, 4].map((count) => replay.etcdUntil(count, 'silence')));
+      const hanging = await Promise.all([0, 0, 0, 4].map((count) => replay.failingEtcd(count, 'hang')));
       const all = await Promise.all([
-        replay.cni('ADD', 'c5', 'k90rec0000000', { etcd: silent[0] ?? '' }),
-        replay.cni('ADD', 'c4', 'k91rec0000000', { etcd: silent.slice(0, 3).join(',') }),
-        replay.cni('ADD', 'c3', 'k92rec0000000', { etcd: silent[3] ?? '' }),
-        replay.cni('DEL', 'c4', 'k93rec0000000', { etcd: silent[1] ?? '' }),
+        replay.cni('ADD', 'c5', 'k90rec0000000', { etcd: hanging[0] ?? '' }),
+        replay.cni('ADD', 'c4', 'k91rec0000000', { etcd: hanging.slice(0, 3).join(',') }),
+        replay.cni('ADD', 'c3', 'k92rec0000000', { etcd: hanging[3] ?? '' }),
+        replay.cni('DEL', 'c4', 'k93rec0000000', { etcd: hanging[1] ?? '' }),
       ]);
       for (const { exitCode, stdout, result } of all) {
         assert.equal(exitCode, 1);
@@ -233,11 +228,11 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
 
   slowTest('ADD is quick', async () => {
     const tookMs: number[] = [];
-    const beginsMs: number[] = [];
+    const startupMs: number[] = [];
     for (let round = 0; round < 10; round += 1) {
       const versionMs = performance.now();
       await replay.cni('VERSION', 'c5', '');
-      beginsMs.push(performance.now() - versionMs);
+      startupMs.push(performance.now() - versionMs);
       const startMs = performance.now();
       const { exitCode, stdout } = await replay.cni('ADD', 'c5', `k${round}0rec000000`);
       assert.equal(exitCode, 0, stdout);
@@ -247,15 +242,15 @@ describe("the CNI plugins do what Calico's own did", { skip: canRun ? false : "n
     const medianOf = (times: readonly number[]): number => Math.round(times.toSorted((a, b) => a - b)[5] ?? Infinity);
     const medianMs = medianOf(tookMs);
     reportTotal(`CNI ADD takes ${medianMs} ms, median of 10 (150 ms are allowed on an idle machine)`);
-    // 60 ms on an idle machine, as Calico's own; a busy one slows the start of the program by as much.
-    assert.ok(medianMs < 6 * medianOf(beginsMs), `${medianMs} ms, where VERSION takes ${medianOf(beginsMs)} ms`);
+    // ADD takes 60 ms on an idle machine, like Calico's own. Load slows VERSION as well, so that is the baseline.
+    assert.ok(medianMs < 6 * medianOf(startupMs), `${medianMs} ms, where VERSION takes ${medianOf(startupMs)} ms`);
   });
 
-  test('the meant differences are those that the documentation names', () => {
+  test('the intended differences are those that the documentation lists', () => {
     const text = readFileSync(join(import.meta.dirname, '../../docs/calico-differences.md'), 'utf8');
     assert.deepEqual(
       [...text.matchAll(/^\| (\d\d-[a-z-]+)/gm)].map(([, name]) => name),
-      Object.keys(meant),
+      Object.keys(intended),
     );
   });
 });

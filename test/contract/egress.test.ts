@@ -32,12 +32,12 @@ function cases(): void {
   let pool: ConnectionPool;
   let container: RealNode;
   let options: EgressReconcilerOptions;
-  let keeper: EgressReconciler;
+  let reconciler: EgressReconciler;
   let kernelId = '';
 
   async function setEgress(value: string): Promise<void> {
     entries = value.split(',');
-    await Promise.all(await keeper.reconcile());
+    await Promise.all(await reconciler.reconcile());
   }
 
   /** Runs a command as an SSH login of the notebook user does. Resolves to its output, and its status if it failed. */
@@ -48,7 +48,7 @@ function cases(): void {
   }
   const cell = async (code: string): Promise<string> =>
     (await runCell(`ws://${node.address}:8888/api/kernels/${kernelId}/channels?token=token`, code, true, patiently)).trim();
-  const patientCell = (code: string): Promise<string> => until('the kernel answers', () => cell(code).catch(() => null), 60_000, 200);
+  const retriedCell = (code: string): Promise<string> => until('the kernel answers', () => cell(code).catch(() => null), 60_000, 200);
   const python = (code: string): Promise<string> => login(`python3 - <<'EOF'\n${code}\nEOF`);
   const urlopen = (url: string, run = python): Promise<string> =>
     run(`import urllib.request\ntry: print(urllib.request.urlopen('${url}').read().decode())\nexcept OSError as error: print(error)`);
@@ -74,7 +74,7 @@ function cases(): void {
     await shell.startJupyter(node, never);
     const created = await fetch(`http://${node.address}:8888/api/kernels?token=token`, { method: 'POST', body: '{}' });
     ({ id: kernelId } = (await created.json()) as { id: string });
-    await patientCell('1');
+    await retriedCell('1');
     options = {
       entries: () => entries,
       upstream: undefined,
@@ -84,12 +84,12 @@ function cases(): void {
       privateKeys: () => authority.daemonKeys.map(({ privateKey }) => privateKey),
       install: (each) => shell.reinstall(each, fingerprint, never),
     };
-    keeper = new EgressReconciler(options);
+    reconciler = new EgressReconciler(options);
     await setEgress('none');
   });
   after(async () => {
     // It is missing if the setup has failed.
-    keeper?.stop();
+    reconciler?.stop();
     site.close();
     pool.close();
     await shell.close();
@@ -105,7 +105,7 @@ function cases(): void {
       for (const command of [`git clone ${scheme}://git.test/hello.git`, `curl -fsS ${scheme}://data.test/data.txt`])
         assert.match(await login(command), /Blocked by Regent's egress setting: it is none[^]*failed: \d+$/);
     }
-    assert.match(await urlopen('https://data.test/data.txt', patientCell), blocked);
+    assert.match(await urlopen('https://data.test/data.txt', retriedCell), blocked);
     assert.match(await login('wget https://data.test/data.txt'), blocked);
     assert.match(await login('git clone git@git.test:hello.git'), blocked);
     assert.equal(site.seen.connections, 0);
@@ -139,13 +139,13 @@ function cases(): void {
     await setEgress('index.test,*.test:443,data.test:80,git.test:22');
     // On a busy machine, the installation outlasts the client's wait for one cell.
     const printed = await cell(`%${pipInstall('https')}`).catch(String);
-    assert.equal(await patientCell('import hello; print(hello.greeting)'), 'from the index', printed);
-    for (const scheme of ['http', 'https']) assert.equal(await urlopen(`${scheme}://data.test/data.txt`, patientCell), 'some data');
+    assert.equal(await retriedCell('import hello; print(hello.greeting)'), 'from the index', printed);
+    for (const scheme of ['http', 'https']) assert.equal(await urlopen(`${scheme}://data.test/data.txt`, retriedCell), 'some data');
     assert.equal(await login('git clone -q https://git.test/hello.git && cat hello/hello.py'), 'greeting = "from the index"');
     assert.match(await login('ssh -o BatchMode=yes git.test'), /Host key verification failed/);
   });
 
-  test('large bodies arrive whole in both directions', async () => {
+  test('large bodies arrive intact in both directions', async () => {
     for (const url of ['http://data.test', 'https://data.test']) {
       assert.equal(await login(`curl -sS ${url}/large.bin | cmp - /shared/large.bin`), '');
       assert.equal(await login(`curl -sS -T - ${url}/echo < /shared/large.bin | cmp - /shared/large.bin`), '');
@@ -206,9 +206,9 @@ function cases(): void {
 
   test("a request waits for the next daemon's proxy, which uses the site's proxy", async () => {
     await setEgress('internet,mirror.test');
-    keeper.stop();
+    reconciler.stop();
     const waiting = urlopen('https://remote.test/data.txt');
-    keeper = new EgressReconciler({ ...options, upstream: siteProxy, bypass: ['mirror.test'] });
+    reconciler = new EgressReconciler({ ...options, upstream: siteProxy, bypass: ['mirror.test'] });
     await setEgress('internet,mirror.test');
     assert.equal(await waiting, 'some data');
     for (const url of ['http://data.test', 'https://mirror.test']) assert.equal(await urlopen(`${url}/data.txt`), 'some data');

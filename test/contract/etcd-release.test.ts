@@ -42,9 +42,9 @@ describe('the shipped etcd', { skip: noNode }, () => {
   after(() => rmSync(folder, { recursive: true, force: true }));
 
   test('is 3.5.28 or later in the containers and for the infra etcd', (t) => {
-    const image = new NodeRoot();
-    t.after(() => image.remove());
-    assertPatched(join(image.folder, 'root/usr/bin'));
+    const root = new NodeRoot();
+    t.after(() => root.remove());
+    assertPatched(join(root.image, 'usr/bin'));
     assertPatched(shipped);
   });
 

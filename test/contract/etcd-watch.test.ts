@@ -1,4 +1,4 @@
-/** Watches of the infra etcd: what one member must say, and when another is asked. */
+/** Watches of the infra etcd: what a member must deliver, and when the client fails over to another. */
 import assert from 'node:assert/strict';
 import { createServer as createHttpServer, request, type IncomingMessage } from 'node:http';
 import { createServer, type Socket } from 'node:net';
@@ -10,51 +10,55 @@ import { until, within } from '../patience.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 
 describe('a watch', () => {
-  test('to a member that accepts the connection and never answers ends in time', async () => {
+  test('to a member that accepts the connection and never responds times out', async () => {
     const held: Socket[] = [];
-    const silent = createServer((socket) => void held.push(socket.on('error', () => undefined)));
-    const client = createEtcdJsonClient([`http://127.0.0.1:${await listening(silent)}`], 300);
-    const why = await within('it ends', new Promise<string>((resolve) => void client.watch('/x', '1', () => undefined, resolve)), 3_000);
-    assert.match(why, /no watch began within 300 ms/);
+    const unresponsive = createServer((socket) => void held.push(socket.on('error', () => undefined)));
+    const client = createEtcdJsonClient([`http://127.0.0.1:${await listening(unresponsive)}`], 300);
+    const reason = await within(
+      'the watch ends',
+      new Promise<string>((resolve) => void client.watch('/x', '1', () => undefined, resolve)),
+      3_000,
+    );
+    assert.match(reason, /no watch began within 300 ms/);
     for (const socket of held) socket.destroy();
-    silent.close();
+    unresponsive.close();
   });
 
-  test('that was refused a connection is tried at the next member', async () => {
+  test('that was refused a connection is retried at the next member', async () => {
     const etcd = await FakeEtcd.start();
     const client = createEtcdJsonClient([`http://127.0.0.1:${await freePort()}`, etcd.url], 300);
     await new Promise<string>((resolve) => void client.watch('/x', '1', () => undefined, resolve));
-    const heard: string[] = [];
+    const received: string[] = [];
     const watch = client.watch(
       '/x',
       '1',
-      (events) => heard.push(...events.map(({ value }) => value)),
+      (events) => received.push(...events.map(({ value }) => value)),
       () => undefined,
     );
-    await until('it watches', () => etcd.asked.some(({ path }) => path === '/v3/watch'));
+    await until('the watch starts', () => etcd.asked.some(({ path }) => path === '/v3/watch'));
     etcd.put('/x', 'news');
-    await until('it hears', () => heard.includes('news'));
+    await until('the event arrives', () => received.includes('news'));
     watch.stop();
     etcd.close();
   });
 
-  test('takes a new stream in place of one that went mute, and tells each event once', async () => {
+  test('replaces a stalled stream, and delivers each event once', async () => {
     const etcd = await FakeEtcd.start();
     const client = createEtcdJsonClient([etcd.url], 1_000, 500);
-    const heard: string[] = [];
+    const received: string[] = [];
     const watch = client.watch(
       '/x',
       '1',
-      (events) => heard.push(...events.map(({ value }) => value)),
-      (why) => heard.push(`ended: ${why}`),
+      (events) => received.push(...events.map(({ value }) => value)),
+      (reason) => received.push(`ended: ${reason}`),
     );
-    await until('it watches', () => etcd.asked.some(({ path }) => path === '/v3/watch'));
+    await until('the watch starts', () => etcd.asked.some(({ path }) => path === '/v3/watch'));
     etcd.put('/x', 'one');
-    await until('it hears', () => heard.includes('one'));
+    await until('the event arrives', () => received.includes('one'));
     etcd.isMute = true;
     etcd.put('/x', 'two');
-    await until('a new stream has told what the mute one did not', () => heard.includes('two'), 9_000);
-    assert.deepEqual(heard, ['one', 'two']);
+    await until('a new stream delivers the missed event', () => received.includes('two'), 9_000);
+    assert.deepEqual(received, ['one', 'two']);
     watch.stop();
     etcd.close();
   });
@@ -72,7 +76,7 @@ describe('a watch at a member of a real etcd', { skip: noEtcd }, () => {
     await Promise.all(members.map(stopEtcdProcess));
   });
 
-  test('keeps an idle stream, and replaces a mute one that missed a put or a deletion', async (t) => {
+  test('keeps an idle stream, and replaces a stalled one that missed a put or a deletion', async (t) => {
     const direct = createEtcdJsonClient([`http://${addresses[0]}:2379`]);
     const streams: IncomingMessage[] = [];
     let checks = 0;
@@ -86,18 +90,18 @@ describe('a watch at a member of a real etcd', { skip: noEtcd }, () => {
     });
     t.after(() => proxy.close().closeAllConnections());
     await direct.put('/idle/key', 'old');
-    const heard: string[] = [];
+    const received: string[] = [];
     const watch = createEtcdJsonClient([`http://127.0.0.1:${await listening(proxy)}`], 5_000, 20).watch(
       '/idle/',
       '1',
-      (events) => heard.push(...events.map(({ type, value }) => `${type} ${value}`.trim())),
-      (why) => heard.push(why),
+      (events) => received.push(...events.map(({ type, value }) => `${type} ${value}`.trim())),
+      (reason) => received.push(reason),
     );
     t.after(() => watch.stop());
     const afterChecks = (target = checks + 4): Promise<unknown> => until('the watch is checked', () => checks >= target);
 
     for (const [index, change] of [() => direct.put('/idle/key', 'new'), () => direct.delete('/idle/key')].entries()) {
-      await until('the previous event arrives', () => heard.length > index);
+      await until('the previous event arrives', () => received.length > index);
       await afterChecks();
       const opened = streams.length;
       await direct.put('/unrelated', 'value');
@@ -106,19 +110,19 @@ describe('a watch at a member of a real etcd', { skip: noEtcd }, () => {
       streams.at(-1)?.unpipe();
       await change();
     }
-    await until('the deletion arrives', () => heard.length > 2);
-    assert.deepEqual(heard, ['put old', 'put new', 'delete']);
+    await until('the deletion arrives', () => received.length > 2);
+    assert.deepEqual(received, ['put old', 'put new', 'delete']);
   });
 
-  test('ends when the member has lost its leader, and the next is refused there', async () => {
+  test('ends when the member has lost its leader, and that member refuses the next watch', async () => {
     const client = createEtcdJsonClient([`http://${addresses[0]}:2379`], 1_000);
-    let isHeard = false;
-    const ended = new Promise<string>((resolve) => void client.watch('/x', '1', () => (isHeard = true), resolve));
+    let hasReceived = false;
+    const ended = new Promise<string>((resolve) => void client.watch('/x', '1', () => (hasReceived = true), resolve));
     await client.put('/x', 'y');
-    await until('it hears', () => isHeard);
+    await until('the event arrives', () => hasReceived);
     for (const member of members.slice(1)) member.child.kill('SIGSTOP');
     try {
-      assert.match(await within('it ends', ended, 20_000), /no leader/);
+      assert.match(await within('the watch ends', ended, 20_000), /no leader/);
       const again = await within(
         'the next is refused',
         new Promise<string>((resolve) => void client.watch('/x', '1', () => undefined, resolve)),

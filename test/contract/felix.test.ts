@@ -1,6 +1,6 @@
 /**
- * Felix against the recordings of Calico's own (recordings/calico, Calico 3.31.7): the datastore is replayed step by step, and
- * wherever the agents' routes and firewall were written down, ours must mean the same.
+ * Compares Felix with recordings of Calico 3.31.7 (recordings/calico). At each step that recorded the agents' routes and firewall, ours
+ * must be equivalent for the same datastore. No packets are sent; test/rig/felix does that.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -31,7 +31,7 @@ const read = <T>(...path: readonly string[]): T | undefined => {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as T) : undefined;
 };
 
-/** The steps at which the agents were looked at, with all that the datastore held then. */
+/** The steps that recorded the agents' state, each with the datastore's content at that point. */
 function replay(): readonly Step[] {
   const values = new Map<string, unknown>();
   return readdirSync(recordings)
@@ -55,8 +55,8 @@ const environment = {
 const configOf = (values: ReadonlyMap<string, unknown>, agent: string) =>
   interpret(mergeParameters(readLocalConfig({ ...environment, FELIX_FELIXHOSTNAME: agent }, agent), values));
 
-/** As iproute2 shows it. */
-const shown = ({ destination, type, device, via, protocol, isOnLink, scope }: Route): string =>
+/** Formats a route as iproute2 prints it. */
+const formatRoute = ({ destination, type, device, via, protocol, isOnLink, scope }: Route): string =>
   [
     type === 'blackhole' ? `blackhole ${destination}` : destination,
     ...(via === undefined ? [] : [`via ${via}`]),
@@ -65,21 +65,21 @@ const shown = ({ destination, type, device, via, protocol, isOnLink, scope }: Ro
     ...(scope === 'link' ? ['scope link'] : []),
     ...(isOnLink ? ['onlink'] : []),
   ].join(' ');
-const isCalicos = (line: string): boolean => !line.startsWith('default') && !line.includes('proto kernel');
+const isCalicoRoute = (line: string): boolean => !line.startsWith('default') && !line.includes('proto kernel');
 
-interface Judges {
+interface Applied {
   readonly policies: readonly string[];
   readonly profiles: readonly string[];
 }
 
-/** Policies and profiles that the recorded chains of an endpoint ask, in order. */
-function recordedJudges(rules: readonly string[], way: 'tw' | 'fw', link: string): Judges {
+/** The policies and profiles that an endpoint's recorded iptables chains evaluate, in order. */
+function recordedPolicies(rules: readonly string[], direction: 'tw' | 'fw', link: string): Applied {
   const owner = (chain: string): string =>
     rules
       .flatMap((rule) => (rule.startsWith(`-A ${chain} `) ? [/"(?:Policy|Profile) (\S+) (?:in|e)gress"/.exec(rule)?.[1] ?? []] : []))
       .flat()[0] ?? chain;
   const jumps = rules
-    .filter((rule) => rule.startsWith(`-A cali-${way}-${link} `))
+    .filter((rule) => rule.startsWith(`-A cali-${direction}-${link} `))
     .flatMap((rule) => /-j (cali-p\S+)/.exec(rule)?.[1] ?? []);
   return {
     policies: jumps.filter((chain) => /^cali-p[io]-/.test(chain)).map(owner),
@@ -87,10 +87,10 @@ function recordedJudges(rules: readonly string[], way: 'tw' | 'fw', link: string
   };
 }
 
-/** The same of ours. */
-function ourJudges(ruleset: string, way: 'to' | 'from', link: string): Judges {
+/** The policies and profiles that an endpoint's chains evaluate in our nftables ruleset, in order. */
+function ourPolicies(ruleset: string, direction: 'to' | 'from', link: string): Applied {
   const chain = (name: string): string => ruleset.split(`  chain ${name} {\n`)[1]?.split('\n  }')[0] ?? '';
-  const jumps = [...chain(`${way}-${link}`).matchAll(/jump (\S+)/g)].map(([, name = '']) => name);
+  const jumps = [...chain(`${direction}-${link}`).matchAll(/jump (\S+)/g)].map(([, name = '']) => name);
   const owners = (kind: string, prefix: string): readonly string[] => [
     ...new Set(
       jumps
@@ -106,9 +106,9 @@ const recordedSet = (ipsets: readonly string[], prefix: string): readonly string
 const ourSet = (ruleset: string): readonly string[] =>
   (/set selected-\S+ \{\n\s+type ipv4_addr\n(?:\s+elements = \{ (.*) \})?/.exec(ruleset)?.[1]?.split(', ') ?? []).toSorted();
 
-describe("Felix means what Calico's own did", () => {
+describe("Felix matches the recordings of Calico's own", () => {
   const steps = replay();
-  test('there is something to compare with', () => assert.ok(steps.length > 15));
+  test('the recordings are present', () => assert.ok(steps.length > 15));
 
   for (const { name, values, agents } of steps.filter((step) => step.name > '08')) {
     const state: Snapshot = readSnapshot(values);
@@ -121,13 +121,13 @@ describe("Felix means what Calico's own did", () => {
           uplink: 'eth0',
           isUp: (link) => links.includes(link),
         });
-        assert.deepEqual([...desired.values()].map(shown).toSorted(), routes.filter(isCalicos).toSorted(), agent);
+        assert.deepEqual([...desired.values()].map(formatRoute).toSorted(), routes.filter(isCalicoRoute).toSorted(), agent);
       }
     });
-    const looked = Object.entries(agents).filter(([, { iptables, ipsets }]) => iptables !== undefined && ipsets !== undefined);
-    if (looked.length === 0) continue;
-    test(`${name}: which policies are asked about packets of every endpoint, and the addresses that selectors mean`, () => {
-      for (const [agent, { iptables = [], ipsets = [] }] of looked) {
+    const withFirewall = Object.entries(agents).filter(([, { iptables, ipsets }]) => iptables !== undefined && ipsets !== undefined);
+    if (withFirewall.length === 0) continue;
+    test(`${name}: the policies that apply to each endpoint, and the addresses that selectors match`, () => {
+      for (const [agent, { iptables = [], ipsets = [] }] of withFirewall) {
         const config = configOf(values, agent);
         const ruleset = compileRuleset(state, agent, {
           interfacePrefixes: config.interfacePrefixes,
@@ -138,8 +138,8 @@ describe("Felix means what Calico's own did", () => {
         const local = activeEndpoints(state.endpoints, agent).map(({ interfaceName }) => interfaceName);
         assert.deepEqual(local.toSorted(), iptables.flatMap((line) => /^:cali-tw-(\S+)/.exec(line)?.[1] ?? []).toSorted(), agent);
         for (const link of local) {
-          assert.deepEqual(ourJudges(ruleset, 'to', link), recordedJudges(iptables, 'tw', link), `to ${link}`);
-          assert.deepEqual(ourJudges(ruleset, 'from', link), recordedJudges(iptables, 'fw', link), `from ${link}`);
+          assert.deepEqual(ourPolicies(ruleset, 'to', link), recordedPolicies(iptables, 'tw', link), `to ${link}`);
+          assert.deepEqual(ourPolicies(ruleset, 'from', link), recordedPolicies(iptables, 'fw', link), `from ${link}`);
         }
         assert.deepEqual(ourSet(ruleset), recordedSet(ipsets, 'cali40s:'), agent);
         assert.deepEqual(

@@ -1,4 +1,4 @@
-/** After a power loss `up` forgets the containers that died, in a real etcd, whatever stands there. */
+/** After a power loss, `up` deletes the records of the dead containers from a real etcd, even if they are corrupt. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
   const name = 'contract';
   const client = createEtcdJsonClient(infraEtcd);
   const stateDir = mkdtempSync(join(tmpdir(), 'regent-forget-'));
-  const note = join(stateDir, 'all-containers-dead');
+  const marker = join(stateDir, 'all-containers-dead');
   let open = initialRoute;
   let etcd: EtcdProcess;
 
@@ -35,7 +35,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
     await stopEtcdProcess(etcd);
     rmSync(stateDir, { recursive: true, force: true });
   });
-  /** What a daemon leaves that dies with its containers while Jupyter is served. */
+  /** Stores the state that a daemon leaves if it dies with its containers while the route is open. */
   beforeEach(async () => {
     const store = await daemon();
     await store.erase();
@@ -54,30 +54,30 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
       initialCluster: null,
     });
     await store.saveNames(['t']);
-    const standing = await store.readExposure();
-    open = opening(standing, { container: 't', address: '10.0.0.1', port: 8888 });
-    await store.replaceExposure(standing, open);
+    const current = await store.readExposure();
+    open = opening(current, { container: 't', address: '10.0.0.1', port: 8888 });
+    await store.replaceExposure(current, open);
     assert.equal(await store.secret('token', () => Promise.resolve('secret')), 'secret');
     await store.close();
-    writeFileSync(note, '');
+    writeFileSync(marker, '');
   });
 
-  for (const spoilt of [null, 'daemon', 'framework-id', 'intents/t', 'names', 'exposure']) {
-    const title = spoilt === null ? 'are forgotten, and the address is closed' : `are forgotten where ${spoilt} cannot be read, too`;
+  for (const corrupted of [null, 'daemon', 'framework-id', 'intents/t', 'names', 'exposure']) {
+    const title = corrupted === null ? 'are forgotten, and the route is closed' : `are forgotten even if ${corrupted} is corrupt`;
     test(`${title}; secrets stay`, async () => {
-      if (spoilt !== null) await client.put(`/regent/${name}/${spoilt}`, 'rubbish');
+      if (corrupted !== null) await client.put(`/regent/${name}/${corrupted}`, 'rubbish');
       await forgetTheDead({ name, stateDir, infraEtcd, mesos: 'embedded' });
-      assert.ok(!existsSync(note));
+      assert.ok(!existsSync(marker));
       const store = await daemon();
       const { frameworkId, intents, names, exposure } = await store.load();
       assert.deepEqual({ frameworkId, intents, names }, { frameworkId: null, intents: [], names: [] });
-      assert.deepEqual(exposure, spoilt === 'exposure' ? initialRoute : { epoch: open.epoch + 1, container: null });
+      assert.deepEqual(exposure, corrupted === 'exposure' ? initialRoute : { epoch: open.epoch + 1, container: null });
       assert.equal(await store.secret('token', () => Promise.resolve('another')), 'secret');
       await store.close();
     });
   }
 
-  test('leave their framework in a Mesos that goes on without the rig', async () => {
+  test('keep their framework id if Mesos is external', async () => {
     await forgetTheDead({ name, stateDir, infraEtcd, mesos: 'external' });
     const store = await daemon();
     const { frameworkId, intents } = await store.load();

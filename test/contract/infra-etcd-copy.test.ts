@@ -1,4 +1,4 @@
-/** An infra etcd whose machine lost its power goes on with its own files where they are whole, and with its copy where they are not. */
+/** After a power loss, an infra etcd keeps its own files if they are intact, and is otherwise restored from its copy. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,8 +20,8 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'regent-infra-copy-'))));
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  /** Runs an etcd on the data folder, as long as the work takes, and ends it with SIGKILL. */
-  async function during<T>(work: (servers: Parameters<typeof createEtcdJsonClient>[0]) => Promise<T>): Promise<T> {
+  /** Runs an etcd on the data folder withEtcd `work`, and then sends it SIGKILL. */
+  async function withEtcd<T>(work: (servers: Parameters<typeof createEtcdJsonClient>[0]) => Promise<T>): Promise<T> {
     const etcd = spawnEtcd('infra', address, ['--initial-cluster', `infra=${peerUrl}`, '--data-dir', data()], authority);
     const file = (name: string, text: string): string => {
       writeFileSync(join(folder, name), text, { mode: 0o600 });
@@ -38,73 +38,73 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     }
   }
   const put = (value: string) =>
-    during(async (servers) => {
+    withEtcd(async (servers) => {
       await createEtcdJsonClient(servers).put('k', value);
       await copyInfraEtcd(folder, servers, etcdctl);
     });
-  const read = () => during(async (servers) => (await createEtcdJsonClient(servers).get('k'))?.value);
-  const startMachineAnew = (): void => writeFileSync(join(folder, 'infra-etcd.boot'), 'another start');
-  /** All pages but the two that say where the others are: the disk did not get them before the power was gone. */
-  const breakDatabase = (): void => {
+  const read = () => withEtcd(async (servers) => (await createEtcdJsonClient(servers).get('k'))?.value);
+  const reboot = (): void => writeFileSync(join(folder, 'infra-etcd.boot'), 'another boot');
+  /** Zeroes all but bbolt's two meta pages, as if they had not reached the disk before the power loss. */
+  const corruptDatabase = (): void => {
     const file = join(data(), 'member/snap/db');
     const kept = 2 * 4096;
     const pages = readFileSync(file).fill(0, kept);
     writeFileSync(file, pages);
   };
-  const mend = () => mendInfraEtcd(folder, peerUrl, etcdctl);
+  const repair = () => mendInfraEtcd(folder, peerUrl, etcdctl);
 
-  test('keeps what it held where its files are whole, also where its log ends in the middle', async () => {
-    assert.equal(await mend(), null, 'there is none yet');
+  test('keeps its data if its database is intact, even if its log is torn', async () => {
+    assert.equal(await repair(), null, 'there is none yet');
     await put('one');
-    startMachineAnew();
+    reboot();
     for (const log of readdirSync(join(data(), 'member/wal'))) writeFileSync(join(data(), 'member/wal', log), 'torn');
-    assert.equal(await mend(), null);
+    assert.equal(await repair(), null);
     assert.equal(await read(), 'one');
   });
 
-  test('goes on with the copy where its files are broken, and that is said', async () => {
+  test('is restored from the copy if its database is corrupt, which is reported', async () => {
     await put('one');
-    startMachineAnew();
-    breakDatabase();
-    assert.match((await mend()) ?? '', /^a power loss corrupted the infra etcd: restored its copy of 20.*Z$/);
+    reboot();
+    corruptDatabase();
+    assert.match((await repair()) ?? '', /^a power loss corrupted the infra etcd: restored its copy of 20.*Z$/);
     assert.equal(await read(), 'one');
-    assert.equal(await mend(), null, 'once');
+    assert.equal(await repair(), null, 'once');
   });
 
-  test('begins anew where the copy is broken, too, and that is said', async () => {
+  test('starts empty if the copy is corrupt too, which is reported', async () => {
     await put('one');
-    startMachineAnew();
-    breakDatabase();
+    reboot();
+    corruptDatabase();
     writeFileSync(join(folder, 'infra-etcd.copy'), 'torn');
-    assert.match((await mend()) ?? '', /it starts empty, with a new token and new keys/);
+    assert.match((await repair()) ?? '', /it starts empty, with a new token and new keys/);
     assert.ok(!existsSync(data()));
   });
 
-  test('is mended by the next call where this one was interrupted', async () => {
+  test('is repaired by the next call after an interruption', async () => {
     await put('one');
-    startMachineAnew();
+    reboot();
     cpSync(data(), join(folder, 'infra-etcd.former'), { recursive: true });
     rmSync(data(), { recursive: true });
     mkdirSync(join(folder, 'infra-etcd.mended'));
-    assert.equal(await mend(), null);
+    assert.equal(await repair(), null);
     assert.equal(await read(), 'one');
   });
 
   test("keeps its data whatever etcdctl settings the caller's environment has, and if etcdctl cannot run", async (t) => {
     await put('one');
-    startMachineAnew();
+    reboot();
     await assert.rejects(mendInfraEtcd(folder, peerUrl, join(folder, 'missing')), /cannot check .*ENOENT/);
     process.env['ETCDCTL_API'] = '2';
     t.after(() => delete process.env['ETCDCTL_API']);
-    assert.equal(await mend(), null);
+    assert.equal(await repair(), null);
     assert.equal(await read(), 'one');
   });
 
-  test('is left alone while the machine is the same', async () => {
+  test('is not checked again until the next boot', async () => {
     await put('one');
-    await mend();
-    breakDatabase();
-    assert.equal(await mend(), null);
+    await repair();
+    corruptDatabase();
+    assert.equal(await repair(), null);
     assert.ok(existsSync(data()));
   });
 });

@@ -1,4 +1,4 @@
-/** What each program of a rig may do in its infra etcd, tried with a real one. */
+/** The permissions of each program of a local cluster, in a real infra etcd. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
   let etcd: EtcdProcess;
   let access: EtcdAccess & { readonly endpoints: readonly string[] };
   let asRoot: typeof access;
-  const rig = () => ({ name: 'demo', stateDir, infraEtcd: { ...access, login: loginFile(stateDir, 'root') } });
+  const cluster = () => ({ name: 'demo', stateDir, infraEtcd: { ...access, login: loginFile(stateDir, 'root') } });
   const as = (user: InfraUser): EtcdJsonClient => createEtcdJsonClient({ ...access, login: loginFile(stateDir, user) }, 2_000);
 
   before(async () => {
@@ -32,23 +32,23 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
       return join(stateDir, name);
     };
     const ca = file('ca.pem', authority.certificate);
-    const by = (subject: string) => {
+    const accessAs = (subject: string) => {
       const { certificate, privateKey } = issueCertificate(authority, { subject, uses: ['client'] });
       const own = file(`${subject}.pem`, certificate + privateKey);
       return { endpoints: [`https://${address}:2379`], ca, cert: own, key: own };
     };
-    access = by('');
-    asRoot = by('root');
+    access = accessAs('');
+    asRoot = accessAs('root');
     await eventually(() => createEtcdJsonClient(access, 1_000).get('ready'));
     makeLogins(stateDir);
-    await guardInfraEtcd(rig(), etcdctl, asRoot);
+    await guardInfraEtcd(cluster(), etcdctl, asRoot);
   });
   after(async () => {
     await stopEtcdProcess(etcd);
     rmSync(stateDir, { recursive: true });
   });
 
-  test('each does what its program needs', async () => {
+  test('each has the permissions that its program needs', async () => {
     await as('daemon').put('/regent/demo/exposure', 'open');
     const gateway = as('gateway');
     const lease = await gateway.grantLease(60);
@@ -60,7 +60,7 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
     await as('root').deleteAll('/calico/');
   });
 
-  test('none does more, nor does one without a login', async () => {
+  test('any other request is denied, as is one without a login', async () => {
     const refused: readonly (() => Promise<unknown>)[] = [
       () => as('gateway').put('/regent/demo/exposure', 'to a listener of its own'),
       () => as('gateway').list('/regent/demo/secrets/'),
@@ -72,25 +72,27 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
     ];
     for (const call of refused) await assert.rejects(call(), /permission denied/);
     await assert.rejects(createEtcdJsonClient(access, 2_000).get('/regent/demo/exposure'), /permission denied/);
-    const why = new Promise<string>((resolve) => as('calico').watch('/regent/', '1', () => assert.fail('it hears'), resolve));
-    assert.match(await within('the watch is refused', why, 3_000), /permission denied/);
+    const reason = new Promise<string>((resolve) =>
+      as('calico').watch('/regent/', '1', () => assert.fail('an event was delivered'), resolve),
+    );
+    assert.match(await within('the watch is refused', reason, 3_000), /permission denied/);
   });
 
-  test('one whose token etcd has forgotten logs in again', async () => {
+  test('a client whose token is no longer valid logs in again', async () => {
     const daemon = as('daemon');
     await daemon.put('/regent/demo/names', '1');
-    // Every change of a user makes the tokens of that user void.
+    // Any change to a user invalidates that user's tokens.
     await as('root').manage('user/grant', { user: 'daemon', role: 'gateway' });
     await daemon.put('/regent/demo/names', '2');
     assert.equal((await daemon.get('/regent/demo/names'))?.value, '2');
   });
 
-  test('whose passwords were lost get new ones, and what is there stays', async () => {
+  test('lost passwords are replaced, and the data is kept', async () => {
     await as('daemon').put('/regent/demo/orders', 'kept');
     rmSync(join(stateDir, 'infra-etcd-logins'), { recursive: true });
     makeLogins(stateDir);
     await assert.rejects(as('daemon').get('/regent/demo/orders'), /invalid user ID or password/);
-    await guardInfraEtcd(rig(), etcdctl, asRoot);
+    await guardInfraEtcd(cluster(), etcdctl, asRoot);
     assert.equal((await as('daemon').get('/regent/demo/orders'))?.value, 'kept');
     await assert.rejects(as('gateway').get('/regent/demo/orders'), /permission denied/);
   });

@@ -1,4 +1,4 @@
-/** An infra etcd that answers to certificates alone, asked as the daemon, the gateway, Felix and the CNI plugin ask it. */
+/** The etcd client of the daemon, the gateway, Felix and the CNI plugin, against an infra etcd that requires client certificates. */
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
@@ -12,7 +12,7 @@ import { memorySecrets } from '../memory-secrets.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 
-describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
+describe('an infra etcd with TLS', { skip: noEtcd }, () => {
   const address = '127.60.1.9';
   const endpoints = [`https://${address}:2379`];
   const folder = mkdtempSync(join(tmpdir(), 'regent-infra-tls-'));
@@ -21,7 +21,7 @@ describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
     return join(folder, name);
   };
   let etcd: EtcdProcess;
-  let known: EtcdAccess & { readonly endpoints: readonly string[] };
+  let access: EtcdAccess & { readonly endpoints: readonly string[] };
   let ca: string;
   let authority: EtcdAuthority;
   before(async () => {
@@ -29,18 +29,18 @@ describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
     etcd = spawnEtcd('infra', address, ['--initial-cluster', `infra=https://${address}:2380`], authority);
     const { certificate, privateKey } = authority.issueClient();
     ca = file('ca.pem', authority.certificate);
-    known = { endpoints, ca, cert: file('cert.pem', certificate), key: file('key.pem', privateKey) };
-    await eventually(() => createEtcdJsonClient(known, 1_000).get('ready'));
+    access = { endpoints, ca, cert: file('cert.pem', certificate), key: file('key.pem', privateKey) };
+    await eventually(() => createEtcdJsonClient(access, 1_000).get('ready'));
   });
   after(async () => {
     await stopEtcdProcess(etcd);
     rmSync(folder, { recursive: true });
   });
 
-  test('answers questions and tells of changes', async () => {
-    const client = createEtcdJsonClient(known);
+  test('serves requests and watches', async () => {
+    const client = createEtcdJsonClient(access);
     const { revision } = await client.list('k/');
-    const told = new Promise<readonly string[]>((resolve, reject) => {
+    const values = new Promise<readonly string[]>((resolve, reject) => {
       const watch = client.watch(
         'k/',
         String(BigInt(revision) + 1n),
@@ -52,26 +52,26 @@ describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
       );
     });
     await client.put('k/1', 'one');
-    assert.deepEqual(await told, ['one']);
+    assert.deepEqual(await values, ['one']);
     await client.deleteAll('k/');
     assert.deepEqual((await client.list('k/')).keys, []);
   });
 
-  test('refuses a client without a certificate, with one of another authority, and is refused where it is another', async () => {
-    const strange = makeTlsAuthority('etcd of infra');
-    const { certificate, privateKey } = issueCertificate(strange, { subject: 'regent', uses: ['client'] });
-    const asked: readonly EtcdServers[] = [
+  test('rejects a client without a certificate of its CA, and is rejected by a client that trusts another CA', async () => {
+    const foreign = makeTlsAuthority('etcd of infra');
+    const { certificate, privateKey } = issueCertificate(foreign, { subject: 'regent', uses: ['client'] });
+    const rejected: readonly EtcdServers[] = [
       { endpoints, ca },
-      { endpoints, ca, cert: file('strange.pem', certificate), key: file('strange-key.pem', privateKey) },
-      { ...known, endpoints, ca: file('other-ca.pem', strange.certificate) },
-      { ...known, endpoints, ca: undefined },
+      { endpoints, ca, cert: file('foreign.pem', certificate), key: file('foreign-key.pem', privateKey) },
+      { ...access, endpoints, ca: file('other-ca.pem', foreign.certificate) },
+      { ...access, endpoints, ca: undefined },
       [`http://${address}:2379`],
     ];
-    for (const servers of asked) await assert.rejects(createEtcdJsonClient(servers, 1_000).get('k'), EtcdError);
+    for (const servers of rejected) await assert.rejects(createEtcdJsonClient(servers, 1_000).get('k'), EtcdError);
   });
 
-  test("takes a container's certificate for a member's from that container's address only", async () => {
-    const asksMembers = (name: string): Promise<number> =>
+  test('accepts a peer certificate only from the address that it names', async () => {
+    const listMembersAs = (name: string): Promise<number> =>
       new Promise((resolve, reject) => {
         const { certificate, privateKey } = issueCertificate(authority, {
           subject: 'c-s0-g1-i1',
@@ -81,17 +81,17 @@ describe('an infra etcd that speaks TLS', { skip: noEtcd }, () => {
         get(
           `https://${address}:2380/members`,
           { ca: authority.certificate, cert: certificate, key: privateKey, agent: false },
-          (answer) => {
-            answer.resume();
-            resolve(answer.statusCode ?? 0);
+          (response) => {
+            response.resume();
+            resolve(response.statusCode ?? 0);
           },
         ).on('error', reject);
       });
-    assert.equal(await asksMembers('127.0.0.1'), 200);
-    await assert.rejects(asksMembers('10.60.0.1'));
+    assert.equal(await listMembersAs('127.0.0.1'), 200);
+    await assert.rejects(listMembersAs('10.60.0.1'));
   });
 
-  test('is asked with the new certificate once the file is another', async () => {
+  test('gets the new client certificate once its file is replaced', async () => {
     const cert = file('renewed.pem', 'none yet');
     const key = file('renewed-key.pem', 'none yet');
     const client = createEtcdJsonClient({ endpoints, ca, cert, key }, 1_000);

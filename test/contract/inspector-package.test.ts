@@ -14,6 +14,7 @@ import { createContext, runInContext } from 'node:vm';
 import { build, createServer, type Rolldown } from 'vite';
 import { WebSocket } from 'ws';
 import { openBrowser } from '../browser/visitor.ts';
+import { isFullRun } from '../extent.ts';
 import { installFixture, npm } from '../fixtures/install.ts';
 import { until } from '../patience.ts';
 import { skipUnless } from '../prerequisites.ts';
@@ -22,12 +23,12 @@ const root = join(import.meta.dirname, '../..');
 const source = join(root, 'packages/inspector');
 const readme = readFileSync(join(source, 'README.md'), 'utf8');
 const { name } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8')) as { readonly name: string };
-/** Programs of the README, by the name in their first line. */
+/** The README's programs, by the file name in their first line. */
 const programs = new Map([...readme.matchAll(/```js\n\/\/ (\S+)\n([^]*?)```/g)].map(([, file = '', text = '']) => [file, text]));
 const [setUp = '', start = ''] = [...readme.matchAll(/```sh\n([^]*?)```/g)].map(([, text]) => text);
 const installed = installFixture('inspector');
 
-describe('the package of the inspector', { concurrency: 1 }, () => {
+describe('the inspector package', { concurrency: 1 }, () => {
   const work = mkdtempSync(join(tmpdir(), 'inspector-package-'));
   const project = join(work, 'project');
   const env = { ...process.env, XDG_STATE_HOME: join(work, 'state'), NODE_OPTIONS: '' };
@@ -58,9 +59,9 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
     rmSync(work, { recursive: true });
   });
 
-  const ask = (path: string): Promise<Response> =>
+  const get = (path: string): Promise<Response> =>
     fetch(new URL(path, url), { headers: { authorization: `Bearer ${url.searchParams.get('token')}` } });
-  /** What the program printed; rejects where it fails. */
+  /** Resolves to the program's stdout, and rejects if it fails. */
   const run = async (program: string, args: readonly string[], more: Readonly<Record<string, string>> = {}): Promise<string> =>
     (await promisify(execFile)(program, args, { cwd: project, env: { ...env, ...more }, timeout: 120_000 })).stdout;
   type Line = { readonly type: string; readonly [key: string]: unknown };
@@ -69,9 +70,9 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as Line);
-  /** A program of this name, and the lamp in it. What happened before it was connected it may have forgotten: the machine may be busy. */
-  const isTold = (label: string, recording: () => Promise<Response> = () => ask('/recording')): Promise<unknown> =>
-    until(`the lamp of ${label} is told`, async () => {
+  /** Waits until this program and its lamp are recorded. On a busy machine, events from before the connection may be missing. */
+  const untilRecorded = (label: string, recording: () => Promise<Response> = () => get('/recording')): Promise<unknown> =>
+    until(`the lamp of ${label} is recorded`, async () => {
       const text = await (await recording()).text();
       const programs = linesOf(text).flatMap(({ type, program }) =>
         type === '@inspector.program' ? (program as { id: string; label: string }) : [],
@@ -85,9 +86,9 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
     assert.deepEqual([...programs.keys()], ['lamp.js', 'vite.config.js']);
   });
 
-  test('the quick start works to the letter after npm init -y', async () => {
+  test('the quick start works verbatim after npm init -y', async () => {
     const own = { ...shell, env: { ...shell.env, XDG_STATE_HOME: join(work, 'fresh-state') } };
-    // The default port may belong to somebody's own inspector.
+    // The default port may belong to another inspector.
     const inspector = spawn('bash', ['-c', `${start.trim()} --port 0`], { ...own, detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
     try {
       const [printed] = (await once(inspector.stdout, 'data')) as [Buffer];
@@ -96,7 +97,7 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       const { stderr } = await promisify(execFile)('bash', ['-c', /run `(node [^`]+)`/.exec(readme)?.[1] ?? 'false'], own);
       assert.equal(stderr, '');
       const headers = { authorization: `Bearer ${at.searchParams.get('token')}` };
-      await isTold('lamp.js', () => fetch(new URL('/recording', at), { headers }));
+      await untilRecorded('lamp.js', () => fetch(new URL('/recording', at), { headers }));
       assert.match(await (await fetch(new URL('/', at), { headers })).text(), /<!doctype html>/i);
     } finally {
       if (inspector.pid !== undefined) process.kill(-inspector.pid);
@@ -111,17 +112,17 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
     assert.match(await run(process.execPath, [join(old, 'node_modules/.bin', name), '--help']), /^Usage: /);
   });
 
-  test('the page is served, and the command says that it runs already where it does', async () => {
-    assert.match(await (await ask('/')).text(), /<!doctype html>/i);
+  test('the page is served, and a second start reports the running inspector', async () => {
+    assert.match(await (await get('/')).text(), /<!doctype html>/i);
     const again = await run(process.execPath, [command, '--port', url.port]);
     assert.match(again, new RegExp(`^Already running:\n  ${url.href.replaceAll(/[?.]/g, '\\$&')}`));
   });
 
-  test('a program with its client ends by itself, and all that it did was told: events, transitions, timers', async () => {
-    const nodes = [process.execPath, 'node'].filter((program) => spawnSync(program, ['--version']).status === 0);
+  test('a program with the client exits by itself, and its events, transitions and timers are recorded', async () => {
+    const nodes = [process.execPath, ...(isFullRun ? ['node'] : [])].filter((program) => spawnSync(program, ['--version']).status === 0);
     for (const program of nodes) await run(program, ['lamp.js']);
-    const lines = await until('the inspector has read to the end what the programs said', async () => {
-      const read = linesOf(await (await ask('/recording')).text());
+    const lines = await until('the programs have disconnected', async () => {
+      const read = linesOf(await (await get('/recording')).text());
       return read.filter(({ type }) => type === '@inspector.left').length === nodes.length ? read : null;
     });
     const labels = lines.flatMap(({ type, program }) => (type === '@inspector.program' ? (program as { label: string }).label : []));
@@ -129,25 +130,25 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       labels,
       nodes.map(() => 'lamp.js'),
     );
-    const told = lines.filter(({ sessionId }) => sessionId === 'p1/x:0');
-    const targets = told.flatMap(({ taken }) => ((taken ?? []) as { targets: string[] }[]).flatMap((transition) => transition.targets));
+    const recorded = lines.filter(({ sessionId }) => sessionId === 'p1/x:0');
+    const targets = recorded.flatMap(({ taken }) => ((taken ?? []) as { targets: string[] }[]).flatMap((transition) => transition.targets));
     assert.deepEqual(targets, ['lamp.on', 'lamp.off']);
-    assert.ok(told.some(({ timersSet }) => Array.isArray(timersSet)));
-    assert.ok(told.some(({ type, event }) => type === '@xstate.event' && (event as { type: string }).type === 'press'));
+    assert.ok(recorded.some(({ timersSet }) => Array.isArray(timersSet)));
+    assert.ok(recorded.some(({ type, event }) => type === '@xstate.event' && (event as { type: string }).type === 'press'));
     const before = lines.length;
     await run(process.execPath, ['lamp.js'], { NODE_ENV: 'production' });
-    assert.equal(linesOf(await (await ask('/recording')).text()).length, before, 'in production it tells nothing');
+    assert.equal(linesOf(await (await get('/recording')).text()).length, before, 'the client sends nothing in production');
   });
 
-  test('in a worker thread the client tells what is done there', async () => {
+  test('the client works in a worker thread', async () => {
     writeFileSync(join(project, 'worker.js'), programs.get('lamp.js') ?? '');
     const thread = "import { Worker } from 'node:worker_threads';\nnew Worker(new URL('worker.js', import.meta.url));\n";
     writeFileSync(join(project, 'thread.js'), thread);
     await run(process.execPath, ['thread.js']);
-    await isTold('worker.js');
+    await untilRecorded('worker.js');
   });
 
-  test('with its plug-in Vite serves it to its own pages, and to no other', async () => {
+  test("the Vite plugin serves the inspector only to Vite's own origin", async () => {
     const vite = await createServer({
       root: project,
       configFile: join(project, 'vite.config.js'),
@@ -161,17 +162,17 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       const at = `http://127.0.0.1:${port}/__xstate`;
       assert.equal((await fetch(at, { redirect: 'manual' })).headers.get('location'), '/__xstate/');
       assert.match(await (await fetch(`${at}/`)).text(), /<!doctype html>/i);
-      const stranger = { origin: 'http://stranger.example' };
-      assert.equal((await fetch(`${at}/recording`, { headers: stranger })).status, 403);
-      const refused = new WebSocket(`${at}/inspect`.replace('http', 'ws'), { headers: stranger });
+      const foreign = { origin: 'http://foreign.example' };
+      assert.equal((await fetch(`${at}/recording`, { headers: foreign })).status, 403);
+      const refused = new WebSocket(`${at}/inspect`.replace('http', 'ws'), { headers: foreign });
       await once(refused, 'error');
       const socket = new WebSocket(`${at}/inspect`.replace('http', 'ws'), { headers: { origin: `http://127.0.0.1:${port}` } });
       await once(socket, 'open');
       const actor = { type: '@xstate.actor', sessionId: 'x:0', rootId: 'x:0', name: 'lamp', kind: 'effect', seq: 1 };
       socket.send(JSON.stringify({ type: '@inspector.feed', title: 'a page', lines: [actor] }));
-      let told = '';
-      while (!told.includes('"name":"lamp"')) told = await (await fetch(`${at}/recording`)).text();
-      assert.match(told, /"label":"a page"/);
+      let recorded = '';
+      while (!recorded.includes('"name":"lamp"')) recorded = await (await fetch(`${at}/recording`)).text();
+      assert.match(recorded, /"label":"a page"/);
       socket.close();
     } finally {
       await vite.close();
@@ -179,7 +180,7 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
   });
 
   const noBrowser = skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing');
-  test('a page that Vite serves, and a worker of that page, tell all of it to the inspector beside them', { skip: noBrowser }, async () => {
+  test("a page that Vite serves, and a worker of that page, are recorded by the plugin's inspector", { skip: noBrowser }, async () => {
     writeFileSync(join(project, 'index.html'), '<!doctype html><title>a page</title><script type="module" src="/page.js"></script>');
     writeFileSync(join(project, 'page.js'), "import './lamp.js';\nnew Worker(new URL('lamp.js', import.meta.url), { type: 'module' });\n");
     const vite = await createServer({
@@ -193,26 +194,26 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       await vite.listen();
       const at = vite.resolvedUrls?.local[0] ?? assert.fail('Vite does not listen');
       const page = await browser.newPage();
-      const complaints: string[] = [];
-      page.on('pageerror', (error) => complaints.push(String(error)));
+      const errors: string[] = [];
+      page.on('pageerror', (error) => errors.push(String(error)));
       await page.goto(at);
-      for (const label of ['a page', 'browser']) await isTold(label, () => fetch(new URL('__xstate/recording', at)));
+      for (const label of ['a page', 'browser']) await untilRecorded(label, () => fetch(new URL('__xstate/recording', at)));
       const inspector = await browser.newPage();
       await inspector.goto(new URL('__xstate/', at).href);
       await inspector.getByRole('application', { name: /^Statechart of / }).waitFor({ timeout: 90_000 });
-      assert.deepEqual(complaints, []);
+      assert.deepEqual(errors, []);
     } finally {
       await browser.close();
       await vite.close();
     }
   });
 
-  test('React Native finds a client that needs no more than it has', async () => {
+  test('React Native resolves a client that uses only its APIs', async () => {
     const program = (programs.get('lamp.js') ?? '')
       .replace('import { inspect }', 'import { createInspect }')
       .replace('{ inspect }', `{ inspect: createInspect({ url: address, title: 'native' }) }`);
     writeFileSync(join(project, 'native.js'), program);
-    // As Metro does it: https://reactnative.dev/blog/2023/06/21/package-exports-support
+    // Metro resolves packages in this way: https://reactnative.dev/blog/2023/06/21/package-exports-support
     const built = (await build({
       root: project,
       configFile: false,
@@ -221,22 +222,22 @@ describe('the package of the inspector', { concurrency: 1 }, () => {
       build: { write: false, minify: false, lib: { entry: join(project, 'native.js'), formats: ['iife'], name: 'native' } },
     })) as Rolldown.RolldownOutput[];
     const { code } = built[0]?.output[0] ?? assert.fail('nothing was built');
-    const complaints: unknown[] = [];
+    const errors: unknown[] = [];
     const { programUrl } = JSON.parse(readFileSync(join(work, 'state', name, 'home.json'), 'utf8')) as { readonly programUrl: string };
     const context = createContext({
       WebSocket: NativeWebSocket,
       URL: NativeUrl,
       address: programUrl,
       clearTimeout,
-      // It goes on trying to connect for as long as its program runs: here, for as long as the test does.
+      // The client reconnects indefinitely, which must not keep the test process alive.
       setTimeout: (then: () => void, ms: number) => setTimeout(then, ms).unref(),
-      console: { log: () => {}, warn: (text: unknown) => complaints.push(text), error: (text: unknown) => complaints.push(text) },
+      console: { log: () => {}, warn: (text: unknown) => errors.push(text), error: (text: unknown) => errors.push(text) },
       process: { env: { NODE_ENV: 'development' } },
     });
     runInContext(code, context);
     try {
-      await isTold('native');
-      assert.deepEqual(complaints, []);
+      await untilRecorded('native');
+      assert.deepEqual(errors, []);
     } finally {
       for (const socket of NativeWebSocket.all) socket.terminate();
     }
@@ -260,20 +261,20 @@ function npmOnPath(folder: string): Readonly<Record<string, string>> {
   };
 }
 
-/** React Native's own: it hands the address to the system as it is given, which takes texts only, and does not say what waits. */
+/** Mimics React Native's WebSocket, which accepts only a string as its URL and has no `bufferedAmount`. */
 class NativeWebSocket extends WebSocket {
   static readonly all: NativeWebSocket[] = [];
   constructor(address: unknown) {
-    if (typeof address !== 'string') throw new TypeError('the address is no text');
+    if (typeof address !== 'string') throw new TypeError('the address is not a string');
     super(address);
     Object.defineProperty(this, 'bufferedAmount', { value: undefined });
-    // An error that no listener hears is none of the program's there; the client may still try to connect when the inspector has ended.
+    // React Native ignores an error without a listener. The client may still be reconnecting after the inspector has stopped.
     this.on('error', () => undefined);
     NativeWebSocket.all.push(this);
   }
 }
 
-/** React Native's own: its parts can be read, and not written. */
+/** Mimics React Native's URL, whose parts are read-only. */
 class NativeUrl {
   readonly href: string;
   constructor(address: string) {

@@ -1,10 +1,6 @@
-/**
- * Which user gets in where: two real containers of the node image, with the certificates that the daemon gives them, log in to each other
- * by name. In a network of their own, as `ports/node-shell.test.ts`.
- */
+/** SSH logins between two real containers, with the certificates that the daemon issues. The file runs in its own network namespace. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { openEtcdAuthority, type EtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority, type Authority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
@@ -26,7 +22,7 @@ interface Container extends Node {
 function cases(): void {
   const root = new NodeRoot();
   const secrets = memorySecrets();
-  /** What the daemon takes for the time; sshd has the machine's. */
+  /** The offset of the daemon's clock from the machine's, which sshd uses. */
   let skewMs = 0;
   const now = (): number => Date.now() + skewMs;
   let names: readonly string[] = [];
@@ -49,35 +45,23 @@ function cases(): void {
     });
 
   async function start(taskId: string, address: string): Promise<Container> {
-    const real = root.start(authority.daemonKeys[0]?.publicKey ?? '', taskId);
-    // Their network is one: each listens at its own address, and one of them, where the daemon looks whether it does, at 127.0.0.1.
-    for (let leftMs = 20_000; ; leftMs -= 50) {
-      try {
-        real.inside(
-          `test -p /etc/service/sshd/supervise/ok && printf 'ListenAddress %s\\n' ${address} 127.0.0.1 > ` +
-            '/etc/ssh/sshd_config.d/address.conf && sv restart sshd',
-        );
-        break;
-      } catch (error) {
-        if (leftMs < 0) throw error;
-        await pause(50);
-      }
-    }
-    // Without it, every login of the notebook's user prints a warning.
-    real.inside('mkdir /shared/home');
+    // The containers share one network. The health check probes sshd at 127.0.0.1, where only one of them can listen.
+    const real = root.start(authority.daemonKeys[0]?.publicKey ?? '', taskId, '', `${address} 127.0.0.1`);
     const container = { taskId, address, real };
     await shell.provision(container, { expectedFingerprint: null, keepsJupyter: true }, never);
+    // Without it, every login of the notebook user prints a warning.
+    real.inside('mkdir -p /shared/home');
     return container;
   }
 
-  /** Gives the names in this order, as the daemon does. */
+  /** Assigns the stable names in this order, and writes the hosts tables. */
   async function publish(...holders: readonly Container[]): Promise<void> {
     names = holders.map(({ taskId }) => taskId);
     const table = renderHostsTable('c', names, Object.fromEntries(holders.map(({ taskId, address }) => [taskId, address])));
     await Promise.all(holders.map((container) => shell.writeHosts(container, table, never)));
   }
 
-  /** What the user at the other end is called, or why there is none. */
+  /** Returns the remote user name, or ssh's error message. */
   function logIn(from: Container, user: 'root' | 'regent', to: string, options = ''): string {
     const command = `ssh -b ${from.address} -o BatchMode=yes ${options} ${to} id -un`;
     return from.real.inside(`{ ${user === 'root' ? command : `chpst -u regent:regent ${command}`}; } 2>&1 || true`).trim();
@@ -96,20 +80,19 @@ function cases(): void {
     await Promise.all([first.real.end(), second.real.end()]);
     await root.remove();
   });
-  const once = (title: string, run: () => Promise<void> | void): void => void test(title, run);
 
   const bothLogIn = (): void => {
     assert.equal(logIn(first, 'regent', 'c-1'), 'regent');
     assert.equal(logIn(second, 'root', 'c-0'), 'root');
   };
 
-  once('each user logs in everywhere by name as what it is', () => {
+  test('each user logs in to every container by name, as the same user', () => {
     bothLogIn();
     assert.equal(logIn(second, 'regent', 'c-0'), 'regent');
     assert.equal(logIn(first, 'root', 'c-0'), 'root');
   });
 
-  once('a daemon that has provisioned nothing renews expired certificates, as during a pause', async () => {
+  test('a daemon that has provisioned nothing renews expired certificates, as during a pause', async () => {
     skewMs = -2 * hourMs;
     const { hostKeyFingerprint } = await shell.provision(second, { expectedFingerprint: null, keepsJupyter: true }, never);
     skewMs = 0;
@@ -122,11 +105,11 @@ function cases(): void {
     await shell.tend(second, { mayServe: true }, never);
   });
 
-  once('the user of notebooks is root nowhere, not even at home', () => {
+  test('the notebook user cannot log in as root, not even to its own container', () => {
     for (const to of ['root@c-0', 'root@c-1']) assert.match(logIn(first, 'regent', to), /Permission denied/);
   });
 
-  once('a key and its certificate are worth nothing at another address', () => {
+  test('a key and its certificate are rejected from another address', () => {
     const copied = first.real
       .inside('base64 -w0 /home/regent/.ssh/id_ed25519; echo; base64 -w0 /etc/ssh/ssh_user_regent-cert.pub')
       .split('\n');
@@ -135,22 +118,26 @@ function cases(): void {
     );
     const options = '-F none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -i /tmp/k';
     assert.match(logIn(second, 'regent', 'regent@c-0', options), /Permission denied/);
-    assert.equal(logIn({ ...second, address: first.address }, 'regent', 'regent@c-0', options), 'regent', 'else the copy was no good');
+    assert.equal(
+      logIn({ ...second, address: first.address }, 'regent', 'regent@c-0', options),
+      'regent',
+      'the copy works from the original address',
+    );
   });
 
   beforeEach(() => publish(first, second));
 
-  once('a host answers to its own names only, and the certificates follow when names move', async () => {
+  test("a host certificate is valid only for its container's names, and is reissued when names move", async () => {
     assert.match(logIn(first, 'regent', 'c-1', '-o HostKeyAlias=c-0'), /Host key verification failed/);
     await publish(second, first);
     assert.equal(first.real.inside('ssh -b 127.61.0.1 -o BatchMode=yes c-0 hostname').trim(), second.taskId);
     bothLogIn();
   });
 
-  once('a container that was replaced is refused at once, as a user and as a host', async () => {
-    const heir = 'c-s1-g1-i2';
-    names = [first.taskId, heir];
-    const table = renderHostsTable('c', names, { [first.taskId]: first.address, [heir]: second.address });
+  test('a container that was replaced is refused at once, as a user and as a host', async () => {
+    const replacement = 'c-s1-g1-i2';
+    names = [first.taskId, replacement];
+    const table = renderHostsTable('c', names, { [first.taskId]: first.address, [replacement]: second.address });
     await shell.writeHosts(first, table, never);
     assert.match(logIn(second, 'regent', 'c-0'), /Permission denied/);
     assert.match(logIn(second, 'root', 'c-0'), /Permission denied/);
@@ -160,7 +147,7 @@ function cases(): void {
     bothLogIn();
   });
 
-  once('a user who puts a link where the own key was gets nothing of root, and the container goes on', async () => {
+  test("a user who links their public key to root's gets no certificate, and provisioning still succeeds", async () => {
     first.real.inside('cd /home/regent/.ssh && mv id_ed25519.pub kept && ln -s /root/.ssh/id_ed25519.pub id_ed25519.pub');
     await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
     assert.match(first.real.inside('cat /etc/ssh/ssh_user_regent-cert.pub'), /there is no public key/);
@@ -170,7 +157,7 @@ function cases(): void {
     bothLogIn();
   });
 
-  once('certificates are renewed long before they end', async () => {
+  test('certificates are renewed after half their lifetime', async () => {
     const certificate = (): string => second.real.inside('cat /etc/ssh/ssh_user_regent-cert.pub');
     const before = certificate();
     skewMs = 0.4 * hourMs;
@@ -184,27 +171,27 @@ function cases(): void {
     bothLogIn();
   });
 
-  for (const [daemon, returns] of [
-    ['a daemon that slept', () => Promise.all([first, second].map((node) => shell.tend(node, { mayServe: true }, never)))],
+  for (const [daemon, resume] of [
+    ['a daemon that was suspended', () => Promise.all([first, second].map((node) => shell.tend(node, { mayServe: true }, never)))],
     [
-      'a daemon that is started again',
+      'a daemon that was down',
       () => {
         shell = newDaemon();
         return Promise.all([first, second].map((node) => shell.provision(node, { expectedFingerprint: null, keepsJupyter: true }, never)));
       },
     ],
   ] as const) {
-    once(`${daemon} for longer than certificates live gives new ones when it comes back`, async () => {
+    test(`${daemon} for longer than the certificates' lifetime reissues them when it resume`, async () => {
       skewMs = -2 * hourMs;
       await Promise.all([first, second].map((node) => shell.tend(node, { mayServe: true }, never)));
       assert.match(logIn(first, 'regent', 'c-1'), /expired/);
       skewMs = 0;
-      await returns();
+      await resume();
       bothLogIn();
     });
   }
 
-  once('all keys are renewed while logins go on, also after an interruption at each step', async () => {
+  test('all keys are renewed without a failed login, even with an interruption at each step', async () => {
     const before = [...authority.hostCas, ...authority.userCas, ...authority.daemonKeys.map(({ publicKey }) => publicKey)];
     first.real.inside(
       `cat > /run/log-in.sh <<'END'
@@ -220,26 +207,26 @@ setsid sh /run/log-in.sh >/dev/null 2>&1 &`,
     );
     for (const stopAfter of [1, 2, 3]) {
       const controller = new AbortController();
-      let told = 0;
+      let steps = 0;
       const report = (): void => {
-        told += 1;
-        if (told === stopAfter) controller.abort();
+        steps += 1;
+        if (steps === stopAfter) controller.abort();
       };
       const renewing = renewKeys({ authority, shell, nodes: () => [first, second], report, signal: controller.signal });
       if (stopAfter < 3) await assert.rejects(renewing, { name: 'AbortError' });
       else await renewing;
-      assert.equal(told, stopAfter);
+      assert.equal(steps, stopAfter);
       bothLogIn();
     }
     first.real.inside('touch /run/enough; until [ -e /run/ended ]; do sleep 0.05; done');
     const refused = first.real.inside('cat /run/refused; wc -l < /run/tries');
-    // None was refused, and there were some for each of the three.
+    // The output is only the number of attempts, so none was refused.
     assert.match(refused, /^\d+\s*$/);
     assert.ok(Number(refused) >= 3, `${refused.trim()} logins`);
-    const standing = [...authority.hostCas, ...authority.userCas, ...authority.daemonKeys.map(({ publicKey }) => publicKey)];
-    assert.equal(standing.length, 3);
-    for (const key of standing) assert.ok(!before.includes(key));
-    // Also for a daemon that comes with the new key only.
+    const current = [...authority.hostCas, ...authority.userCas, ...authority.daemonKeys.map(({ publicKey }) => publicKey)];
+    assert.equal(current.length, 3);
+    for (const key of current) assert.ok(!before.includes(key));
+    // A new connection succeeds with only the new daemon key.
     shell.forget(second);
     await shell.provision(second, { expectedFingerprint: null, keepsJupyter: true }, never);
   });

@@ -1,22 +1,22 @@
-/** Tests with containers run once more in a process that has a network of its own: there every address of loopback is free. */
+/** A test file with containers runs itself command in new network and mount namespaces, where all loopback addresses and ports are free. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
 
 export const namespaceVariable = 'REGENT_CONTRACT_INSIDE';
 
-/** Whether this process is the one inside. */
+/** Whether this process runs in those namespaces. */
 export const isInNamespace = process.env[namespaceVariable] !== undefined;
 
 /**
- * Runs a test file inside, and tells each of its results as a part of this test.
+ * Runs a test file in the namespaces, and reports each test of its outermost suite as a subtest.
  *
  * @param prepare a shell command that runs first; its mounts are private too
  */
 export async function rerunInNamespace(t: TestContext, file: string, prepare = ':'): Promise<void> {
-  const again = [process.execPath, '--test', '--test-isolation=none', '--test-reporter=tap', file];
+  const command = [process.execPath, '--test', '--test-isolation=none', '--test-reporter=tap', file];
   const script = `ip link set lo up && ${prepare} && exec "$@"`;
-  const { stdout, stderr, status } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, 'sh', ...again], {
+  const { stdout, stderr, status } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, 'sh', ...command], {
     encoding: 'utf8',
     // The runner's timeout cannot interrupt this call.
     timeout: 600_000,

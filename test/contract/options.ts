@@ -1,10 +1,10 @@
 /**
- * What `regent test contract` may be pointed at instead of the embedded programs, looked at before anything is run.
+ * The options that make `regent test contract` use real programs instead of the embedded ones. They are validated before any test runs.
  */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** A sentence for the terminal; the exit status is 2 where the argument is wrong, 3 where what it names cannot be had. */
+/** The exit status is 2 for an invalid argument, and 3 if what it names is unavailable. */
 export class OptionError extends Error {
   readonly exitCode: 2 | 3;
 
@@ -19,9 +19,9 @@ export interface ContractTarget {
   readonly env: Readonly<Record<string, string>>;
 }
 
-const answerWithinMs = 5_000;
+const requestTimeoutMs = 5_000;
 
-/** Which files are run, with which environment. Throws `OptionError`. */
+/** Selects the test files and their environment. Throws `OptionError`. */
 export async function contractTarget(options: {
   readonly mesos?: string | undefined;
   readonly calicoBin?: string | undefined;
@@ -39,14 +39,14 @@ export async function contractTarget(options: {
   return { files: files.length === 0 ? /./ : new RegExp(`contract/(?:${files.join('|')})\\.test\\.ts$`), env };
 }
 
-/** The leading master, which must have an agent. */
+/** Returns the URL of the leading master, which must have an active agent. */
 async function leaderOf(given: string): Promise<string> {
   if (!URL.canParse(given) || !/^https?:$/.test(new URL(given).protocol)) {
     throw new OptionError(2, `--mesos ${given}: expected a URL, such as http://10.0.0.1:5050.`);
   }
   const { origin } = new URL(given);
   const get = async (url: string): Promise<Response> =>
-    fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(answerWithinMs) }).catch((error: unknown) => {
+    fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(requestTimeoutMs) }).catch((error: unknown) => {
       const { cause } = error as { cause?: { code?: string; message?: string } };
       throw new OptionError(
         3,
@@ -58,7 +58,7 @@ async function leaderOf(given: string): Promise<string> {
   const location = redirect.headers.get('location');
   if (redirect.status !== 307 || location === null)
     throw new OptionError(3, `--mesos ${given}: this is not a Mesos master (${redirect.status} for /master/redirect).`);
-  // Mesos leaves the scheme out.
+  // Mesos omits the scheme.
   const leader = new URL(location, origin).origin;
   const slaves = await get(`${leader}/slaves`);
   const listed = slaves.ok ? (((await slaves.json()) as { slaves?: readonly { active?: boolean }[] }).slaves ?? []) : [];

@@ -19,6 +19,8 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   const read = (path: string): string => readFileSync(onShare(path), 'utf8');
   before(() => {
     node = new NodeRoot();
+    // These tests add files to the image, so they use a hard-linked copy.
+    execFileSync('cp', ['-al', node.image, root()]);
     execFileSync('sh', ['-c', 'rm -f dev/null; install -m 666 /dev/null dev/null'], { cwd: root() });
   });
   after(() => node.remove());
@@ -73,7 +75,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
       });
   });
 
-  test('is told apart from a file or an unusable link, which is moved aside', () => {
+  test('is distinguished from a file or an unusable link, which is moved aside', () => {
     for (const setup of [
       'echo x > notebooks',
       ...['nowhere', 'notebooks', '/etc/shadow', '/root/x'].map((to) => `ln -s ${to} notebooks`),
@@ -106,10 +108,13 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   });
 
   test("does not make a save drop the file's attributes", async () => {
-    const readTag = ['-c', 'import os; print(os.getxattr("file", "user.tag"))'];
-    const setup = `printf old > file; python3 -c 'import os; os.setxattr("file", "user.tag", b"kept")'`;
+    const imagePython = [root(), '/usr/bin/python3', '-BSc'];
+    const setup = `printf old > file; chroot ${imagePython.join(' ')} 'import os; os.setxattr("/shared/file", "user.tag", b"kept")'`;
     const check = (): void => {
-      assert.equal(String(execFileSync('python3', readTag, { cwd: onShare('') })), "b'kept'\n");
+      assert.equal(
+        String(execFileSync('chroot', [...imagePython, 'import os; print(os.getxattr("/shared/file", "user.tag"))'])),
+        "b'kept'\n",
+      );
     };
     await failEachLookup(setup, ['file'], save('file'), check, { calls: ['listxattr', 'getxattr'], error: 'ESTALE' });
   });

@@ -5,7 +5,13 @@ import { join } from 'node:path';
 const root = join(import.meta.dirname, '../..');
 
 const gateway = (...names: readonly string[]): readonly string[] => names.map((name) => `contract/gateway/${name}`);
-const store = ['contract/store/cluster-store', 'unit/adapters/slow-store', 'unit/etcd/refusal', 'contract/ports/cluster-store'];
+const store = [
+  'contract/store/cluster-store',
+  'unit/adapters/slow-store',
+  'unit/etcd/refusal',
+  'contract/ports/cluster-store',
+  'contract/store/tampering',
+];
 const shell = ['contract/ports/node-shell'];
 
 /** By path under src/, without extension. The longest matching prefix applies. */

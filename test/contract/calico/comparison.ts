@@ -1,11 +1,10 @@
 /**
- * Whether what our programs did is what Calico's own did. Everything is compared value by value and in order, except what differs
- * on every run: that must correspond one to one through all steps (uids, MACs, blocks of addresses) or change only where the
- * recorded one changed (times).
+ * Compares the effects of our programs with those of Calico's own, value by value and in order. Generated values are the exception: uids,
+ * MACs and address blocks must map one to one across all steps, and a timestamp may change only if the recorded one did.
  */
 import { blockOf, toAddress, toNumber } from '../../../src/protocols/calico/ipam.ts';
 
-/** What a step did, in the words of either side. */
+/** The effects of a step, either recorded or observed. */
 export interface Facts {
   readonly exitCode?: number | null;
   readonly stdout?: unknown;
@@ -20,14 +19,14 @@ export interface Facts {
   /** Agent → its routes and its links, in any order. */
   readonly routes?: Readonly<Record<string, readonly string[]>>;
   readonly links?: Readonly<Record<string, readonly string[]>>;
-  /** Container → what iproute2 shows of its inside. */
+  /** Container → its addresses, links and routes, as iproute2 prints them. */
   readonly containers?: Readonly<Record<string, unknown>>;
 }
 
 export interface Verdict {
-  /** Values recorded that have a meaning for the step. */
+  /** The number of recorded values. */
   readonly recorded: number;
-  /** Those of them that our side has a value for. */
+  /** How many of them were compared with an observed one. */
   readonly compared: number;
   readonly differences: readonly string[];
 }
@@ -48,27 +47,27 @@ function mapStrings(value: unknown, map: (text: string) => string): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [map(key), mapStrings(item, map)]));
 }
 
-/** Uids, MACs, times: whatever is made anew on every run. */
-const made =
+/** Matches uids, MACs and timestamps, which differ on every run. */
+const generated =
   /([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b[0-9a-f]{32}\b|\b[0-9a-f]{2}(?::[0-9a-f]{2}){5}\b|\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z| \+0000 UTC))/;
 const isTime = (text: string): boolean => /^\d{4}-/.test(text);
-const isNumbering = (path: string): boolean => / sequenceNumber(?:ForAllocation \d+)?$/.test(path);
-/** A block's numbers grow by one with each change; the recorded ones are rounded to 256. */
-const numberingTolerance = 4_096n;
+const isSequenceNumber = (path: string): boolean => / sequenceNumber(?:ForAllocation \d+)?$/.test(path);
+/** A block's sequence number grows by one with each change. The recorded ones are rounded to a multiple of 256. */
+const sequenceTolerance = 4_096n;
 
 export class Comparison {
-  /** Recorded block → ours, and the reverse of it. */
+  /** Maps each recorded block to ours. */
   #blocks = new Map<string, string>();
   #pairs = new Map<string, string>();
   #lastTimes = new Map<string, readonly [string, string]>();
-  #numberings = new Map<string, readonly [bigint, bigint]>();
+  #sequenceNumbers = new Map<string, readonly [bigint, bigint]>();
 
   copy(): Comparison {
     const copy = new Comparison();
     copy.#blocks = new Map(this.#blocks);
     copy.#pairs = new Map(this.#pairs);
     copy.#lastTimes = new Map(this.#lastTimes);
-    copy.#numberings = new Map(this.#numberings);
+    copy.#sequenceNumbers = new Map(this.#sequenceNumbers);
     return copy;
   }
 
@@ -88,7 +87,7 @@ export class Comparison {
     return { recorded: leaves(recorded, '').length, compared, differences };
   }
 
-  /** Which of our blocks stands for which recorded one shows in its owner. */
+  /** Pairs a recorded block with ours if the same node owns both. */
   #learnBlocks(recorded: Facts, observed: Facts): void {
     const ofNode = (facts: Facts): Map<string, string> =>
       new Map(
@@ -132,22 +131,22 @@ export class Comparison {
     const differences: string[] = [];
     const paths = new Set(found.map(([path]) => path));
     const wantedPaths = new Set(wanted.map(([path]) => path));
-    for (const [path, value] of wanted) if (!paths.has(path)) differences.push(`${path}: recorded ${show(value)}, not there`);
+    for (const [path, value] of wanted) if (!paths.has(path)) differences.push(`${path}: recorded ${show(value)}, missing`);
     for (const [path, value] of found) if (!wantedPaths.has(path)) differences.push(`${path}: not recorded, ${show(value)}`);
     if (differences.length > 0) return differences;
     for (const [k, [path, value]] of wanted.entries()) {
       const [ownPath, own] = found[k] as Leaf;
-      if (path !== ownPath) differences.push(`${path}: in another order, ${ownPath} stands there`);
+      if (path !== ownPath) differences.push(`${path}: out of order, found ${ownPath}`);
       else if (!this.#isSame(path, value, own)) differences.push(`${path}: recorded ${show(value)}, ours ${show(own)}`);
     }
     return differences;
   }
 
   #isSame(path: string, recorded: unknown, own: unknown): boolean {
-    if (isNumbering(path)) return this.#isSameNumbering(path, recorded, own);
+    if (isSequenceNumber(path)) return this.#isSameSequenceNumber(path, recorded, own);
     if (typeof recorded !== 'string' || typeof own !== 'string') return recorded === own;
-    const parts = recorded.split(made);
-    const ownParts = own.split(made);
+    const parts = recorded.split(generated);
+    const ownParts = own.split(generated);
     return (
       parts.length === ownParts.length &&
       parts.every((part, k) => {
@@ -160,7 +159,7 @@ export class Comparison {
 
   #corresponds(recorded: string, own: string): boolean {
     if (recorded.length !== own.length) return false;
-    // Addresses that mean something are the same on every run.
+    // Well-known MAC addresses are the same on every run.
     if (/^(ee:|ff:|00:)/.test(recorded)) return recorded === own;
     const known = this.#pairs.get(`recorded ${recorded}`);
     const reverse = this.#pairs.get(`own ${own}`);
@@ -175,38 +174,35 @@ export class Comparison {
   #isSameTime(path: string, recorded: string, own: string): boolean {
     const last = this.#lastTimes.get(path);
     this.#lastTimes.set(path, [recorded, own]);
-    // Nine digits after the point may end in zeros, which Go leaves out.
+    // Go omits trailing zeros of the nanoseconds, so the fraction's length is ignored.
     if (recorded.replace(/\.\d+/, '.').replaceAll(/\d/g, '0') !== own.replace(/\.\d+/, '.').replaceAll(/\d/g, '0')) return false;
     return last === undefined || last[0] !== recorded || last[1] === own;
   }
 
-  #isSameNumbering(path: string, recorded: unknown, own: unknown): boolean {
+  #isSameSequenceNumber(path: string, recorded: unknown, own: unknown): boolean {
     if (typeof recorded !== 'number' || (typeof own !== 'bigint' && typeof own !== 'number')) return false;
     const block = path.replace(/ sequenceNumber.*$/, '');
-    const [first, ownFirst] = this.#numberings.get(block) ?? [BigInt(recorded), BigInt(own)];
-    this.#numberings.set(block, [first, ownFirst]);
+    const [first, ownFirst] = this.#sequenceNumbers.get(block) ?? [BigInt(recorded), BigInt(own)];
+    this.#sequenceNumbers.set(block, [first, ownFirst]);
     const distance = (a: bigint, b: bigint): bigint => (a > b ? a - b : b - a);
-    return distance(BigInt(recorded), first) < numberingTolerance && distance(BigInt(own), ownFirst) < numberingTolerance;
+    return distance(BigInt(recorded), first) < sequenceTolerance && distance(BigInt(own), ownFirst) < sequenceTolerance;
   }
 }
 
 const show = (value: unknown): string => (typeof value === 'bigint' ? String(value) : JSON.stringify(value));
 
-/**
- * All that one changed byte can do to what was recorded: each value in turn, and each key. Left out is what differs on every run
- * anyway; there a changed byte is one more such difference.
- */
+/** Yields a copy of the facts for each value and each written key, with one byte changed. Generated values are skipped. */
 export function* tampered(facts: Facts): Generator<readonly [where: string, facts: Facts]> {
-  for (const [path, replace] of spots(facts)) {
+  for (const [path, replace] of mutations(facts)) {
     yield [path, replace() as Facts];
   }
 }
 
-function* spots(value: unknown, path = ''): Generator<readonly [string, () => unknown]> {
+function* mutations(value: unknown, path = ''): Generator<readonly [string, () => unknown]> {
   if (typeof value === 'object' && value !== null) {
     for (const [key, inner] of Object.entries(value)) {
       const put = (item: unknown): unknown => (Array.isArray(value) ? value.with(Number(key), item) : { ...value, [key]: item });
-      for (const [where, replace] of spots(inner, `${path} ${key}`)) yield [where, () => put(replace())];
+      for (const [where, replace] of mutations(inner, `${path} ${key}`)) yield [where, () => put(replace())];
       if (path === ' put') {
         yield [
           `${path} ${key} (the key)`,
@@ -216,7 +212,7 @@ function* spots(value: unknown, path = ''): Generator<readonly [string, () => un
     }
     return;
   }
-  if (isNumbering(path) || (typeof value === 'string' && value.replace(made, '') === '' && value !== '')) return;
+  if (isSequenceNumber(path) || (typeof value === 'string' && value.replace(generated, '') === '' && value !== '')) return;
   yield [path, () => changed(value)];
 }
 

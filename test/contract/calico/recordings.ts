@@ -18,9 +18,9 @@ export interface Recording {
   readonly agent?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly stdin?: unknown;
-  /** `null` where it had to be killed. */
+  /** `null` if the program had to be killed. */
   readonly exitCode?: number | null;
-  /** Parsed where it was JSON. */
+  /** Parsed, if it was JSON. */
   readonly stdout?: unknown;
   readonly stderr?: unknown;
   readonly reach?: Readonly<Record<string, string>>;
@@ -53,5 +53,5 @@ export function readRecordings(): readonly Recording[] {
     });
 }
 
-/** All keys that Calico's programs had left at the end. */
+/** The datastore's keys after the last step. */
 export const keysAtTheEnd = (): readonly string[] => Object.keys(read('datastore.end.json') ?? {});

@@ -1,6 +1,6 @@
 /**
- * Does the recorded steps again, in three agents of its own (test/rig/felix/agents.ts), with an etcd of its own: CNI calls with the
- * programs of a folder, what calicoctl did with that folder's calicoctl or else as Regent does it.
+ * Replays the recorded steps on three agents (test/rig/felix/agents.ts) with their own etcd. CNI calls use the programs in `calicoBin`.
+ * calicoctl's steps use the calicoctl there, or Regent's datastore adapter if there is none.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -13,29 +13,29 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters
 import { until } from '../../patience.ts';
 import { embeddedBin, sh, World } from '../../rig/felix/agents.ts';
 import type { Facts } from './comparison.ts';
-import { passOn } from './socket-relay.ts';
+import { createRelay } from './socket-relay.ts';
 import type { Recording } from './recordings.ts';
 
 export const calicoBin = process.env['REGENT_CALICO_BIN'] ?? embeddedBin;
 export const isEmbedded = calicoBin === embeddedBin;
 export const hasCalicoctl = existsSync(join(calicoBin, 'calicoctl'));
 
-/** The recording's own; the real plugin never ends where its datastore does not answer. */
+/** The recording used the same timeout. The real plugin never exits if its datastore is unreachable. */
 const programTimeoutMs = 30_000;
 const pool = '10.60.0.0/16';
 
-/** Columns of calicoctl's tables, without the frames. */
+/** The cells of a calicoctl table, without its header and borders. */
 const tableRows = (text: string): readonly (readonly string[])[] =>
   text
     .split('\n')
     .filter((line) => line.trim() !== '' && !line.startsWith('+') && !/^NAME |GROUPING/.test(line))
     .map((line) => line.split(/\s*\|\s*|\s{2,}/).filter((cell) => cell !== ''));
 
-/** Without calicoctl's words around it. */
+/** Extracts the reason from calicoctl's error message. */
 const reasonOf = (refusal: string): string =>
   /^failed to \w+ '\w+' resource: \[(?:error with field .* = '.*' \()?(.*?)\)?\]\n$/.exec(refusal)?.[1] ?? refusal;
 
-/** What of a recording means something on every run. */
+/** Extracts the parts of a recording that can be compared with another run. */
 export function factsOf({ name, program, exitCode, stdout, stderr, reach, diff, agents, containers }: Recording): Facts {
   const isTable = name === '27-workloadendpoints' || name === '28-ipam-show';
   return {
@@ -61,17 +61,17 @@ export function factsOf({ name, program, exitCode, stdout, stderr, reach, diff, 
           containers: Object.fromEntries(
             Object.entries(containers).map(([container, { addr, link, routes }]) => [
               container,
-              { addr, link: link.map(withoutNeighbours), routes },
+              { addr, link: link.map(withoutPeer), routes },
             ]),
           ),
         }),
   };
 }
 
-/** Numbers and names of the far ends of links are the machine's own affair. */
-const withoutNeighbours = (line: string): string => line.replace(/@if\d+/, '@if').replace(/ link-netns \S+/, '');
+/** The index and the namespace of a veth's peer depend on the machine. */
+const withoutPeer = (line: string): string => line.replace(/@if\d+/, '@if').replace(/ link-netns \S+/, '');
 
-interface Ended {
+interface Exit {
   readonly exitCode: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -85,7 +85,7 @@ interface CniOptions {
   readonly args?: unknown;
 }
 
-/** What a plugin said, as far as tests look at it. */
+/** The fields of a plugin's output that tests read. */
 export interface Result {
   readonly ips?: readonly { readonly address: string }[];
   readonly interfaces?: readonly { readonly mac?: string }[];
@@ -104,11 +104,11 @@ export class Replay {
     string,
     (ask: { readonly do: 'connect'; readonly host: string; readonly port: number; readonly timeoutMs: number }) => Promise<unknown>
   >();
-  #closeDoor = (): void => undefined;
+  #closeRelay = (): void => undefined;
 
   async begin(): Promise<void> {
     await this.world.beginEmpty();
-    const url = await this.#openDoor();
+    const url = await this.#openRelay();
     this.#url = url;
     this.#etcd = createEtcdJsonClient([url]);
     this.#datastore = createCalicoDatastore([url]);
@@ -119,7 +119,7 @@ export class Replay {
   }
 
   async end(): Promise<void> {
-    this.#closeDoor();
+    this.#closeRelay();
     await this.world.end();
   }
 
@@ -127,7 +127,7 @@ export class Replay {
     return `${this.world.prefix}-${container}`;
   }
 
-  /** Where the etcd is reached from here. */
+  /** The etcd's URL in the test's own namespace. */
   get url(): string {
     return this.#url;
   }
@@ -142,43 +142,43 @@ export class Replay {
     return this.#datastore;
   }
 
-  /** A port of this machine's loopback that leads to the etcd in the hub. */
-  async #openDoor(): Promise<string> {
+  /** Relays a loopback port to the etcd in the hub namespace, and returns its URL. */
+  async #openRelay(): Promise<string> {
     const socket = join(this.world.folder, 'etcd.sock');
     await this.#helper('socket-relay.ts', [socket, '10.50.0.1', '2379']);
-    const outside = passOn(() => connect(socket));
+    const outside = createRelay(() => connect(socket));
     await new Promise<void>((resolve) => void outside.listen(0, '127.0.0.1', resolve));
-    this.#closeDoor = () => void outside.close();
+    this.#closeRelay = () => void outside.close();
     return `http://127.0.0.1:${(outside.address() as AddressInfo).port}`;
   }
 
-  /** Starts one of the programs beside this file in the hub; resolves when it serves. */
+  /** Starts a program of this folder in the hub namespace, and waits until it listens. */
   async #helper(program: string, args: readonly string[]): Promise<void> {
     const child = this.world.spawnIn(this.world.hub, process.execPath, [join(import.meta.dirname, program), ...args]);
     await new Promise<void>((resolve, reject) => {
       child.stdout?.once('data', () => resolve());
-      child.once('exit', (code) => reject(new Error(`${program} has ended: ${code}`)));
+      child.once('exit', (code) => reject(new Error(`${program} exited: ${code}`)));
     });
   }
 
   #lastPort = 3_000;
 
-  /** An etcd that answers only so many requests, then breaks connections or falls silent; its address for the agents. */
-  async etcdUntil(count: number, way: 'break' | 'silence'): Promise<string> {
+  /** Starts a proxy for etcd that fails after `count` requests, and returns its URL for the agents. */
+  async failingEtcd(count: number, failure: 'break' | 'hang'): Promise<string> {
     this.#lastPort += 1;
     const port = this.#lastPort;
-    await this.#helper('failing-proxy.ts', [String(port), 'http://10.50.0.1:2379', String(count), way]);
+    await this.#helper('failing-proxy.ts', [String(port), 'http://10.50.0.1:2379', String(count), failure]);
     return `http://10.50.0.1:${port}`;
   }
 
-  /** A CNI call of one's own, in an agent's namespace. */
+  /** Calls a CNI plugin in an agent's namespace. */
   async cni(
     command: 'ADD' | 'DEL' | 'VERSION',
     container: string,
     id: string,
     { agent = 'agent1', etcd = 'http://10.50.0.1:2379', program = 'calico', version = '0.3.1', ...more }: CniOptions = {},
-  ): Promise<Ended & { readonly result: Result }> {
-    const ended = await this.run(
+  ): Promise<Exit & { readonly result: Result }> {
+    const exit = await this.run(
       agent,
       program,
       [],
@@ -204,7 +204,7 @@ export class Replay {
         ...more,
       }),
     );
-    return { ...ended, result: this.#parsed(ended.stdout) as Result };
+    return { ...exit, result: this.#parsed(exit.stdout) as Result };
   }
 
   /** Names of the links in an agent's namespace. */
@@ -224,12 +224,12 @@ export class Replay {
     args: readonly string[],
     environment: Readonly<Record<string, string>>,
     stdin: string,
-  ): Promise<Ended> {
+  ): Promise<Exit> {
     const netns = agent === undefined ? this.world.hub : this.world.agentNamespace(Number(agent.replace('agent', '')));
     return new Promise((resolve, reject) => {
       const child = spawn('nsenter', [`--net=/var/run/netns/${netns}`, join(calicoBin, program), ...args], {
         env: { PATH: process.env['PATH'], REGENT_NODE: process.execPath, ...environment },
-        // A group of its own: what the program has started must not outlive it.
+        // With its own process group, the timeout also kills the program's children.
         detached: true,
       });
       let stdout = '';
@@ -247,7 +247,7 @@ export class Replay {
     });
   }
 
-  /** A recorded CNI call, here. */
+  /** Repeats a recorded CNI call with this test's namespaces. */
   async call(
     { agent, environment = {}, stdin }: Recording,
     changes: Readonly<Record<string, string>> = {},
@@ -259,14 +259,14 @@ export class Replay {
       ]),
     );
     const { exitCode, stdout } = await this.run(agent, 'calico', [], here, typeof stdin === 'string' ? stdin : JSON.stringify(stdin));
-    const said = this.#parsed(stdout.replaceAll(`${this.world.prefix}-`, ''));
-    const { ips, ip4 } = said as { ips?: readonly { address: string }[]; ip4?: { ip: string } };
+    const output = this.#parsed(stdout.replaceAll(`${this.world.prefix}-`, ''));
+    const { ips, ip4 } = output as { ips?: readonly { address: string }[]; ip4?: { ip: string } };
     const address = (ips?.[0]?.address ?? ip4?.ip)?.replace('/32', '');
     if (address !== undefined) this.#addresses.set(environment['CNI_NETNS']?.split('/').at(-1) ?? '', address);
-    return { exitCode, stdout: said };
+    return { exitCode, stdout: output };
   }
 
-  /** JSON where it is, else the text, as the recording has it. */
+  /** Parses JSON and leaves other text unchanged, as the recordings do. */
   #parsed(text: string): unknown {
     try {
       return JSON.parse(text) as unknown;
@@ -275,7 +275,7 @@ export class Replay {
     }
   }
 
-  /** Does a step. What it gives back stays; the rest of the facts is looked at afterwards, with `observe`. */
+  /** Performs a step, and returns the program's output. `observe` collects the other facts, which may take time to converge. */
   async act(recording: Recording): Promise<Partial<Facts>> {
     const { name, program, args, stdin } = recording;
     if (name === '43-del') {
@@ -302,12 +302,12 @@ export class Replay {
     if (name === '08-felix-start') for (const agent of [1, 2, 3]) await this.#startFelix(agent);
     if (name === '35-felix-killed') await this.world.killFelix(1);
     if (name === '36-felix-back') await this.#startFelix(1);
-    if (name === '37-container-gone') await this.#removeContainer('c2');
+    if (name === '37-container-deleted') await this.#removeContainer('c2');
     return {};
   }
 
   async #startFelix(agent: number): Promise<void> {
-    // The embedded one needs none of these, the real one all.
+    // Only the real Felix needs these settings.
     await this.world.startFelix(
       agent,
       isEmbedded
@@ -338,26 +338,26 @@ export class Replay {
     sh('ip', ['netns', 'del', netns]);
   }
 
-  /** calicoctl's steps by the functions with which Regent writes; by the recorded values where Regent has no such function. */
+  /** Performs a calicoctl step with Regent's adapter. If that has no such operation, it writes the recorded values. */
   async #actAsRegent({ name, diff }: Recording): Promise<Partial<Facts>> {
     const { datastore, etcd } = this;
     const done = { exitCode: 0 };
     const nodes = [1, 2, 3].map((agent) => ({ name: `agent${agent}`, address: `10.50.0.1${agent}`, bits: 24 }));
-    const tell = async (work: Promise<void>): Promise<Partial<Facts>> =>
+    const outcomeOf = async (work: Promise<void>): Promise<Partial<Facts>> =>
       work.then(
         () => done,
         (error: Error) => ({ exitCode: 1, refusal: error.message }),
       );
     switch (name) {
       case '01-init':
-        return tell(datastore.initialize({ poolName: 'regent', pool, nodes: [] }));
+        return outcomeOf(datastore.initialize({ poolName: 'regent', pool, nodes: [] }));
       case '02-felixconfiguration':
-        // Written together with the pool.
+        // Regent wrote it together with the pool.
         return done;
       case '03-node':
       case '04-node':
       case '05-node':
-        return tell(
+        return outcomeOf(
           datastore.initialize({
             poolName: 'regent',
             pool,
@@ -365,9 +365,9 @@ export class Replay {
           }),
         );
       case '06-create-again':
-        return tell(datastore.initialize({ poolName: 'regent', pool, nodes }));
+        return outcomeOf(datastore.initialize({ poolName: 'regent', pool, nodes }));
       case '07-bad-pool':
-        return tell(datastore.initialize({ poolName: 'overlap', pool: '10.60.1.0/24', nodes: [] }));
+        return outcomeOf(datastore.initialize({ poolName: 'overlap', pool: '10.60.1.0/24', nodes: [] }));
       case '27-workloadendpoints': {
         const endpoints = await datastore.endpoints();
         return {
@@ -396,7 +396,7 @@ export class Replay {
         const [key = '', value = {}] = Object.entries(diff.put)[0] ?? [];
         const block = parseBlock((await etcd.get(key))?.value ?? '');
         await etcd.put(key, stringifyExact({ ...(value as object), sequenceNumber: block.sequenceNumber + 1n }));
-        for (const gone of diff.deleted) await etcd.delete(gone);
+        for (const deleted of diff.deleted) await etcd.delete(deleted);
         return done;
       }
       default:
@@ -406,7 +406,7 @@ export class Replay {
     }
   }
 
-  /** `calicoctl ipam show` from the blocks that stand in the datastore. */
+  /** Computes the rows of `calicoctl ipam show` from the stored blocks. */
   async #usage(): Promise<readonly (readonly string[])[]> {
     const blocks = await this.blocks();
     const row = (what: string, cidr: string, total: number, used: number): readonly string[] => [
@@ -428,16 +428,16 @@ export class Replay {
     ];
   }
 
-  /** What is to be seen now of what the recording tells. Call `settle` when all is seen. */
-  async observe(recording: Recording, told: Partial<Facts>): Promise<Facts> {
+  /** Reads the current value of each fact that the recording has. Call `settle` once they match. */
+  async observe(recording: Recording, output: Partial<Facts>): Promise<Facts> {
     const { agents, containers, reach } = recording;
     const { put, deleted } = await this.#changes(recording.name);
-    const perAgent = (look: (netns: string) => readonly string[]): Readonly<Record<string, readonly string[]>> =>
+    const perAgent = (read: (netns: string) => readonly string[]): Readonly<Record<string, readonly string[]>> =>
       Object.fromEntries(
-        Object.keys(agents ?? {}).map((agent) => [agent, look(this.world.agentNamespace(Number(agent.replace('agent', ''))))]),
+        Object.keys(agents ?? {}).map((agent) => [agent, read(this.world.agentNamespace(Number(agent.replace('agent', ''))))]),
       );
     return {
-      ...told,
+      ...output,
       put: Object.fromEntries([...put].map(([key, value]) => [key, parseExact(value)])),
       deleted,
       ...(reach === undefined ? {} : { reach: await this.#reach(Object.keys(reach)) }),
@@ -459,7 +459,7 @@ export class Replay {
 
   async #changes(step: string): Promise<{ put: ReadonlyMap<string, string>; deleted: readonly string[] }> {
     const now = await this.#values();
-    // Regent writes Felix' configuration together with the pool; the recording's next step does.
+    // Regent writes Felix' configuration together with the pool; in the recording, that is the next step.
     const isLater = (key: string): boolean => step === '01-init' && !hasCalicoctl && key.includes('/felixconfigurations/');
     return {
       put: new Map([...now].filter(([key, value]) => this.#before.get(key) !== value && !isLater(key))),
@@ -467,7 +467,7 @@ export class Replay {
     };
   }
 
-  /** From here on changes are those of the next step. */
+  /** Makes these facts the baseline for the next step's changes. */
   settle(facts: Facts): void {
     for (const [key, value] of Object.entries(facts.put)) this.#before.set(key, stringifyExact(value));
     for (const key of facts.deleted) this.#before.delete(key);
@@ -477,7 +477,7 @@ export class Replay {
     const netns = this.namespaceOf(container);
     return {
       addr: lines(sh('ip', ['-n', netns, '-o', '-4', 'addr'])),
-      link: lines(sh('ip', ['-n', netns, '-o', 'link'])).map(withoutNeighbours),
+      link: lines(sh('ip', ['-n', netns, '-o', 'link'])).map(withoutPeer),
       routes: lines(sh('ip', ['-n', netns, 'route'])),
     };
   }
@@ -492,7 +492,7 @@ export class Replay {
             ask === undefined
               ? 'no container to ask'
               : await ask({ do: 'connect', host: this.#addresses.get(to) ?? '', port: Number(port), timeoutMs: 400 }).then(
-                  (said) => `seen as ${String(said)}`,
+                  (output) => `seen as ${String(output)}`,
                   (error: Error) => error.message,
                 );
           return [pair, result] as const;
@@ -505,7 +505,7 @@ export class Replay {
     return (await this.etcd.list('/calico/ipam/v2/assignment/ipv4/block/')).keys.map(({ value }) => parseBlock(value));
   }
 
-  /** All keys now. */
+  /** The datastore's current keys. */
   async keys(): Promise<readonly string[]> {
     return [...(await this.#values()).keys()];
   }

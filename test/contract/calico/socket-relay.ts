@@ -1,13 +1,13 @@
 /**
- * Stands in a namespace and passes connections on, from a socket in a folder to an address there: folders are shared between
- * namespaces, so a program outside can talk to one inside.
+ * Relays connections from a Unix socket to a TCP address in this network namespace. The file system is shared between namespaces, so a
+ * program outside can reach a server inside.
  *
- *     node socket-relay.ts /tmp/…/door.sock 10.50.0.1 2379
+ *     node socket-relay.ts /tmp/…/etcd.sock 10.50.0.1 2379
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Passes on what comes in at a server. */
-export function passOn(open: () => Socket): Server {
+/** A server that relays each connection to the socket that `open` returns. */
+export function createRelay(open: () => Socket): Server {
   return createServer((from) => {
     const to = open();
     for (const [one, other] of [
@@ -23,5 +23,5 @@ export function passOn(open: () => Socket): Server {
 
 if (import.meta.main) {
   const [path = '', host = '', port = ''] = process.argv.slice(2);
-  passOn(() => connect(Number(port), host)).listen(path, () => process.stdout.write('open\n'));
+  createRelay(() => connect(Number(port), host)).listen(path, () => process.stdout.write('open\n'));
 }

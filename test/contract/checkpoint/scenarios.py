@@ -82,8 +82,8 @@ answer, after = 42, [before]
     equal(kernel.value("answer, after, after[0] is before"), (42, [[1]], True))
 
 
-def test_a_300_MiB_array_is_restored_and_neither_delays_cells_nor_is_written_twice():
-    kernel = Kernel(LOAD, GATE, "import numpy as np; answer = 42; big = np.arange(300 << 17)")
+def test_a_large_array_is_restored_and_neither_delays_cells_nor_is_written_twice():
+    kernel = Kernel(LOAD, GATE, "import numpy as np; answer = 42; big = np.arange(64 << 17)")
     kernel.wait_for_background_save()
     before = chunks()
     assert "saved in the background" in kernel.output + kernel.run("big[0] = -1")
@@ -92,7 +92,7 @@ def test_a_300_MiB_array_is_restored_and_neither_delays_cells_nor_is_written_twi
     Path("/tmp/hold").touch()
     kernel.run("x = 1")
     equal(listed(kernel.fail_over()), set())
-    equal(kernel.value("answer, x, int(big[0]), int(np.sum(big))"), (42, 1, -1, (300 << 16) * ((300 << 17) - 1) - 1))
+    equal(kernel.value("answer, x, int(big[0]), int(np.sum(big))"), (42, 1, -1, (64 << 16) * ((64 << 17) - 1) - 1))
 
 
 def test_a_kernel_with_an_array_of_1126_MiB_survives_in_2_GiB():

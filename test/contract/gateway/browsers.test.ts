@@ -152,7 +152,7 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
       seen.destroy();
       return isTrusted;
     };
-    await until('the new certificate is seen', isNew);
+    await until('the new certificate is served', isNew);
     // The probe pins the one certificate that it was given, so the old one no longer works.
     const late = new Outside(`127.0.0.1:${secure.port}`, made.authority);
     await assert.rejects(late.ask('/.regent/health'));
@@ -171,10 +171,10 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
       ]);
     const listen = ['--listen', `0.0.0.0:${await freePort()}`];
     const refused = run(...listen);
-    assert.equal(await within('it ends', refused.ended), 2);
+    assert.equal(await within('it exits', refused.ended), 2);
     assert.match(refused.output(), /reached by other machines, and without TLS[^]*--tls-cert[^]*--insecure/);
     const wrong = run(...listen, '--tls-cert', made.cert, '--tls-key', made.authority);
-    assert.equal(await within('it ends', wrong.ended), 2);
+    assert.equal(await within('it exits', wrong.ended), 2);
     const allowed = run(...listen, '--insecure');
     await until('it listens', () => allowed.output().includes('listening'));
     allowed.child.kill('SIGKILL');

@@ -8,7 +8,7 @@ import { until, within } from '../../patience.ts';
 import { TcpProxy, freePort, noEtcd, TestEtcd } from '../servers.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 
-describe('failsafe mode', { skip: noEtcd }, () => {
+describe('failsafe mode', { skip: noEtcd, concurrency: 2 }, () => {
   let etcd: TestEtcd;
   before(async () => void (etcd = await TestEtcd.start()));
   after(() => etcd.stop());

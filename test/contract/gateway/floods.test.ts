@@ -96,7 +96,7 @@ describe('the gateway with stalled clients', () => {
           .resume();
         if (k % 20 === 19) await until('they are connected', () => [...flood].every(({ connecting }) => !connecting));
       }
-      await until('the gateway keeps no more than it may', () => many - left <= limits.maxPerAddress);
+      await until('the connections are within the limit', () => many - left <= limits.maxPerAddress);
       assert.ok(!jupyter.link.received.includes('/slow-body'), 'incomplete bodies never reach Jupyter');
       for (const localAddress of ['127.0.0.1', '127.0.0.2']) {
         const { status, body } = await within('others are served', ask(one.port, '/', { method: 'POST', body: 'abc', localAddress }));
@@ -105,12 +105,12 @@ describe('the gateway with stalled clients', () => {
       await echoes(await open(one.port, '/another-kernel'));
       await echoes(kernel);
       const before = downloaded;
-      await until('the download goes on', () => downloaded > before);
+      await until('the download continues', () => downloaded > before);
       assert.ok(isDownloading);
       clearInterval(writing);
       const answered = once(upload, 'response') as Promise<[{ statusCode?: number }]>;
       upload.end();
-      assert.equal((await within('the upload ends well', answered))[0].statusCode, 200);
+      assert.equal((await within('the upload succeeds', answered))[0].statusCode, 200);
       for (const socket of [...flood, download]) socket.destroy();
       kernel.terminate();
     });
@@ -150,7 +150,7 @@ describe('the gateway with stalled clients', () => {
     assert.equal((await slow).body, 'at last');
     clearInterval(writing);
     upload.end();
-    assert.equal((await within('the upload ends well', uploaded))[0].statusCode, 200);
+    assert.equal((await within('the upload succeeds', uploaded))[0].statusCode, 200);
     await echoes(kernel);
     kernel.terminate();
   });
@@ -163,8 +163,8 @@ describe('the gateway with stalled clients', () => {
         .on('error', () => undefined)
         .pause();
       unread.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
-      await until('it is asked for', () => large.link.connections === 1);
-      await until('it is given up', () => large.link.connections === 0);
+      await until('the request is forwarded', () => large.link.connections === 1);
+      await until('the response is aborted', () => large.link.connections === 0);
       unread.destroy();
     } finally {
       large.close();

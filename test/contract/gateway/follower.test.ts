@@ -75,7 +75,7 @@ describe("the gateway's route follower", () => {
     await until('it is open', isOpen(1));
     etcd.endLeases();
     refusingPuts(2);
-    await until('it lets go', () => follower.exposure.container === null);
+    await until('the route closes', () => follower.exposure.container === null);
     await until('it is open again', isOpen(1));
     neverUnreported();
   });
@@ -98,10 +98,10 @@ describe("the gateway's route follower", () => {
       start();
       await until('it is open', isOpen(1));
       etcd.put(routeSigningKey, value());
-      await until('it is told', () => logged.some((event) => event.startsWith('refused: the route is not signed')));
+      await until('the refusal is logged', () => logged.some((event) => event.startsWith('refused: the route is not signed')));
       assert.ok(isOpen(1)());
       etcd.put(routeSigningKey, signedFor('c', open(2)));
-      await until('the next of the daemon is open', isOpen(2));
+      await until("the daemon's next route is open", isOpen(2));
     });
 
   test('requires an etcd leader for every watch', async () => {
@@ -127,7 +127,7 @@ describe("the gateway's route follower", () => {
       outgoing.writeHead(500).end('{}');
       return true;
     };
-    await until('it lets go', () => follower.exposure.container === null, 4_000);
+    await until('the route closes', () => follower.exposure.container === null, 4_000);
     etcd.intercept = () => false;
     await until('it is open again', isOpen(1));
     const [closed, opened] = acted.slice(-2);
@@ -139,7 +139,7 @@ describe("the gateway's route follower", () => {
   test('restores a report that another program deleted before it reopens', async () => {
     start();
     await until('it is open', isOpen(1));
-    await until('its report says so', () => etcd.values.get(reportKey)?.value.includes('open'));
+    await until('its report is stored', () => etcd.values.get(reportKey)?.value.includes('open'));
     etcd.values.delete(reportKey);
     await until('it reports again', () => etcd.values.has(reportKey), 2_000);
     await until('it is open again', isOpen(1));
@@ -166,7 +166,7 @@ describe("the gateway's route follower", () => {
     await until('it is open', isOpen(1));
     etcd.put(routeSigningKey, signedFor('c', open(2)));
     await until('the new epoch is open', isOpen(2), 4_000);
-    await until('a watch was begun anew', () => etcd.asked.filter(({ path }) => path === '/v3/watch').length >= 2, 4_000);
+    await until('the watch is restarted', () => etcd.asked.filter(({ path }) => path === '/v3/watch').length >= 2, 4_000);
     for (const socket of held) socket.destroy();
     silent.close();
     await once(silent, 'close');
@@ -183,7 +183,7 @@ describe("the gateway's route follower", () => {
       return true;
     };
     await until('a renewal was refused', () => refused > 0);
-    await until('it was asked again', () => etcd.asked.filter(({ path }) => path === '/v3/lease/keepalive').length >= 2);
+    await until('the renewal is retried', () => etcd.asked.filter(({ path }) => path === '/v3/lease/keepalive').length >= 2);
     assert.ok(!logged.includes('the lease expired'));
     assert.equal(acted.length, 1);
   });

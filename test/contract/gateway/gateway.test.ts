@@ -91,7 +91,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     await until('all bodies have begun to arrive', () =>
       ['begin-half', 'begin-chunked', 'begin-early'].every((text) => old.link.received.includes(text)),
     );
-    await until('the early answer is there', () => (clients[2]?.bytesRead ?? 0) > 0);
+    await until('the early response arrives', () => (clients[2]?.bytesRead ?? 0) > 0);
     const idle = await ask(one.port, '/early');
     assert.equal(idle.body, 'answered early');
 
@@ -105,7 +105,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     await until('every connection with the old Jupyter has ended', () => old.link.connections === 0, 1_000);
     assert.equal(old.link.received.length, seen);
     await until(
-      'clients are told by their connections',
+      "the clients' connections close",
       () => socket.readyState === WebSocket.CLOSED && clients.every((client) => client.closed || client.readableEnded || client.destroyed),
       1_000,
     );
@@ -204,7 +204,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
       const killedMs = performance.now();
       await own.kill();
       assert.equal((await ask(one.port, '/still')).status, 200, 'a brief etcd outage has no effect');
-      await until('it lets go', async () => (await ask(one.port, '/now')).status === 503, 3_000);
+      await until('the route closes', async () => (await ask(one.port, '/now')).status === 503, 3_000);
       // The lease expires by etcd's clock, so this bound holds however busy the machine is.
       assert.ok(performance.now() - killedMs < 3_000);
       await own.start();
@@ -236,9 +236,9 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
         await ask(one.port, `/r-${k}-`).catch(() => undefined);
       }
     })();
-    await until('etcd takes it for gone', async () => (await one.report()) === null, 8_000);
+    await until('its lease expires', async () => (await one.report()) === null, 8_000);
     const goneMs = performance.now();
-    await until('it has been asked since', () => sent.some(({ atMs }) => atMs > goneMs));
+    await until('a later request is sent', () => sent.some(({ atMs }) => atMs > goneMs));
     isGone = true;
     await load;
     const first = sent.find(({ atMs }) => atMs > goneMs - 5)?.k ?? 0;
@@ -251,7 +251,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     await until('no connection outlasts a request for a proof', () => old.link.connections === 0);
     assert.notEqual(socket.readyState, WebSocket.OPEN);
     link.release();
-    await until('it is heard of again', async () => (await one.report())?.state === 'open', 8_000);
+    await until('it reports again', async () => (await one.report())?.state === 'open', 8_000);
   });
 
   test('forwards nothing when it resumes after a freeze longer than its lease', async () => {
@@ -266,7 +266,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     await until('its body has begun to arrive', () => old.link.received.includes('begin-half'));
     one.program.child.kill('SIGSTOP');
     try {
-      await until('etcd takes it for gone', async () => (await one.report()) === null, 8_000);
+      await until('its lease expires', async () => (await one.report()) === null, 8_000);
       half.write('LATE-BODY');
       (socket as unknown as { _socket: Socket })._socket.write('LATE-SOCKET');
       const late = ask(one.port, '/LATE-REQUEST').catch(() => undefined);
@@ -286,7 +286,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     const one = await gateway();
     await one.follow(a.under(1));
     one.program.child.kill('SIGTERM');
-    assert.equal(await within('it ends', one.program.ended, 2_000), 0);
+    assert.equal(await within('it exits', one.program.ended, 2_000), 0);
     assert.equal(await one.report(), null);
   });
 
@@ -320,7 +320,7 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
   test('exits with 2 for invalid arguments, and with 3 if its address is in use', async () => {
     const run = async (...args: readonly string[]): Promise<readonly [number | string, string]> => {
       const program = start(process.execPath, ['src/gateway/main.ts', ...args]);
-      return [await within('it ends', program.ended), program.output()];
+      return [await within('it exits', program.ended), program.output()];
     };
     const [status, output] = await run('--name', 'x');
     assert.equal(status, 2);

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { nodeImage } from '../../../src/provision/image/image.ts';
+import { slowTest } from '../../extent.ts';
 import { callOnHost, restrictMount, type BuildHost } from './build-host.ts';
 import { serveArchive, type DebianArchive, type DebianPackage } from './debian-archive.ts';
 import { createSigningKey } from './openpgp.ts';
@@ -89,13 +90,13 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
     assertHolds(cache, '3.5.31', output);
   });
 
-  for (const [version, depends, reason] of [
-    ['3.5.30-1', undefined, 'is older than 3.5.30-2'],
-    ['3.6.0-1', undefined, 'is not a release of etcd 3.5'],
-    ['3.5.31-1', 'libc6 (>= 2.38)', 'needs glibc 2.38'],
-    ['3.5.31-1', 'libc6 (>= 2.34), libsystemd0', 'needs libsystemd0'],
+  for (const [run, version, depends, reason] of [
+    [test, '3.5.30-1', undefined, 'is older than 3.5.30-2'],
+    [slowTest, '3.6.0-1', undefined, 'is not a release of etcd 3.5'],
+    [test, '3.5.31-1', 'libc6 (>= 2.38)', 'needs glibc 2.38'],
+    [slowTest, '3.5.31-1', 'libc6 (>= 2.34), libsystemd0', 'needs libsystemd0'],
   ] as const)
-    test(`a package that ${reason} leads to a compilation, which reports why, its needs and its progress`, async () => {
+    run(`a package that ${reason} leads to a compilation, which reports why, its needs and its progress`, async () => {
       using archive = await serveArchive(debian, packagesWith(version, depends));
       const cache = newCache();
       const { output } = await build(cache, archive);

@@ -83,7 +83,7 @@ export class KernelClient {
   }
 
   /** The task id of the kernel's container, and the kernel's process id. */
-  async whereabouts(): Promise<readonly [string, string]> {
+  async location(): Promise<readonly [string, string]> {
     const [taskId = '', pid = ''] = (await this.run('print(__import__("socket").gethostname(), __import__("os").getpid())'))
       .split(/\s/)
       .slice(-2);

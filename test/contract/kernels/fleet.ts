@@ -104,7 +104,7 @@ export class Fleet {
     await this.#shell.startEtcd(member, { ...start, ...times, initialClusterState: 'new', fsync: false }, never);
   }
 
-  /** Declares a container dead or fenced. Tell Jupyter with `sendRoster` or `serve`. */
+  /** Declares a container dead or fenced. Notify Jupyter with `sendRoster` or `serve`. */
   drop(member: Member): void {
     this.members = this.members.filter((other) => other !== member);
     this.#shell.forget(member);

@@ -14,7 +14,7 @@ export function leaseCases(current: () => Fleet): void {
     fleet.placement = 'spread';
     fleet.sendRoster();
     const client = await KernelClient.start(fleet);
-    const [taskId, pid] = await client.whereabouts();
+    const [taskId, pid] = await client.location();
     assert.equal(taskId, member.taskId);
     const cell = client.execute(`import os, time
 os.system("setsid -f sleep 602"); print("waiting", flush=True)

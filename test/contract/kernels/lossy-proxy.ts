@@ -9,7 +9,7 @@ export class LossyProxy {
   port = 0;
   /** New connections wait while this is null. */
   target: string | null;
-  readonly #server: Server = createServer((near) => void this.#forward(near));
+  readonly #server: Server = createServer((client) => void this.#forward(client));
   readonly #sockets = new Set<Socket>();
   readonly #webSockets = new Set<Socket>();
   #discards: Direction | null = null;
@@ -39,18 +39,18 @@ export class LossyProxy {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  async #forward(near: Socket): Promise<void> {
-    this.#sockets.add(near.on('error', () => undefined));
-    const far = connect(8888, await until('Jupyter serves', () => this.target, 120_000, 20)).on('error', () => undefined);
+  async #forward(client: Socket): Promise<void> {
+    this.#sockets.add(client.on('error', () => undefined));
+    const upstream = connect(8888, await until('Jupyter serves', () => this.target, 120_000, 20)).on('error', () => undefined);
     const pass = (from: Socket, to: Socket, direction: Direction): void => {
       from.on('close', () => to.end());
       from.on('data', (bytes: Buffer) => {
-        if (this.#webSockets.has(near) && this.#discards === direction) this.#discarded += bytes.length;
+        if (this.#webSockets.has(client) && this.#discards === direction) this.#discarded += bytes.length;
         else to.write(bytes);
-        if (bytes.toString('latin1', 0, 12) === 'HTTP/1.1 101') this.#webSockets.add(near);
+        if (bytes.toString('latin1', 0, 12) === 'HTTP/1.1 101') this.#webSockets.add(client);
       });
     };
-    pass(near, far, 'toServer');
-    pass(far, near, 'toBrowser');
+    pass(client, upstream, 'toServer');
+    pass(upstream, client, 'toBrowser');
   }
 }

@@ -27,14 +27,14 @@ interface Observation {
 }
 
 export function spareCases(current: () => Fleet): void {
-  test('a preloaded kernel behaves like one of another kernelspec, which starts afresh, and shares no seed', async () => {
+  test('a preloaded kernel behaves like one of another kernelspec, which starts cold, and shares no seed', async () => {
     const fleet = current();
     const { container } = fleet.leader;
     await fleet.api('PUT', 'contents/folder', { type: 'directory' });
     container.inside(`echo https_proxy=http://127.0.0.1:3128 > /etc/regent/egress.env
       chpst -u regent env HOME=/shared/home /shared/home/python/bin/python -m ipykernel install --user --name cold --env COLD 1
       sed -i '/frozen_modules/d' /shared/home/.local/share/jupyter/kernels/cold/kernel.json`);
-    const look = async (kernelspec: string): Promise<Observation> => {
+    const observeKernel = async (kernelspec: string): Promise<Observation> => {
       const client = await KernelClient.start(fleet, 'folder/same.ipynb', kernelspec);
       const printed = await client.run(observe);
       await client.shutDown();
@@ -42,7 +42,7 @@ export function spareCases(current: () => Fleet): void {
       return JSON.parse(printed) as Observation;
     };
     // The first finds an outdated spare, and the second one that has been waiting or is still loading.
-    const [first, second, cold] = [await look('python3'), await look('python3'), await look('cold')];
+    const [first, second, cold] = [await observeKernel('python3'), await observeKernel('python3'), await observeKernel('cold')];
     assert.deepEqual([first.isSpare, second.isSpare, cold.isSpare], [true, true, false]);
     assert.deepEqual([first.same, second.same], [cold.same, cold.same]);
     assert.equal(first.same.environment['https_proxy'], 'http://127.0.0.1:3128');

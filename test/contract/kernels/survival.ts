@@ -20,7 +20,7 @@ export function survivalCases(current: () => Fleet): void {
   test('output, replies and requests for input wait for the next Jupyter, and interrupt and restart work there', async () => {
     const fleet = current();
     const [first, client, bare] = [fleet.leader, await KernelClient.start(fleet, 'numbers.ipynb'), await KernelClient.start(fleet)];
-    const [before, sessions] = [await client.whereabouts(), await fleet.api<{ id: string }[]>('GET', 'sessions')];
+    const [before, sessions] = [await client.location(), await fleet.api<{ id: string }[]>('GET', 'sessions')];
     assert.equal(before[0], first.taskId);
     await fleet.api('PATCH', `sessions/${sessions[0]?.id}`, { path: 'renamed.ipynb' });
     const counting = client.execute(`import os, time\nprint(0)\n${waitFor('go')}\nfor n in range(1, 4000): print(n, flush=True)`);
@@ -48,7 +48,7 @@ export function survivalCases(current: () => Fleet): void {
     await until('the kernel asks for input', () => client.of(asking, 'input_request').length === 1);
     client.send('stdin', 'input_reply', { value: 'again' });
     assert.equal(await client.result(asking), 'hello again');
-    assert.deepEqual(await client.whereabouts(), before);
+    assert.deepEqual(await client.location(), before);
 
     await fleet.api('POST', `kernels/${bare.id}/interrupt`);
     assert.match(await bare.result(sleeping), /^asleep\nKeyboardInterrupt/);
@@ -59,7 +59,7 @@ export function survivalCases(current: () => Fleet): void {
     assert.deepEqual(kernelsOf(first), { kernels: [] });
   });
 
-  test('a full buffer drops the oldest output, says so, and keeps the end of the cell', async () => {
+  test('a full buffer drops the oldest output, reports it, and keeps the end of the cell', async () => {
     const fleet = current();
     const client = await KernelClient.start(fleet);
     const flood = 'for n in range(80): print(n, "x" * 2**20, flush=True)';
@@ -145,7 +145,7 @@ except OSError as error:
     fleet.leader.container.inside('sv kill kernels');
     await until('its job is killed', () => fleet.leader.container.inside('pgrep -fx "sleep 601"; true') === '', 20_000, 100);
     await client.connect();
-    await until('the client is told', () => client.restarts === 1);
+    await until('the client is notified', () => client.restarts === 1);
     assert.equal(await client.run('print("job" in globals())'), 'False');
     await client.shutDown();
   });
@@ -157,13 +157,13 @@ except OSError as error:
     fleet.placement = 'spread';
     fleet.sendRoster();
     const pair = await Promise.all([KernelClient.start(fleet), KernelClient.start(fleet)]);
-    const places = await Promise.all(pair.map(async (one) => (await one.whereabouts())[0]));
+    const places = await Promise.all(pair.map(async (one) => (await one.location())[0]));
     assert.deepEqual(places.toSorted(), [draining.taskId, target.taskId].toSorted());
     await Promise.all(pair.map((one) => one.shutDown()));
     draining.accepts = false;
     fleet.sendRoster();
     const client = await KernelClient.start(fleet, 'moved.ipynb');
-    assert.equal((await client.whereabouts())[0], target.taskId);
+    assert.equal((await client.location())[0], target.taskId);
 
     const cell = client.execute('import time; answer = [42]; print("asleep", flush=True); time.sleep(600)');
     await until('the cell runs', () => client.printed(cell) === 'asleep');
@@ -181,7 +181,7 @@ except OSError as error:
     fleet.drop(target);
     fleet.sendRoster();
     await client.connect();
-    await until('the client is told', () => client.restarts === 1);
+    await until('the client is notified', () => client.restarts === 1);
     assert.match(await client.run('print(answer)'), /restored \d+ variables.*\n\[42\]$/);
     await fleet.api('POST', `kernels/${client.id}/restart`);
     assert.equal(await client.run('print("answer" in globals())'), 'False');

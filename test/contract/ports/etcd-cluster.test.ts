@@ -42,7 +42,6 @@ function cases(makeWorld: () => World): void {
   });
   after(() => world.close());
 
-  const once = (title: string, run: () => Promise<void>): void => void test(title, run);
   const retry = async <T>(attempt: () => Promise<T>, withinMs = 20_000): Promise<T> => {
     for (let leftMs = withinMs; ; leftMs -= 100) {
       try {
@@ -81,13 +80,13 @@ function cases(makeWorld: () => World): void {
   const assertUnreachable = (request: () => Promise<unknown>): Promise<void> =>
     assert.rejects(world.until(request()), { code: 'REGENT_ETCD_UNREACHABLE' });
 
-  once('an unresponsive member is omitted from the statuses, which return by the timeout', async () => {
+  test('an unresponsive member is omitted from the statuses, which return by the timeout', async () => {
     assert.deepEqual(await world.until(world.etcd.statuses(members, statusTimeoutMs)), []);
     await assertUnreachable(() => world.etcd.members(members));
   });
 
   let startedMs = 0;
-  once('three initial members become voters with one leader', async () => {
+  test('three initial members become voters with one leader', async () => {
     startedMs = world.nowMs();
     for (const { taskId, address } of members) world.start(taskId, address, initialCluster(members), 'new');
     const leader = await leaderOf(members, 3);
@@ -101,9 +100,9 @@ function cases(makeWorld: () => World): void {
     assert.deepEqual(voters.find(({ name }) => name === 'm1')?.peerUrls, [peerUrlOf(world.addressOf(1))]);
   });
 
-  once('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));
+  test('a write through one member is read through all', () => retry(() => world.etcd.putThroughOneGetThroughAll(members, 'k', 'v')));
 
-  once('the serving lease is granted only at the revision that was read', async () => {
+  test('the serving lease is granted only at the revision that was read', async () => {
     const read = () => retry(() => world.etcd.readRight(members));
     /** Reads the holder first, because an earlier attempt may have succeeded although its response was lost. */
     const grant = (holder: string | null): Promise<void> =>
@@ -120,7 +119,7 @@ function cases(makeWorld: () => World): void {
     assert.equal((await read()).holder, null);
   });
 
-  once('members are not added before all have been connected for 5 s', async () => {
+  test('members are not added before all have been connected for 5 s', async () => {
     const peerUrl = peerUrlOf(world.addressOf(4));
     const add = (): Promise<void> => world.etcd.addLearner(members, peerUrl);
     const refusal = await refusalOf(add);
@@ -136,7 +135,7 @@ function cases(makeWorld: () => World): void {
     assert.deepEqual({ ...learner, id: '' }, { id: '', name: '', peerUrls: [peerUrl], isLearner: true });
   });
 
-  once('a second learner and a duplicate peer URL are refused', async () => {
+  test('a second learner and a duplicate peer URL are refused', async () => {
     await assertRefused(
       () => world.etcd.addLearner(members, peerUrlOf(world.addressOf(5))),
       'REGENT_ETCD_NOT_YET',
@@ -149,7 +148,7 @@ function cases(makeWorld: () => World): void {
     );
   });
 
-  once('a learner is promoted only after it has caught up, and only once', async () => {
+  test('a learner is promoted only after it has caught up, and only once', async () => {
     const learner = (await listed()).find(({ isLearner }) => isLearner);
     const memberId = learner?.id ?? '';
     await assertRefused(
@@ -172,12 +171,12 @@ function cases(makeWorld: () => World): void {
     );
   });
 
-  once('an unknown member is neither promoted nor removed', async () => {
+  test('an unknown member is neither promoted nor removed', async () => {
     await assertRefused(() => world.etcd.promote(members, '12345'), 'REGENT_ETCD_UNREACHABLE', /etcdserver: member not found/);
     await assertRefused(() => world.etcd.remove(members, '12345'), 'REGENT_ETCD_UNREACHABLE', /etcdserver: member not found/);
   });
 
-  once('leadership is transferred to a live voter', async () => {
+  test('leadership is transferred to a live voter', async () => {
     const leader = await leaderOf(members, 4);
     const other = members.find(({ taskId }) => taskId !== leader.taskId) ?? members[0]!;
     const endpoint = members.find(({ taskId }) => taskId === leader.taskId) ?? members[0]!;
@@ -189,7 +188,7 @@ function cases(makeWorld: () => World): void {
     await assertRefused(() => world.etcd.moveLeader(endpoint, memberId), 'REGENT_ETCD_UNREACHABLE', /etcdserver: not leader/);
   });
 
-  once("a voter starts a triggered election at once, but only in the given leader's term", async () => {
+  test("a voter starts a triggered election at once, but only in the given leader's term", async () => {
     const leader = await leaderOf(members, 4);
     // The leader is alive, so no member would start an election by itself.
     const voter = await retry(async () => {
@@ -208,7 +207,7 @@ function cases(makeWorld: () => World): void {
     assert.deepEqual(await leaderOf(members, 4), next);
   });
 
-  once('a dead leader is succeeded in a newer term', async () => {
+  test('a dead leader is succeeded in a newer term', async () => {
     const leader = await leaderOf(members, 4);
     await world.kill(leader.taskId);
     const left = members.filter(({ taskId }) => taskId !== leader.taskId);
@@ -223,7 +222,7 @@ function cases(makeWorld: () => World): void {
     assert.deepEqual((await listed()).map(({ name }) => name).toSorted(), members.map(({ taskId }) => taskId).toSorted());
   });
 
-  once('a live member is not removed if that would break the quorum', async () => {
+  test('a live member is not removed if that would break the quorum', async () => {
     const leader = await leaderOf(members, 3);
     const [dead, alive] = members.filter(({ taskId }) => taskId !== leader.taskId);
     const aliveId = await idOf(alive?.taskId ?? '');

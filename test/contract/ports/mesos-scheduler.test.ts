@@ -72,7 +72,7 @@ class Framework {
   }
 
   /** Makes `next` skip the events received so far. */
-  forget(): void {
+  skipEvents(): void {
     this.#seen = this.events.length;
   }
 
@@ -99,7 +99,7 @@ class Framework {
     return offers[0] ?? assert.fail('an empty list of offers');
   }
 
-  async news(taskId: string, ...phases: readonly TaskStatusUpdate['phase'][]): Promise<TaskStatusUpdate> {
+  async update(taskId: string, ...phases: readonly TaskStatusUpdate['phase'][]): Promise<TaskStatusUpdate> {
     return (await this.next('mesos.update', ({ news }) => news.taskId === taskId && phases.includes(news.phase))).news;
   }
 
@@ -125,7 +125,7 @@ class Framework {
 
   /** Declines the outstanding offers, and returns a new offer of the resources that are free now. */
   async freshOffer(): Promise<PlacementOffer> {
-    this.forget();
+    this.skipEvents();
     if (this.#open.size > 0) this.send({ type: 'offers.decline', offerIds: [...this.#open], refuseSeconds: 0 });
     this.#open.clear();
     this.send({ type: 'offers.revive' });
@@ -158,55 +158,54 @@ function cases(makeWorld: () => Promise<World>): void {
     framework = new Framework(world);
   });
   after(() => world.close());
-  const once = (title: string, run: () => Promise<void>): void => void test(title, run);
 
-  once('a call without a subscription is refused or does not arrive', async () => {
+  test('a call without a subscription is refused or does not arrive', async () => {
     await assert.rejects(world.until(framework.port.kill('t0', null)), code('REGENT_MESOS_REFUSED', 'REGENT_MESOS_UNREACHABLE'));
   });
 
-  once('a new framework gets an id, and is offered all free resources', async () => {
+  test('a new framework gets an id, and is offered all free resources', async () => {
     frameworkId = await framework.subscribe();
     assert.notEqual(frameworkId, '');
     assert.deepEqual(amounts(await framework.offer()), capacity);
   });
 
-  once('a launched task gets an address, and the remaining resources are offered again', async () => {
+  test('a launched task gets an address, and the remaining resources are offered again', async () => {
     await framework.launch('t1', await framework.freshOffer());
-    const news = await framework.news('t1', 'running');
-    assert.match(news.address ?? '', /^\d+\.\d+\.\d+\.\d+$/);
-    assert.match(news.why, /^TASK_RUNNING/);
+    const update = await framework.update('t1', 'running');
+    assert.match(update.address ?? '', /^\d+\.\d+\.\d+\.\d+$/);
+    assert.match(update.why, /^TASK_RUNNING/);
     assert.deepEqual(amounts(await framework.freshOffer()), {
       cpusMillis: agentCpusMillis - need.cpusMillis,
       memMillis: agentMemMillis - need.memMillis,
     });
   });
 
-  once('a task that is launched on a used offer fails at once', async () => {
+  test('a task that is launched on a used offer fails at once', async () => {
     const offer = await framework.freshOffer();
     await framework.launch('t2', offer);
-    await framework.news('t2', 'running');
+    await framework.update('t2', 'running');
     await framework.launch('t3', offer);
-    assert.match((await framework.news('t3', 'ended')).why, /REASON_INVALID_OFFERS/);
+    assert.match((await framework.update('t3', 'ended')).why, /REASON_INVALID_OFFERS/);
   });
 
-  once('reconciliation reports running tasks, and an unknown task as unknown or gone', async () => {
+  test('reconciliation reports running tasks, and an unknown task as unknown or gone', async () => {
     const { agentId } = await framework.freshOffer();
     framework.send({ type: 'tasks.reconcile', tasks: [{ taskId: 't1', agentId }] });
-    assert.match((await framework.news('t1', 'running')).address ?? '', /\./);
+    assert.match((await framework.update('t1', 'running')).address ?? '', /\./);
     framework.send({ type: 'tasks.reconcile', tasks: [{ taskId: 'never', agentId }] });
     // Mesos reports TASK_GONE for a task that a known agent does not have, and TASK_UNKNOWN if the agent is unknown too.
-    await framework.news('never', 'unknown', 'ended');
-    framework.forget();
+    await framework.update('never', 'unknown', 'ended');
+    framework.skipEvents();
     framework.send({ type: 'tasks.reconcile', tasks: [] });
-    await framework.news('t1', 'running');
-    framework.forget();
+    await framework.update('t1', 'running');
+    framework.skipEvents();
     framework.send({ type: 'tasks.reconcile', tasks: [] });
-    await framework.news('t2', 'running');
+    await framework.update('t2', 'running');
   });
 
-  once('a kill terminates a task, and is harmless for a terminated or unknown one', async () => {
+  test('a kill terminates a task, and is harmless for a terminated or unknown one', async () => {
     await world.until(framework.port.kill('t2', null));
-    assert.match((await framework.news('t2', 'ended')).why, /^TASK_/);
+    assert.match((await framework.update('t2', 'ended')).why, /^TASK_/);
     await world.until(framework.port.kill('t2', null));
     await world.until(framework.port.kill('never', null));
     assert.deepEqual(amounts(await framework.freshOffer()), {
@@ -215,7 +214,7 @@ function cases(makeWorld: () => Promise<World>): void {
     });
   });
 
-  once('declined resources are not offered again until a revive', async () => {
+  test('declined resources are not offered again until a revive', async () => {
     const { offerId } = await framework.freshOffer();
     const before = framework.events.length;
     framework.send({ type: 'offers.decline', offerIds: [offerId], refuseSeconds: 3_600 });
@@ -227,7 +226,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await framework.freshOffer();
   });
 
-  once('a suppressed framework gets no offers', async () => {
+  test('a suppressed framework gets no offers', async () => {
     const { offerId } = await framework.freshOffer();
     framework.send({ type: 'offers.suppress' });
     framework.send({ type: 'offers.decline', offerIds: [offerId], refuseSeconds: 0 });
@@ -241,14 +240,14 @@ function cases(makeWorld: () => Promise<World>): void {
     await framework.freshOffer();
   });
 
-  once('subscribing with the same id disconnects the other daemon, and the tasks keep running', async () => {
+  test('subscribing with the same id disconnects the other daemon, and the tasks keep running', async () => {
     const second = new Framework(world);
-    framework.forget();
+    framework.skipEvents();
     assert.equal(await second.subscribe(frameworkId), frameworkId);
     assert.match((await framework.next('mesos.error')).message, /failed over/i);
     await assert.rejects(world.until(framework.port.kill('t1', null)), code('REGENT_MESOS_REFUSED', 'REGENT_MESOS_UNREACHABLE'));
     second.send({ type: 'tasks.reconcile', tasks: [] });
-    await second.news('t1', 'running');
+    await second.update('t1', 'running');
     framework = second;
     assert.deepEqual(amounts(await framework.freshOffer()), {
       cpusMillis: agentCpusMillis - need.cpusMillis,
@@ -256,22 +255,22 @@ function cases(makeWorld: () => Promise<World>): void {
     });
   });
 
-  once('the tasks of a lost agent are unreachable, and run again when it returns', async () => {
-    framework.forget();
+  test('the tasks of a lost agent are unreachable, and run again when it returns', async () => {
+    framework.skipEvents();
     await world.killAgent();
-    assert.match((await framework.news('t1', 'unreachable')).why, /^TASK_UNREACHABLE/);
+    assert.match((await framework.update('t1', 'unreachable')).why, /^TASK_UNREACHABLE/);
     await world.startAgent();
-    await framework.news('t1', 'running');
+    await framework.update('t1', 'running');
   });
 
-  once('a crashed container fails its task, and its resources are offered again', async () => {
-    framework.forget();
+  test('a crashed container fails its task, and its resources are offered again', async () => {
+    framework.skipEvents();
     world.crashContainers();
-    assert.match((await framework.news('t1', 'ended')).why, /^TASK_FAILED/);
+    assert.match((await framework.update('t1', 'ended')).why, /^TASK_FAILED/);
     await framework.awaitFullCapacity();
   });
 
-  once('a resubscribed framework does not receive acknowledged updates again', async () => {
+  test('a resubscribed framework does not receive acknowledged updates again', async () => {
     framework.close();
     const { length } = framework.events;
     await world.pass(500);
@@ -286,9 +285,9 @@ function cases(makeWorld: () => Promise<World>): void {
     framework = again;
   });
 
-  once('a teardown removes the framework and its tasks, and its id cannot be reused', async () => {
+  test('a teardown removes the framework and its tasks, and its id cannot be reused', async () => {
     await framework.launch('t4', await framework.freshOffer());
-    await framework.news('t4', 'running');
+    await framework.update('t4', 'running');
     await world.until(framework.port.teardown());
     await framework.next('mesos.disconnected');
     const late = new Framework(world);

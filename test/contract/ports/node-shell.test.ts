@@ -29,11 +29,11 @@ interface World {
   /** Creates a new daemon's shell. */
   daemon(): NodeShell;
   start(taskId: string): void;
-  end(): Promise<void>;
+  kill(): Promise<void>;
   hosts(): string;
   etcdRuns(): boolean;
   /** Freezes etcd, so that it ignores a request to stop. */
-  hangEtcd(): void;
+  freezeEtcd(): void;
   putIntoEtcd(key: string, value: string): void;
   readEtcd(key: string): string;
   /** While broken, etcd exits as soon as it is started. */
@@ -55,8 +55,8 @@ interface World {
   openStorage(): void;
   loseStorage(): void;
   /** Corrupts the installed credentials. */
-  spoilTrust(): void;
-  trusts(): boolean;
+  corruptCredentials(): void;
+  hasValidCredentials(): boolean;
   /** Creates a probe file of this age, as if its container had died during the probe. */
   leaveProbe(ageMs: number): Promise<void>;
   probesLeft(): number;
@@ -85,7 +85,6 @@ function cases(makeWorld: () => Promise<World>): void {
     shell = world.daemon();
   });
   after(() => world.close());
-  const once = (title: string, run: () => Promise<void>): void => void test(title, run);
   const waitFor = async (what: string, holds: () => boolean | Promise<boolean>): Promise<void> => {
     for (let leftMs = 20_000; !(await holds()); leftMs -= 50) {
       assert.ok(leftMs > 0, `${what}: ${JSON.stringify(events)}`);
@@ -94,7 +93,7 @@ function cases(makeWorld: () => Promise<World>): void {
   };
   const probeJupyter = (): Promise<string> => world.until(shell.lookAtJupyter(node(), never));
 
-  once('an address without a container is unreachable, and provisioning can be cancelled', async () => {
+  test('an address without a container is unreachable, and provisioning can be cancelled', async () => {
     await assert.rejects(world.until(shell.writeHosts(node(), 'x', never)), code('REGENT_NODE_UNREACHABLE'));
     const controller = new AbortController();
     const waiting = shell.provision(node(), first, controller.signal);
@@ -104,7 +103,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await assert.rejects(world.until(waiting), code('REGENT_NODE_UNREACHABLE'));
   });
 
-  once('provisioning waits for sshd, and pins its host key', async () => {
+  test('provisioning waits for sshd, and pins its host key', async () => {
     const waiting = shell.provision(node(), first, never);
     await world.pass(100);
     world.start(taskId);
@@ -115,7 +114,7 @@ function cases(makeWorld: () => Promise<World>): void {
     });
   });
 
-  once('writing the hosts table replaces it, and is idempotent', async () => {
+  test('writing the hosts table replaces it, and is idempotent', async () => {
     const table = `127.0.0.1 localhost\n${world.address} contract-0\n`;
     await world.until(shell.writeHosts(node(), `${table}10.0.0.9 contract-1\n`, never));
     await world.until(shell.writeHosts(node(), table, never));
@@ -123,7 +122,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(world.hosts(), table);
   });
 
-  once('starting etcd is idempotent', async () => {
+  test('starting etcd is idempotent', async () => {
     const start: EtcdStart = {
       name: taskId,
       initialCluster: initialCluster([node()]),
@@ -145,14 +144,14 @@ function cases(makeWorld: () => Promise<World>): void {
     );
   });
 
-  once('a new cluster can be forced from a frozen etcd, and its container survives', async () => {
-    world.hangEtcd();
+  test('a new cluster can be forced from a frozen etcd, and its container survives', async () => {
+    world.freezeEtcd();
     await world.until(shell.rebuildEtcd(node(), never));
     await waitFor('etcd runs', () => world.etcdRuns());
     assert.deepEqual(events, []);
   });
 
-  once('a new cluster can be forced while another process keeps restarting etcd', async () => {
+  test('a new cluster can be forced while another process keeps restarting etcd', async () => {
     world.keepEtcdUp(true);
     try {
       for (let time = 1; time <= 3; time += 1) await world.until(shell.rebuildEtcd(node(), AbortSignal.timeout(20_000)));
@@ -162,7 +161,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.deepEqual(events, []);
   });
 
-  once('a container survives a failure to force a new cluster, and the next attempt succeeds', async () => {
+  test('a container survives a failure to force a new cluster, and the next attempt succeeds', async () => {
     world.breakEtcd(true);
     await world.until(
       shell.rebuildEtcd(node(), never).then(
@@ -175,7 +174,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await waitFor('etcd runs', () => world.etcdRuns());
   });
 
-  once('an etcd snapshot is stored on the share, and restored by its name', async () => {
+  test('an etcd snapshot is stored on the share, and restored by its name', async () => {
     const [saved] = await world.until(shell.saveSnapshot(node(), { isUndo: false }, never));
     assert.ok(saved !== undefined);
     assert.deepEqual(await world.until(world.daemon().listSnapshots(node(), never)), [saved]);
@@ -185,7 +184,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await assert.rejects(world.until(shell.restoreSnapshot(node(), 'another', never)), code('REGENT_NODE_FAILED'));
   });
 
-  once('starting and stopping Jupyter take effect, and are idempotent', async () => {
+  test('starting and stopping Jupyter take effect, and are idempotent', async () => {
     watching = shell.watch(node(), (event) => event.kind !== 'kernels' && events.push(event));
     assert.equal(await probeJupyter(), 'down');
     await world.until(shell.startJupyter(node(), never));
@@ -199,7 +198,7 @@ function cases(makeWorld: () => Promise<World>): void {
     );
   });
 
-  once('provisioning and the health check stop Jupyter only if it may not serve', async () => {
+  test('provisioning and the health check stop Jupyter only if it may not serve', async () => {
     await world.until(shell.startJupyter(node(), never));
     await world.until(shell.provision(node(), { expectedFingerprint: fingerprint, keepsJupyter: true }, never));
     await world.until(shell.tend(node(), { mayServe: true }, never));
@@ -211,7 +210,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await waitFor('provisioning stops Jupyter', async () => (await probeJupyter()) === 'down');
   });
 
-  once('a standby Jupyter answers no requests until the daemon tells it to serve', async () => {
+  test('a standby Jupyter answers no requests until the daemon tells it to serve', async () => {
     await world.until(shell.tend(node(), { mayServe: false }, never));
     await waitFor('a standby has loaded', () => world.hasStandby());
     assert.equal(await probeJupyter(), 'down');
@@ -221,7 +220,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(await probeJupyter(), 'down');
   });
 
-  once('a cancelled command to serve is not executed', async () => {
+  test('a cancelled command to serve is not executed', async () => {
     const controller = new AbortController();
     const waiting = shell.startJupyter(node(), controller.signal);
     waiting.catch(() => undefined);
@@ -232,7 +231,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(await probeJupyter(), 'down');
   });
 
-  once('a Jupyter that dies is reported, and stays down', async () => {
+  test('a Jupyter that dies is reported, and stays down', async () => {
     await world.until(shell.startJupyter(node(), never));
     events.length = 0;
     world.killJupyter();
@@ -241,23 +240,23 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(await probeJupyter(), 'down');
   });
 
-  once('the health check repairs corrupted credentials', async () => {
-    assert.ok(world.trusts());
-    world.spoilTrust();
-    assert.ok(!world.trusts());
+  test('the health check repairs corrupted credentials', async () => {
+    assert.ok(world.hasValidCredentials());
+    world.corruptCredentials();
+    assert.ok(!world.hasValidCredentials());
     await world.until(shell.tend(node(), { mayServe: false }, never));
-    assert.ok(world.trusts());
+    assert.ok(world.hasValidCredentials());
   });
 
-  once('a Jupyter that loaded a corrupt configuration is restarted', async () => {
+  test('a Jupyter that loaded a corrupt configuration is restarted', async () => {
     await world.until(shell.stopJupyter(node(), never));
-    world.spoilTrust();
+    world.corruptCredentials();
     await world.until(shell.startJupyter(node(), never));
     assert.equal(await probeJupyter(), 'answers');
     await world.until(shell.stopJupyter(node(), never));
   });
 
-  once('a storage probe removes its own file and stale ones, but not recent ones', async () => {
+  test('a storage probe removes its own file and stale ones, but not recent ones', async () => {
     await world.leaveProbe(120_000);
     assert.equal(world.probesLeft(), 1);
     await world.until(shell.probeStorage(node(), never));
@@ -268,7 +267,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(world.probesLeft(), 1);
   });
 
-  once("a failed start is explained by Jupyter's log, or by the storage if its user cannot access that", async () => {
+  test("a failed start is explained by Jupyter's log, or by the storage if its user cannot access that", async () => {
     world.breakJupyter();
     const explanation = await world.until(shell.explainJupyter(node(), never));
     assert.deepEqual([explanation.isStorage, /jupyterlab/.test(explanation.words)], [false, true], explanation.words);
@@ -284,13 +283,13 @@ function cases(makeWorld: () => Promise<World>): void {
     world.openStorage();
   });
 
-  once('the probe detects missing storage', async () => {
+  test('the probe detects missing storage', async () => {
     await world.until(shell.probeStorage(node(), never));
     world.loseStorage();
     await assert.rejects(world.until(shell.probeStorage(node(), never)), code('REGENT_NODE_FAILED'));
   });
 
-  once('provisioning refuses a host key that differs from the pinned one', async () => {
+  test('provisioning refuses a host key that differs from the pinned one', async () => {
     const other = world.daemon();
     await assert.rejects(
       world.until(other.provision(node(), { ...first, expectedFingerprint: 'SHA256:another' }, never)),
@@ -299,9 +298,9 @@ function cases(makeWorld: () => Promise<World>): void {
     await other.close();
   });
 
-  once("a dead container is unreachable, and its watcher reports etcd's death before the disconnection", async () => {
+  test("a dead container is unreachable, and its watcher reports etcd's death before the disconnection", async () => {
     events.length = 0;
-    await world.end();
+    await world.kill();
     await assert.rejects(world.until(shell.writeHosts(node(), 'x', never)), code('REGENT_NODE_UNREACHABLE'));
     await waitFor('the connection is lost', () => events.some(({ kind }) => kind === 'disconnected'));
     assert.deepEqual(events[0], { kind: 'died', service: 'etcd', wanted: false });
@@ -309,7 +308,7 @@ function cases(makeWorld: () => Promise<World>): void {
     watching?.stop();
   });
 
-  once('a successor at the same address is not mistaken for the dead container, with or without a pinned key', async () => {
+  test('a successor at the same address is not mistaken for the dead container, with or without a pinned key', async () => {
     const successor = { taskId: 'contract-s0-g1-i2', address: world.address };
     world.start(successor.taskId);
     let refused: unknown = null;
@@ -322,10 +321,10 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.ok(code('REGENT_HOST_KEY_CHANGED')(refused), String(refused));
     shell.forget(node());
     await assert.rejects(world.until(shell.provision(node(), first, never)), code('REGENT_HOST_KEY_CHANGED'));
-    assert.equal(world.trusts(), false);
+    assert.equal(world.hasValidCredentials(), false);
     const { hostKeyFingerprint } = await world.until(shell.provision(successor, first, never));
     assert.notEqual(hostKeyFingerprint, fingerprint);
-    assert.equal(world.trusts(), true);
+    assert.equal(world.hasValidCredentials(), true);
   });
 }
 
@@ -355,10 +354,10 @@ async function simulated(): Promise<World> {
       current = id;
       assert.equal(containers.run(current, 'agent1').address, '10.60.0.1');
     },
-    end: async () => void containers.kill(current),
+    kill: async () => void containers.kill(current),
     hosts: () => containers.all.get(current)?.hosts ?? '',
     etcdRuns: () => etcd.runs(current),
-    hangEtcd: () => undefined,
+    freezeEtcd: () => undefined,
     breakEtcd: () => undefined,
     keepEtcdUp: () => undefined,
     putIntoEtcd: () => undefined,
@@ -380,8 +379,8 @@ async function simulated(): Promise<World> {
     closeStorage: () => (containers.share.isAway = true),
     openStorage: () => (containers.share.isAway = false),
     loseStorage: () => (containers.share.isAway = true),
-    spoilTrust: () => containers.spoilTrust(current),
-    trusts: () => containers.all.get(current)?.trusted === true,
+    corruptCredentials: () => containers.spoilTrust(current),
+    hasValidCredentials: () => containers.all.get(current)?.trusted === true,
     until: (promise) => passUntil(clock, promise),
     pass: (ms) => pass(clock, ms),
     close: async () => undefined,
@@ -412,9 +411,9 @@ async function real(): Promise<World> {
       return shell;
     },
     start: (id) => (running = root.start(authority.daemonKeys[0]?.publicKey ?? '', id)),
-    end: async () => running?.end(),
+    kill: async () => running?.end(),
     hosts: () => inside('cat /etc/hosts'),
-    hangEtcd: () => void inside('sv pause etcd'),
+    freezeEtcd: () => void inside('sv pause etcd'),
     putIntoEtcd: (key, value) => void inside(`etcdctl put ${key} ${value}`),
     readEtcd: (key) => inside(`etcdctl get ${key} --print-value-only`),
     breakEtcd: (isBroken) => void inside(`chmod ${isBroken ? '644' : '755'} /usr/bin/etcd`),
@@ -430,12 +429,12 @@ async function real(): Promise<World> {
     hasStandby: () =>
       inside('cd /run/regent/jupyter; stat -c %a control; echo look | socat -t 0.3 - UNIX:control 2>&1; true') === '600\nwarm\n',
     killJupyter: () => void inside('kill -9 $(cat /etc/service/jupyter/supervise/pid)'),
-    spoilTrust: () =>
+    corruptCredentials: () =>
       void inside(
         'echo garbage > /etc/ssh/regent_user_ca.pub; : > /etc/ssh/ssh_known_hosts; rm /etc/ssh/ssh_user_root-cert.pub; ' +
           'sed -i s/8888/8889/ /etc/regent/jupyter_server_config.json',
       ),
-    trusts: () =>
+    hasValidCredentials: () =>
       inside(
         'grep -c ^ecdsa-sha2-nistp256 /etc/ssh/regent_user_ca.pub; grep -c ^@cert-authority /etc/ssh/ssh_known_hosts; ' +
           'grep -c ^ssh /etc/ssh/ssh_user_root-cert.pub; grep -c 8888 /etc/regent/jupyter_server_config.json; true',

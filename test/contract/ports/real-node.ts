@@ -3,7 +3,7 @@
  * etcd and Jupyter are the real ones. It shares the test's network.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeLargeFolder } from '../../../src/targets/local/mounts.ts';
@@ -12,29 +12,35 @@ import { skipUnless } from '../../prerequisites.ts';
 
 /** The reason to skip tests that need a real container, or false. */
 export const noNode: string | false =
-  process.getuid?.() !== 0 ? 'it takes root to make a container' : skipUnless(nodeImage().exists, 'the node image is missing');
+  process.getuid?.() !== 0 ? 'containers need root' : skipUnless(nodeImage().exists, 'the node image is missing');
 
-/** The image's files, unpacked once for all nodes of a test. */
+/** Arguments: the image archive, the folder, the layers. The folder appears only when it is complete. */
+const unpackScript = `archive=$1 folder=$2; shift 2
+[ ! -d "$folder" ] || exit 0
+mkdir -p "$folder.part"
+for layer; do tar -xOf "$archive" "$layer" | tar -x --numeric-owner -C "$folder.part"; done
+mv "$folder.part" "$folder"`;
+
+/** Starts containers of the node image. */
 export class NodeRoot {
+  /** A temporary folder, which `remove` deletes. */
   readonly folder = mkdtempSync(join(tmpdir(), 'regent-node-'));
+  /** The image's files. Do not change them: under `regent test`, all test files share one copy. */
+  readonly image = join(process.env['REGENT_CONTRACT_SCRATCH'] ?? this.folder, 'image');
 
   constructor() {
-    const tar = (...args: readonly string[]): void => void execFileSync('tar', args, { stdio: 'ignore' });
-    tar('-xf', nodeImage().path, '-C', this.folder);
-    const [manifest] = JSON.parse(readFileSync(join(this.folder, 'manifest.json'), 'utf8')) as [{ readonly Layers: readonly string[] }];
-    execFileSync('mkdir', [join(this.folder, 'root')]);
-    for (const layer of manifest.Layers) {
-      tar('-xf', join(this.folder, layer), '--numeric-owner', '-C', join(this.folder, 'root'));
-      rmSync(join(this.folder, layer));
-    }
+    const { path } = nodeImage();
+    const manifest = execFileSync('tar', ['-xOf', path, 'manifest.json'], { encoding: 'utf8' });
+    const [{ Layers }] = JSON.parse(manifest) as [{ readonly Layers: readonly string[] }];
+    execFileSync('flock', [`${this.image}.lock`, 'bash', '-eo', 'pipefail', '-c', unpackScript, 'unpack', path, this.image, ...Layers]);
   }
 
   /**
    * @param share the folder to mount as the share. Default: a temporary one that is deleted with the node
-   * @param address restricts sshd to it, so that several nodes can share the network
+   * @param addresses separated by spaces; restricts sshd to them, so that several nodes can share the network
    */
-  start(authorizedKey: string, hostname = 'node', share = '', address = ''): RealNode {
-    return new RealNode(join(this.folder, 'root'), mkdtempSync(join(this.folder, 'node-')), [authorizedKey, hostname, share, address]);
+  start(authorizedKey: string, hostname = 'node', share = '', addresses = ''): RealNode {
+    return new RealNode(this.image, mkdtempSync(join(this.folder, 'node-')), [authorizedKey, hostname, share, addresses]);
   }
 
   remove(): Promise<void> {
@@ -53,7 +59,7 @@ mount --rbind /dev root/dev
 mount -t tmpfs run root/run
 mkdir -p root/mnt/regent/share
 [ -z "$5" ] || mount --bind "$5" root/mnt/regent/share
-[ -z "$6" ] || echo "ListenAddress $6" > root/etc/ssh/sshd_config.d/0-address.conf
+[ -z "$6" ] || printf 'ListenAddress %s\\n' $6 > root/etc/ssh/sshd_config.d/0-address.conf
 hostname "$4"
 echo '127.0.0.1 localhost' > hosts
 touch root/etc/hosts
@@ -64,10 +70,10 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 "REGENT_AUTHORIZED_K
 export class RealNode {
   readonly #child: ChildProcess;
 
-  constructor(root: string, own: string, settings: readonly string[]) {
+  constructor(root: string, folder: string, settings: readonly string[]) {
     this.#child = spawn(
       'unshare',
-      ['--mount', '--pid', '--uts', '--fork', '--kill-child', 'sh', '-c', script, 'node', root, own, ...settings],
+      ['--mount', '--pid', '--uts', '--fork', '--kill-child', 'sh', '-c', script, 'node', root, folder, ...settings],
       {
         stdio: 'ignore',
       },

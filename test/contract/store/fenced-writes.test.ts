@@ -14,33 +14,33 @@ describe('fenced writes', { skip: noEtcd }, () => {
   }
 
   test('a repair changes and reports nothing if the store is intact', async (t) => {
-    const { writes, other, prefix, key, told } = await active(t);
+    const { writes, other, prefix, key, reported } = await active(t);
     await other.put(key.orders, 'corrupt, but never read or written by this daemon');
     await other.put(key.names, '["valid"]');
     const intact = await other.list(prefix);
     await writes.restore();
     assert.deepEqual(await other.list(prefix), intact);
-    assert.deepEqual(told, { deposed: [], restored: [] });
+    assert.deepEqual(reported, { deposed: [], restored: [] });
   });
 
   test('deleted, corrupt and exchanged values are restored, but not those that the daemon deleted', async (t) => {
-    const { writes, other, key, told, valueOf } = await active(t);
+    const { writes, other, key, reported, valueOf } = await active(t);
     const [secret, intent] = [`${key.secrets}s`, `${key.intents}t`];
     await writes.write([key.frameworkId, secret, intent].map((put) => ({ put, value: '"x"' })));
     await writes.write([{ delete: intent }]);
     await Promise.all([other.delete(key.names), other.put(key.frameworkId, '{'), other.put(secret, 'other')]);
     await writes.restore();
     assert.deepEqual(await Promise.all([key.names, key.frameworkId, secret, intent].map(valueOf)), ['["a"]', '"x"', '"x"', undefined]);
-    assert.deepEqual(told.restored, [key.names, key.frameworkId, secret]);
+    assert.deepEqual(reported.restored, [key.names, key.frameworkId, secret]);
   });
 
   test("a repair does not undo the daemon's own concurrent write or deletion", async (t) => {
     for (const value of ['["b"]', undefined]) {
-      const { writes, other, key, told, valueOf, before } = await active(t);
+      const { writes, other, key, reported, valueOf, before } = await active(t);
       await other.delete(key.names);
       before('transaction', () => writes.write([value === undefined ? { delete: key.names } : { put: key.names, value }]));
       await writes.restore();
-      assert.deepEqual([await valueOf(key.names), told.restored], [value, []]);
+      assert.deepEqual([await valueOf(key.names), reported.restored], [value, []]);
     }
   });
 
@@ -57,23 +57,23 @@ describe('fenced writes', { skip: noEtcd }, () => {
 
   test('a lock key that was deleted or overwritten is restored once, whatever else is corrupt or foreign', async (t) => {
     for (const isDeleted of [true, false]) {
-      const { writes, other, key, lock, told, valueOf } = await active(t);
+      const { writes, other, key, lock, reported, valueOf } = await active(t);
       const { holder } = lock.require();
       await (isDeleted ? other.delete(key.daemon) : other.put(key.daemon, 'garbage'));
       await Promise.all([other.put(key.names, '{'), other.put(`${key.gateways}g`, '{}')]);
       const found = await Promise.all([writes.verifyLockAndList(), writes.verifyLockAndList()]);
       assert.ok(found.every((keys) => keys !== null));
       await writes.write([{ put: key.frameworkId, value: '"id"' }]);
-      assert.deepEqual([await valueOf(key.daemon), told], [holder, { deposed: [], restored: [key.daemon] }]);
+      assert.deepEqual([await valueOf(key.daemon), reported], [holder, { deposed: [], restored: [key.daemon] }]);
     }
   });
 
   test('a restored lock key is reported even if a concurrent check sees it first', async (t) => {
-    const { writes, other, key, told, before } = await active(t);
+    const { writes, other, key, reported, before } = await active(t);
     await other.delete(key.daemon);
     before('get', () => writes.verifyLockAndList());
     assert.notEqual(await writes.verifyLockAndList(), null);
-    assert.deepEqual(told, { deposed: [], restored: [key.daemon] });
+    assert.deepEqual(reported, { deposed: [], restored: [key.daemon] });
   });
 
   test('a write succeeds if its lock key was deleted, or has come back under another revision', async (t) => {
@@ -94,11 +94,11 @@ describe('fenced writes', { skip: noEtcd }, () => {
       'framework-id': '"id"',
       'intents/t': JSON.stringify({ ...intent, ...unset }),
     })) {
-      const { writes, other, key, prefix, told, valueOf } = await active(t);
+      const { writes, other, key, prefix, reported, valueOf } = await active(t);
       await other.delete(key.daemon);
       await other.put(prefix + name, value);
       await assert.rejects(writes.write([{ put: key.names, value: '["b"]' }]), deposed);
-      assert.deepEqual([await valueOf(key.names), told.deposed.length], ['["a"]', 1]);
+      assert.deepEqual([await valueOf(key.names), reported.deposed.length], ['["a"]', 1]);
     }
   });
 

@@ -11,7 +11,7 @@ import { createTamperCheck } from '../../../src/adapters/store/tamper-check.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { TestEtcd } from '../servers.ts';
 
-/** Call it in a suite. The function that it returns makes a daemon's parts, for a new cluster unless one is named. */
+/** Call it in a suite. The function that it returns creates a daemon's parts, for a new cluster unless one is named. */
 export function useStoreParts() {
   let server: TestEtcd;
   let clusters = 0;
@@ -28,13 +28,13 @@ export function useStoreParts() {
     const lock = createDaemonLock(connection);
     const tamperCheck = createTamperCheck(connection);
     const writes = createFencedWrites(connection, lock, tamperCheck);
-    const told = { deposed: [] as string[], restored: [] as string[] };
+    const reported = { deposed: [] as string[], restored: [] as string[] };
     const other = createEtcdJsonClient([server.url]);
     t.after(() => lock.release());
     return {
       ...connection,
       lock,
-      told,
+      reported,
       writes,
       other,
       signed: tamperCheck.signed,
@@ -42,7 +42,7 @@ export function useStoreParts() {
       valueOf: async (key: string): Promise<string | undefined> => (await other.get(key))?.value,
       acquire: (signal = t.signal): Promise<void> =>
         lock.acquire(
-          { signal, onDeposed: (why) => void told.deposed.push(why), onRestored: (keys) => void told.restored.push(...keys) },
+          { signal, onDeposed: (why) => void reported.deposed.push(why), onRestored: (keys) => void reported.restored.push(...keys) },
           () => Promise.resolve(),
         ),
       /** Runs `meanwhile` once, just before the daemon's next such call reaches etcd. */

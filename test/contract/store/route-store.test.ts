@@ -28,7 +28,7 @@ describe('the stored route', { skip: noEtcd }, () => {
   });
 
   test('the active daemon writes what it reads, which fences a delayed write; another one only reads', async (t) => {
-    const { route, other, key, told, clusterName } = await opened(t);
+    const { route, other, key, reported, clusterName } = await opened(t);
     const written = await other.get(key.exposure);
     const standby = parts(t, clusterName);
     assert.deepEqual(await standby.route.readExposure(), open);
@@ -36,23 +36,23 @@ describe('the stored route', { skip: noEtcd }, () => {
     assert.deepEqual(await other.get(key.exposure), written);
     assert.deepEqual(await route.readExposure(), open);
     assert.notEqual((await other.get(key.exposure))?.modRevision, written?.modRevision);
-    assert.deepEqual(told.restored, []);
+    assert.deepEqual(reported.restored, []);
   });
 
   test('a route that was deleted, corrupted, forged or replayed is restored by the next read', async (t) => {
-    const { route, other, key, told, signed, stored, clusterName } = await opened(t);
+    const { route, other, key, reported, signed, stored, clusterName } = await opened(t);
     for (const value of [null, '{', JSON.stringify(closed), signed(initialRoute)]) {
       await (value === null ? other.delete(key.exposure) : other.put(key.exposure, value));
-      assert.deepEqual([await route.readExposure(), await stored(), told.restored.splice(0)], [open, open, [key.exposure]]);
+      assert.deepEqual([await route.readExposure(), await stored(), reported.restored.splice(0)], [open, open, [key.exposure]]);
     }
     await other.put(key.exposure, JSON.stringify(closed));
     assert.deepEqual(await parts(t, clusterName).route.readExposure(), initialRoute);
   });
 
   test('the first read of an empty store reports no repair', async (t) => {
-    const { route, acquire, told } = parts(t);
+    const { route, acquire, reported } = parts(t);
     await acquire();
-    assert.deepEqual([await route.readExposure(), told.restored], [initialRoute, []]);
+    assert.deepEqual([await route.readExposure(), reported.restored], [initialRoute, []]);
   });
 
   test('a write replaces a deleted route, but not one that was written meanwhile', async (t) => {

@@ -56,7 +56,7 @@ describe('the stored secrets', { skip: noEtcd }, () => {
   });
 
   test('an audit during a replacement does not bring the old secret back', async (t) => {
-    const { store, etcd, writes, told, acquire, read } = secrets(t);
+    const { store, etcd, writes, reported, acquire, read } = secrets(t);
     await acquire();
     await read('old');
     const transaction = etcd.transaction.bind(etcd);
@@ -66,7 +66,7 @@ describe('the stored secrets', { skip: noEtcd }, () => {
       return revision;
     });
     await store.replaceSecret('s', 'replaced');
-    assert.deepEqual([await read(), told.restored], ['replaced', []]);
+    assert.deepEqual([await read(), reported.restored], ['replaced', []]);
   });
 
   test('the migration binds every secret, also one that changes meanwhile, and then marks the key file', async (t) => {

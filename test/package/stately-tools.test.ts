@@ -1,4 +1,4 @@
-/** The JSON in statecharts/, read by what Stately's own tools read machines with. */
+/** Reads the JSON in statecharts/ with the parser that Stately's own tools use. */
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,7 +9,7 @@ import { installFixture } from '../fixtures/install.ts';
 const { folder } = installFixture('stately-tools');
 const statecharts = resolve(import.meta.dirname, '../../statecharts');
 
-/** As `@xstate/machine-extractor` gives it: lists of one are no lists, guards are called `cond`, actions are wrapped. */
+/** The format of `@xstate/machine-extractor`, which unwraps single-element lists, calls guards `cond` and wraps actions. */
 interface Config {
   readonly type?: string;
   readonly initial?: string;
@@ -74,7 +74,7 @@ function linesOf(config: Config, path = ''): readonly string[] {
       JSON.stringify([path, 'invokes', one.id, one.src]),
       ...transitions(`${one.id} is done`, one.onDone),
       ...transitions(`${one.id} fails`, one.onError),
-      ...transitions(`${one.id} tells`, one.onSnapshot),
+      ...transitions(`${one.id} emits a snapshot`, one.onSnapshot),
     ]),
     ...Object.entries(states).flatMap(([key, child]) => linesOf(child, `${path}/${key}`)),
   ];

@@ -39,7 +39,7 @@ const ofProgram =
     [...feed.state.actors.values()].find((actor) => actor.programId === id && actor.name === name);
 const stateOf = (root: StateDefinition, key: string): StateDefinition => root.states.find((state) => state.key === key) ?? assert.fail(key);
 
-test('an XState 4 program with the real @xstate/inspect is watched: its machine, its children, what it is sent and does', async () => {
+test('an XState 4 program with the real @xstate/inspect is inspected: its machine, children, events and snapshots', async () => {
   const started = await startXState4(folder, 0);
   program = started.child;
   server.watch(`ws://127.0.0.1:${started.port}`);
@@ -82,7 +82,7 @@ test('an XState 4 program with the real @xstate/inspect is watched: its machine,
   assert.deepEqual(named('oven')?.snapshot.context, { dishes: 2, password: '[redacted]' });
   assert.ok(named('timer') === undefined || named('timer')?.snapshot.status === 'stopped');
 
-  // It goes, and one that takes its place is found again.
+  // The inspector reconnects to a new program on the same port.
   program.removeAllListeners('exit');
   program.kill();
   await until(() => feed.state.programs.get('p1')?.connected === false);

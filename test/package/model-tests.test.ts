@@ -1,13 +1,11 @@
-/**
- * The package of the model tests, packed and installed into an empty project, with the oldest and the newest XState 5 that it supports:
- * each program of its README is run there as the README says.
- */
+/** Packs the model-tests package, installs it with the oldest and the newest supported XState 5, and runs each program of its README. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { isFullRun } from '../extent.ts';
 import { installFixture, npm } from '../fixtures/install.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -18,10 +16,10 @@ const { name, peerDependencies } = JSON.parse(readFileSync(join(source, 'package
   readonly peerDependencies: { readonly xstate: string };
 };
 
-/** Programs of the README, by the name in their first line. */
+/** The README's programs, by the file name in their first line. */
 const programs = new Map([...readme.matchAll(/```js\n\/\/ (\S+)\n([^]*?)```/g)].map(([, file = '', text = '']) => [file, text]));
 
-/** What the README's picture shows, beside the command and the marks, which each Node has in another form. */
+/** The lines of the README's picture, without the command and the check marks, which differ between Node releases. */
 const pictured = [...readFileSync(join(source, 'picture.svg'), 'utf8').matchAll(/<text .*>(?:[✔✖] )?([^$\n].*)<\/text>/g)].map(
   ([, line = '']) => line,
 );
@@ -29,17 +27,17 @@ const pictured = [...readFileSync(join(source, 'picture.svg'), 'utf8').matchAll(
 const work = mkdtempSync(join(tmpdir(), 'model-tests-'));
 after(() => rmSync(work, { recursive: true }));
 let packed: string | null = null;
-/** Built and packed once, as `npm publish` would. */
+/** Builds and packs the package once, as `npm publish` would. */
 const pack = (): string =>
   (packed ??= join(work, (JSON.parse(npm(['pack', '--json', '--pack-destination', work], source)) as [{ filename: string }])[0].filename));
 
-/** Beside our own, the Node that the machine has, if it has one. */
-const nodes = [process.execPath, 'node'].filter((program) => spawnSync(program, ['--version']).status === 0);
+/** The full run also uses the machine's own Node, if there is one. */
+const nodes = [process.execPath, ...(isFullRun ? ['node'] : [])].filter((program) => spawnSync(program, ['--version']).status === 0);
 
 function run(program: string, args: readonly string[], cwd: string): string {
-  // A runner inside a runner's process would report to that one.
+  // With this variable, a nested test runner would report to the outer one.
   const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, ...env } = process.env;
-  const { stdout, stderr } = spawnSync(program, args, { cwd, env: { ...env, NO_COLOR: '1' }, encoding: 'utf8', timeout: 60_000 });
+  const { stdout, stderr } = spawnSync(program, args, { cwd, env: { ...env, NO_COLOR: '1' }, encoding: 'utf8' });
   return `${stdout}${stderr}`;
 }
 
@@ -57,20 +55,20 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
     readonly dependencies: { readonly xstate: string; readonly vitest?: string };
   };
 
-  test(`in an empty project with XState ${dependencies.xstate} it does what its README says`, () => {
+  test(`in an empty project with XState ${dependencies.xstate} it behaves as its README describes`, () => {
     const project = join(work, fixture);
     cpSync(installed.folder, project, { recursive: true, verbatimSymlinks: true });
-    // npm asks the registry about peers even when they are there; `ls` looks whether they suit, and fails where they do not.
+    // npm queries the registry for peers even if they are installed. `ls` fails if their versions do not match.
     npm(['install', '--offline', '--legacy-peer-deps', '--save-dev', pack()], project);
     npm(['ls', 'xstate'], project);
     for (const [file, text] of programs) writeFileSync(join(project, file), text);
 
     for (const node of nodes) {
-      const said = run(node, ['--test'], project);
-      assert.match(said, /checkout: no customer pays twice/, said);
-      assert.match(said, /2 charges may have gone through\n\s+after\n\s+PAY\n\s+5000 ms in checkout\.paying\n\s+PAY\n/);
-      assert.match(said, /pass 2\n[^]*fail 1\n/, 'other tests than that one fail');
-      for (const line of pictured) assert.ok(said.includes(line), `the picture shows "${line}"`);
+      const output = run(node, ['--test'], project);
+      assert.match(output, /checkout: no customer pays twice/, output);
+      assert.match(output, /2 charges may have gone through\n\s+after\n\s+PAY\n\s+5000 ms in checkout\.paying\n\s+PAY\n/);
+      assert.match(output, /pass 2\n[^]*fail 1\n/, 'exactly one test fails');
+      for (const line of pictured) assert.ok(output.includes(line), `the picture shows "${line}"`);
       assert.equal(run(node, ['by-hand.js'], project), 'cart\n');
       assert.equal(run(node, ['withdraw.js'], project), '[ 50, 80 ]\n');
       assert.equal(run(node, ['drive.js'], project), 'PAY, charge answers\nPAY, charge fails\nPAY, 5000 ms in checkout.paying\n');
@@ -82,7 +80,7 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
     const soundness = run(process.execPath, ['model-tests-soundness.test.ts'], project);
     assert.match(soundness, /pass [1-9]\d+\n. fail 0\n/, soundness);
 
-    // Its types are those of the machine.
+    // Its types are inferred from the machine.
     const typed = `import { describeModel } from '${name}';
       import { createMachine, fromPromise, setup } from 'xstate';
       const lamp = createMachine({ context: { watts: 1 }, initial: 'off', states: { off: {} } });
@@ -101,7 +99,8 @@ for (const fixture of ['xstate5-oldest', 'xstate5-newest']) {
     execFileSync(process.execPath, [join(root, 'node_modules/.bin/tsc'), ...options, 'typed.ts'], { cwd: project, stdio: 'inherit' });
 
     if (dependencies.vitest === undefined) return;
-    const args = ['node_modules/vitest/vitest.mjs', ...(/^npx vitest (.*)$/m.exec(readme)?.[1]?.split(' ') ?? [])];
+    // This suite runs at idle priority.
+    const args = ['node_modules/vitest/vitest.mjs', ...(/^npx vitest (.*)$/m.exec(readme)?.[1]?.split(' ') ?? []), '--testTimeout=0'];
     assert.match(run(process.execPath, args, project), /2 passed/);
   });
 }
@@ -128,7 +127,7 @@ test("after `npm init -y`, the README's commands set up a project in which its e
   assert.match(run(process.execPath, ['--test'], project), /2 charges may have gone through[^]*state: "paying"/);
 });
 
-test('the range of XState begins with the oldest that is tested', () => {
+test('the peer range of XState begins at the oldest tested release', () => {
   const oldest = JSON.parse(readFileSync(join(root, 'test/fixtures/xstate5-oldest/package.json'), 'utf8')) as {
     readonly dependencies: { readonly xstate: string };
   };
