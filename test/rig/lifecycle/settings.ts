@@ -8,7 +8,7 @@ import { Agent, fetch } from 'undici';
 import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { readRig, rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
 import { stopService } from '../../../src/targets/local/services.ts';
-import { start } from '../../contract/own.ts';
+import { start } from '../../contract/servers.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
 import { freePort } from '../free-ports.ts';
