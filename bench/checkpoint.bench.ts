@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellQuote } from '../src/util/shell.ts';
 import { setTheScene } from '../src/verify/chaos/faults.ts';
-import { inside } from '../src/verify/world.ts';
-import { openRigWorld } from '../src/targets/local/chaos/world.ts';
+import { inside } from '../src/verify/cluster-view.ts';
+import { openRigWorld } from '../src/targets/local/chaos/cluster.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

@@ -2,9 +2,9 @@
 import { waitUntil } from '../src/util/wait.ts';
 import { setTheScene } from '../src/verify/chaos/faults.ts';
 import { verifyWorld } from '../src/verify/conditions.ts';
-import { holds } from '../src/verify/quickly-whole.ts';
-import { inside, type World } from '../src/verify/world.ts';
-import { openRigWorld } from '../src/targets/local/chaos/world.ts';
+import { holds } from '../src/verify/chaos/quick-check.ts';
+import { inside, type World } from '../src/verify/cluster-view.ts';
+import { openRigWorld } from '../src/targets/local/chaos/cluster.ts';
 import { wholeMachine } from '../src/targets/local/cut-off.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';

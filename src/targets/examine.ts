@@ -1,6 +1,6 @@
 /** `doctor`: checks the settings, and then what they would start. */
 import { readSetting, readSettings, settingSpecs, type SettingSource } from '../domain/settings.ts';
-import { failure, warning, type Finding } from './doctor/check.ts';
+import { failure, warning, type Finding } from '../provision/checks/result.ts';
 import type { Output } from '../util/output.ts';
 import { sourcesOf } from '../config/sources.ts';
 import type { Options } from '../config/options.ts';

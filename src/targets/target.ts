@@ -9,7 +9,7 @@ import type { Settings } from '../domain/settings.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { Output } from '../util/output.ts';
 import type { RestoreRequest } from './backup/open-backup.ts';
-import type { Finding } from './doctor/check.ts';
+import type { Finding } from '../provision/checks/result.ts';
 import type { ChangeRequest } from './operations/change-request.ts';
 import type { Countdown } from './operations/deadline.ts';
 import type { ApproveUpgrade, UpgradePlan } from './operations/upgrade-plan.ts';

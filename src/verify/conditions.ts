@@ -6,13 +6,13 @@ import { parseHostsTable } from '../domain/hosts-table.ts';
 import { jupyterPort } from '../domain/exposure.ts';
 import { nameAt } from '../domain/naming.ts';
 import { shellQuote } from '../util/shell.ts';
-import { probeClosed } from './closed-probe.ts';
+import { probeClosed } from './isolation-probe.ts';
 import { probeJupyter } from './jupyter-probe.ts';
-import { patient } from './patience.ts';
+import { patient } from './retries.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { look, inside, whyNot, type Sight, type ObservedWorld } from './world.ts';
+import { look, inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
 
 export interface ConditionResult {
   readonly id: string;

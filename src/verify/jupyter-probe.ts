@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { RequestInit, Response } from 'undici';
 import { WebSocket, type ClientOptions } from 'ws';
 import type { Probes } from './probes.ts';
-import { inside, type Sight, type ObservedWorld } from './world.ts';
+import { inside, type Sight, type ObservedWorld } from './cluster-view.ts';
 
 export async function probeJupyter(
   world: ObservedWorld,

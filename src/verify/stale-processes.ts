@@ -1,5 +1,5 @@
 /** Lists processes whose files are on a dead mount of the share. Regent cannot restart a user's own jobs, so `verify` warns about them. */
-import { inside, look, type ObservedWorld } from './world.ts';
+import { inside, look, type ObservedWorld } from './cluster-view.ts';
 
 export async function staleProcessesIn(world: ObservedWorld): Promise<readonly string[]> {
   const { containers } = await look(world);

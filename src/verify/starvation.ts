@@ -2,7 +2,7 @@
 import { etcdWaits, parseEtcdWaits } from '../adapters/ssh/etcd-waits.ts';
 import { starvationMessage } from '../domain/starvation.ts';
 import { limits } from '../machines/limits.ts';
-import { inside, look, type ObservedWorld } from './world.ts';
+import { inside, look, type ObservedWorld } from './cluster-view.ts';
 
 /** Returns one warning per container whose etcd waits too long for a CPU. */
 export async function starvedIn(world: ObservedWorld): Promise<readonly string[]> {

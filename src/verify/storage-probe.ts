@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describeOffline } from '../targets/local/storage-health.ts';
 import type { Probes } from './probes.ts';
-import { inside, whyNot, type Sight, type ObservedWorld } from './world.ts';
+import { inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
 
 const timeoutMs = 12_000;
 

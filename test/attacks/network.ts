@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
+import { openRigWorld } from '../../src/targets/local/chaos/cluster.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/adapters/clients/etcd-json.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { tableOf } from '../../src/targets/local/firewall.ts';

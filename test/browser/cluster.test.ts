@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
-import { openRigWorld } from '../../src/targets/local/chaos/world.ts';
+import { openRigWorld } from '../../src/targets/local/chaos/cluster.ts';
 import { faults, setTheScene, type Scene } from '../../src/verify/chaos/faults.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { freePort } from '../rig/free-ports.ts';

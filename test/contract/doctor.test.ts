@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Finding } from '../../src/targets/doctor/check.ts';
+import type { Finding } from '../../src/provision/checks/result.ts';
 import { rigPaths } from '../../src/targets/local/description.ts';
 import { resourcesOf } from '../../src/protocols/calico/resources.ts';
 import { command, tryCommand } from '../../src/util/process.ts';

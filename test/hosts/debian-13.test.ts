@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import type { Finding } from '../../src/targets/doctor/check.ts';
+import type { Finding } from '../../src/provision/checks/result.ts';
 import type { RigDescription } from '../../src/targets/local/description.ts';
 import { type CommandResult } from '../../src/util/process.ts';
 import { until } from '../patience.ts';

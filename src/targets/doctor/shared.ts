@@ -8,7 +8,7 @@ import { readSettingFile } from '../../adapters/setting-files.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { checkPortFree } from '../local/preconditions.ts';
-import { error, failure, ok, warning, type Checks, type Result } from './check.ts';
+import { error, failure, ok, warning, type Checks, type Result } from '../../provision/checks/result.ts';
 import { checkPrograms } from '../local/doctor/host.ts';
 
 const renewBeforeMs = 14 * 86_400_000;

@@ -9,7 +9,7 @@ import type { Settings } from '../../domain/settings.ts';
 import { existingParent } from '../local/preconditions.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
 import { gatherSettings } from '../../config/sources.ts';
-import { error, ok, skipped, warning, type Checks, type Result } from '../doctor/check.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
 import { addressChecks, checkKeyPair, sharedChecks } from '../doctor/shared.ts';
 
 export function deploymentChecks(settings: Settings, options: Readonly<Record<string, unknown>>): Checks {

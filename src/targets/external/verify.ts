@@ -3,7 +3,7 @@ import { verifyWorld } from '../../verify/conditions.ts';
 import { staleProcessesIn } from '../../verify/stale-processes.ts';
 import { starvedIn } from '../../verify/starvation.ts';
 import { conditionTitles } from '../../verify/titles.ts';
-import { patient } from '../../verify/patience.ts';
+import { patient } from '../../verify/retries.ts';
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { Outside } from '../../adapters/outside.ts';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
@@ -11,7 +11,7 @@ import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { Verification } from '../../api/routes/diagnostics.ts';
 import type { DaemonContext } from '../../daemon/context.ts';
 import { wordsOf } from '../../domain/errors.ts';
-import { observeOverSsh } from './ssh-world.ts';
+import { observeOverSsh } from '../../verify/ssh-view.ts';
 
 const etcdTimeoutMs = 8_000;
 

@@ -3,7 +3,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import { waitUntil } from '../../util/wait.ts';
-import type { World } from '../world.ts';
+import type { World } from '../cluster-view.ts';
 import type { Done, Fault } from './faults.ts';
 
 /** Time allowed for a resumed daemon to notice its expired lease and exit. */

@@ -1,7 +1,7 @@
 /** The two ways in which the file workload reaches the share. Directories are relative to the notebook folder. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { whyNot, type SeenContainer, type World } from '../world.ts';
+import { whyNot, type SeenContainer, type World } from '../cluster-view.ts';
 import { contentOf, type Change, type Content, type Files } from './file-model.ts';
 
 export const notebookFolder = '/shared/notebooks';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { wordsOf } from '../../domain/errors.ts';
-import type { SeenContainer } from '../world.ts';
+import type { SeenContainer } from '../cluster-view.ts';
 import { containerClient, jupyterClient, notebookFolder, type ContainerClient, type FileClient } from './file-clients.ts';
 import {
   applyChange,
@@ -16,7 +16,7 @@ import {
   type ReadCall,
   type Violation,
 } from './file-model.ts';
-import type { Account, Surroundings, User } from './users.ts';
+import type { Account, Surroundings, User } from './workloads.ts';
 
 const fileNames = ['a.txt', 'b.txt'] as const;
 const counterFile = 'counter';

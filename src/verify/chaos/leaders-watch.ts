@@ -1,7 +1,7 @@
 /** Records the leaders that etcd's members report, so that hostnames can be checked against the elections that actually happened. */
 import { isSameLeadership, settledLeader, type Leader } from '../../domain/leadership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import type { World } from '../world.ts';
+import type { World } from '../cluster-view.ts';
 
 export interface SeenLeader extends Leader {
   /** Start of the poll that first saw this leader, on the `performance.now()` clock. */

@@ -4,7 +4,7 @@ import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import type { PartKind, PartState } from '../../targets/local/part-states.ts';
 import { waitUntil } from '../../util/wait.ts';
-import type { World } from '../world.ts';
+import type { World } from '../cluster-view.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 
 /** Time allowed for the masters, the agents and the daemon to reconnect. */

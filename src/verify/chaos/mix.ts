@@ -7,13 +7,13 @@ import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { verifyWorld } from '../conditions.ts';
-import { watchService } from '../service-watch.ts';
-import { look, type SeenContainer, type World } from '../world.ts';
+import { watchService } from './downtime-watch.ts';
+import { look, type SeenContainer, type World } from '../cluster-view.ts';
 import { endpointOf, faults, setTheScene, type Done, type Fault, type Scene } from './faults.ts';
 import { FileWorkload } from './file-workload.ts';
 import { requireWhole, sentencesOf } from './round.ts';
 import { killBrick, killStorageClient } from './storage-faults.ts';
-import { useEtcd, useJupyter, useShare } from './users.ts';
+import { useEtcd, useJupyter, useShare } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
 

@@ -2,7 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import { wholeMachine, type Cut } from '../../targets/local/cut-off.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { inside, type SeenContainer, type World } from '../world.ts';
+import { inside, type SeenContainer, type World } from '../cluster-view.ts';
 import type { Done, Fault, Scene } from './faults.ts';
 
 /** Mesos marks an agent unreachable after 75 s without a response. */

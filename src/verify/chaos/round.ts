@@ -2,15 +2,15 @@
 import { RegentError } from '../../domain/errors.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { verifyWorld, type ConditionResult } from '../conditions.ts';
-import { holds, isQuicklyWhole, quickConditions } from '../quickly-whole.ts';
-import { watchService, type ServiceWatch } from '../service-watch.ts';
+import { holds, isQuicklyWhole, quickConditions } from './quick-check.ts';
+import { watchService, type ServiceWatch } from './downtime-watch.ts';
 import type { Outside } from '../../adapters/outside.ts';
-import type { World } from '../world.ts';
-import { watchClosing } from './closing-watch.ts';
+import type { World } from '../cluster-view.ts';
+import { watchClosing } from './route-watch.ts';
 import { endpointOf, setTheScene, type Fault } from './faults.ts';
-import { readNames, readNamesWithin } from './names.ts';
+import { readNames, readNamesWithin } from './hostnames.ts';
 import { watchLeaders } from './leaders-watch.ts';
-import { brokenPromises, unaskedElections } from './promises.ts';
+import { brokenPromises, unaskedElections } from './guarantees.ts';
 import { hint } from '../../domain/hint.ts';
 
 export interface Round {

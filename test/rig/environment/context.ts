@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { setTheScene } from '../../../src/verify/chaos/faults.ts';
-import { inside, type World } from '../../../src/verify/world.ts';
+import { inside, type World } from '../../../src/verify/cluster-view.ts';
 import { until } from '../../patience.ts';
 
 export const baseUrl = '/team/nb/';

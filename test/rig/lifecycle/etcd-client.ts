@@ -1,7 +1,7 @@
 /** The test cluster's etcd, accessed from inside its containers. */
 import assert from 'node:assert/strict';
 import type { ContainerStatus } from '../../../src/domain/status.ts';
-import { openRigWorld } from '../../../src/targets/local/chaos/world.ts';
+import { openRigWorld } from '../../../src/targets/local/chaos/cluster.ts';
 import { readRig } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { setTheScene } from '../../../src/verify/chaos/faults.ts';
 import { verifyWorld } from '../../../src/verify/conditions.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { holds, isQuicklyWhole } from '../../../src/verify/quickly-whole.ts';
-import { inside, type SeenContainer, type World } from '../../../src/verify/world.ts';
+import { holds, isQuicklyWhole } from '../../../src/verify/chaos/quick-check.ts';
+import { inside, type SeenContainer, type World } from '../../../src/verify/cluster-view.ts';
 import { patiently, until } from '../../patience.ts';
 
 /** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */

@@ -1,7 +1,7 @@
 /** Saves during a planned move of Jupyter. */
 import assert from 'node:assert/strict';
 import { faults, setTheScene } from '../../../src/verify/chaos/faults.ts';
-import type { World } from '../../../src/verify/world.ts';
+import type { World } from '../../../src/verify/cluster-view.ts';
 import { Deadline, until } from '../../patience.ts';
 
 /**

@@ -8,7 +8,7 @@ import { command, tryCommand } from '../../../src/util/process.ts';
 import { verifyWorld } from '../../../src/verify/conditions.ts';
 import { ApiClient } from '../../../src/api/client.ts';
 import { configPath, readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { openRigWorld } from '../../../src/targets/local/chaos/world.ts';
+import { openRigWorld } from '../../../src/targets/local/chaos/cluster.ts';
 import { closedNetworks } from '../../../src/daemon/features/closed-networks.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { daemonSettings } from '../../../src/daemon/settings.ts';

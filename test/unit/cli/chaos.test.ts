@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { describe, test } from 'node:test';
-import { watchClosing } from '../../../src/verify/chaos/closing-watch.ts';
+import { watchClosing } from '../../../src/verify/chaos/route-watch.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import type { FaultName } from '../../../src/domain/fault-names.ts';
 import { faults } from '../../../src/verify/chaos/faults.ts';
 import { watchLeaders } from '../../../src/verify/chaos/leaders-watch.ts';
-import { brokenPromises, unaskedElections, type Deed } from '../../../src/verify/chaos/promises.ts';
+import { brokenPromises, unaskedElections, type Deed } from '../../../src/verify/chaos/guarantees.ts';
 import { play, type LastCheck, type Means, type Round } from '../../../src/verify/chaos/round.ts';
 import type { ConditionResult } from '../../../src/verify/conditions.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import { watchService, type ServiceWatch } from '../../../src/verify/service-watch.ts';
+import { watchService, type ServiceWatch } from '../../../src/verify/chaos/downtime-watch.ts';
 import { FakeCluster, fakeContainer } from './fake-world.ts';
 
 const ids = ['C1', 'C2', 'C3', 'C4', 'C5', 'C6', 'C7', 'C8'];

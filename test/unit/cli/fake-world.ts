@@ -6,7 +6,7 @@ import type { Decision } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import type { BlackHole, Cut } from '../../../src/targets/local/cut-off.ts';
-import type { SeenEndpoint, SeenListener, World } from '../../../src/verify/world.ts';
+import type { SeenEndpoint, SeenListener, World } from '../../../src/verify/cluster-view.ts';
 import type { PartKind, PartState } from '../../../src/targets/local/part-states.ts';
 
 export interface FakeContainer {

@@ -4,7 +4,7 @@ import { starvedIn } from '../../../verify/starvation.ts';
 import type { Verification } from '../../../api/routes/diagnostics.ts';
 import { storageWarnings } from '../storage-health.ts';
 import { readCluster } from './cluster-files.ts';
-import { openRigWorld } from '../chaos/world.ts';
+import { openRigWorld } from '../chaos/cluster.ts';
 
 /** Probes every condition from this process, independently of the daemon. */
 export async function verifyLocal(name: string): Promise<Verification> {

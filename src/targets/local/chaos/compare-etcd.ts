@@ -6,7 +6,7 @@ import { waitUntil } from '../../../util/wait.ts';
 import { endpointOf, faults, setTheScene } from '../../../verify/chaos/faults.ts';
 import { watchLeaders } from '../../../verify/chaos/leaders-watch.ts';
 import { table } from '../../../util/output.ts';
-import type { World } from '../../../verify/world.ts';
+import type { World } from '../../../verify/cluster-view.ts';
 
 /** A leader and its term. */
 export interface Led {

@@ -3,7 +3,7 @@ import type { FaultName } from '../../../domain/fault-names.ts';
 import { playMix } from '../../../verify/chaos/mix.ts';
 import type { Round } from '../../../verify/chaos/round.ts';
 import { withLock } from '../../../util/lock.ts';
-import { openRigWorld } from './world.ts';
+import { openRigWorld } from './cluster.ts';
 import { generator, openRounds } from './rounds.ts';
 
 export interface ChaosRun {

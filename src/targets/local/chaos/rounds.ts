@@ -1,10 +1,10 @@
 /** Runs consecutive rounds of fault injection on a local cluster. */
-import { untilCalm } from '../../../verify/chaos/calm.ts';
+import { untilCalm } from '../../../verify/chaos/idle-wait.ts';
 import { faults } from '../../../verify/chaos/faults.ts';
 import { play, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
 import type { FaultName } from '../../../domain/fault-names.ts';
 import { Random } from '../../../sim/random.ts';
-import { openRigWorld } from './world.ts';
+import { openRigWorld } from './cluster.ts';
 import { spread } from '../../operations/spread.ts';
 import { readStatusOf, localApi } from '../access/api.ts';
 

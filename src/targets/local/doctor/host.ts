@@ -17,7 +17,7 @@ import {
   programPackages,
 } from '../preconditions.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
-import { error, ok, skipped, warning, type Checks, type Result } from '../../doctor/check.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from '../../../provision/checks/result.ts';
 
 export const isRoot = process.getuid?.() === 0;
 export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');

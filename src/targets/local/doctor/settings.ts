@@ -8,7 +8,7 @@ import { zooKeeperPorts } from '../zookeeper.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
-import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../doctor/check.ts';
+import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../../provision/checks/result.ts';
 import { hostChecks, isRoot, needsRoot } from './host.ts';
 import { addressChecks, sharedChecks } from '../../doctor/shared.ts';
 import { runTrial } from './trial.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { findProgram, programPackages } from '../preconditions.ts';
 import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
-import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../doctor/check.ts';
+import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
 import { isRoot, needsRoot } from './host.ts';
 
 /** After an error in one of these checks, the trial would only repeat it. */

@@ -5,7 +5,7 @@ import { addressProblems, hostProblems, standInNotice } from '../../../domain/ho
 import type { Options } from '../../../config/options.ts';
 import { readClusterFile } from '../workstation/cluster-file.ts';
 import { converge } from '../workstation/converge.ts';
-import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../doctor/check.ts';
+import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
 import type { Output } from '../../../util/output.ts';
 import { deployedCluster } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';

@@ -3,7 +3,7 @@ import { verifyWorld, type ConditionResult } from '../../../verify/conditions.ts
 import { Probes } from '../../../verify/probes.ts';
 import { staleProcessesIn } from '../../../verify/stale-processes.ts';
 import { starvedIn } from '../../../verify/starvation.ts';
-import type { ObservedWorld, SeenListener } from '../../../verify/world.ts';
+import type { ObservedWorld, SeenListener } from '../../../verify/cluster-view.ts';
 import { createCalicoDatastore } from '../../../adapters/calico/datastore.ts';
 import { readEndpoints, readPools } from '../../../adapters/calico/inventory.ts';
 import { openEtcdAuthority } from '../../../adapters/etcd/authority.ts';
@@ -24,7 +24,7 @@ import { wordsOf } from '../../../domain/errors.ts';
 import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../provision/mesos.ts';
-import { observeOverSsh } from '../../external/ssh-world.ts';
+import { observeOverSsh } from '../../../verify/ssh-view.ts';
 import { readToken, withStore } from './stored.ts';
 
 /** `inventory` is the error message if the host did not provide one. */

@@ -1,5 +1,5 @@
 /** Measures downtime by continuously polling Jupyter at the cluster's URL. */
-import type { Outside } from '../adapters/outside.ts';
+import type { Outside } from '../../adapters/outside.ts';
 
 export interface ServiceWatch {
   /** Resolves at the next successful response. */

@@ -1,5 +1,5 @@
 /** Measures how long the old route stays open after etcd elects a new leader, by polling the route key. */
-import type { World } from '../world.ts';
+import type { World } from '../cluster-view.ts';
 import type { LeadersWatch } from './leaders-watch.ts';
 
 export interface ClosingWatch {

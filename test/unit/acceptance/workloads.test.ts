@@ -1,8 +1,8 @@
 /** The chaos workloads detect lost data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { useEtcd, useShare, type Account } from '../../../src/verify/chaos/users.ts';
-import type { SeenContainer, World } from '../../../src/verify/world.ts';
+import { useEtcd, useShare, type Account } from '../../../src/verify/chaos/workloads.ts';
+import type { SeenContainer, World } from '../../../src/verify/cluster-view.ts';
 import type { EtcdRegisters } from '../../../src/ports/etcd-registers.ts';
 import { FakeCluster } from '../cli/fake-world.ts';
 

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import { inside, type SeenContainer, type World } from '../world.ts';
+import { inside, type SeenContainer, type World } from '../cluster-view.ts';
 
 /** A workload's summary, and one message per violated guarantee. */
 export interface Account {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { untilCalm } from '../../../src/verify/chaos/calm.ts';
+import { untilCalm } from '../../../src/verify/chaos/idle-wait.ts';
 
 /** Counts the samples after the initial one, on two cores. @param shares CPU utilization before each sample, as a fraction */
 async function countSamples(shares: readonly number[]): Promise<number> {

@@ -1,7 +1,7 @@
 /** Retries for probes on a busy host, where a timeout may mean that this process stalled and not that the member is down. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { retry } from '../util/wait.ts';
-import type { ObservedWorld } from './world.ts';
+import type { ObservedWorld } from './cluster-view.ts';
 
 const retryIntervalMs = 100;
 

@@ -1,14 +1,14 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
-import { shellQuote } from '../../util/shell.ts';
-import type { ObservedWorld } from '../../verify/world.ts';
-import { readEndpoints } from '../../adapters/calico/inventory.ts';
-import { readMesosAccess } from '../../adapters/mesos/access.ts';
-import { frameworkTasks } from '../../adapters/mesos/operator.ts';
-import type { ConnectionPool } from '../../adapters/ssh/pool.ts';
-import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
-import type { DaemonSettings } from '../../daemon/settings.ts';
-import type { ExecResult } from '../../ports/container-engine.ts';
-import { controlPlaneOf } from '../../daemon/features/network-policy.ts';
+import { shellQuote } from '../util/shell.ts';
+import type { ObservedWorld } from './cluster-view.ts';
+import { readEndpoints } from '../adapters/calico/inventory.ts';
+import { readMesosAccess } from '../adapters/mesos/access.ts';
+import { frameworkTasks } from '../adapters/mesos/operator.ts';
+import type { ConnectionPool } from '../adapters/ssh/pool.ts';
+import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
+import type { DaemonSettings } from '../daemon/settings.ts';
+import type { ExecResult } from '../ports/container-engine.ts';
+import { controlPlaneOf } from '../daemon/features/network-policy.ts';
 
 const commandTimeoutMs = 16_000;
 

@@ -18,7 +18,7 @@ import { giveOrder, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../../../adapters/outside.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
-import type { World } from '../../../verify/world.ts';
+import type { World } from '../../../verify/cluster-view.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;

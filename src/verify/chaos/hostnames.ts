@@ -2,7 +2,7 @@
 import { parseHostsTable } from '../../domain/hosts-table.ts';
 import { nameAt } from '../../domain/naming.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { inside, look, type World } from '../world.ts';
+import { inside, look, type World } from '../cluster-view.ts';
 
 /** Task id for each hostname NAME-k. */
 export type Names = Readonly<Record<string, string>>;

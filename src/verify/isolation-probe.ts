@@ -1,7 +1,7 @@
 /** C9: containers can reach only their own network. */
 import { shellQuote } from '../util/shell.ts';
 import type { Probes } from './probes.ts';
-import { inside, whyNot, type Sight, type ObservedWorld } from './world.ts';
+import { inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
 
 /** Connects to all targets in parallel and prints the open ones. Even on a busy host, an open port responds well within the 1.5 s. */
 const connectScript = `import errno,select,socket,sys,time

@@ -1,6 +1,6 @@
 /** Guarantees about hostnames and requests during the recovery from a fault. The acceptance conditions check only the final state. */
 import { nameAt } from '../../domain/naming.ts';
-import type { Names } from './names.ts';
+import type { Names } from './hostnames.ts';
 
 /** The effect of a fault, in terms of task ids. */
 export type Deed =

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { patient } from '../../../src/verify/patience.ts';
-import type { World } from '../../../src/verify/world.ts';
+import { patient } from '../../../src/verify/retries.ts';
+import type { World } from '../../../src/verify/cluster-view.ts';
 import { FakeCluster } from './fake-world.ts';
 
 /** A world whose etcd does not answer the first questions of each kind. */
