@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellQuote } from '../src/util/shell.ts';
-import { setTheScene } from '../src/verify/chaos/faults.ts';
-import { inside } from '../src/verify/cluster-view.ts';
-import { openRigWorld } from '../src/targets/local/chaos/cluster.ts';
+import { observeRoles } from '../src/verify/chaos/faults.ts';
+import { execIn } from '../src/verify/cluster-view.ts';
+import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
@@ -24,14 +24,14 @@ const python = 'env HOME=/shared/home /opt/jupyter/bin/python';
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
-    const world = await openRigWorld(name);
+    const world = await openChaosCluster(name);
     try {
-      const { leader } = await setTheScene(world, Math.random);
+      const { leader } = await observeRoles(world, Math.random);
       const runs: Record<Mode, Run[]> = { plain: [], checkpoints: [] };
       const modes = ['plain', 'checkpoints'] as const;
       for (let round = 0; round < rounds; round += 1)
         for (const mode of round % 2 === 0 ? modes : modes.toReversed()) {
-          const { exitCode, stdout, stderr } = await inside(world, leader.id, `${python} -c ${program} ${mode}`, { timeoutMs: 600_000 });
+          const { exitCode, stdout, stderr } = await execIn(world, leader.id, `${python} -c ${program} ${mode}`, { timeoutMs: 600_000 });
           if (exitCode !== 0) throw new Error(`the notebook failed: ${stderr}`);
           runs[mode].push(JSON.parse(stdout) as Run);
         }

@@ -1,10 +1,10 @@
 /** How long rewriting a file blocks after the agent of a container that is writing to it is cut off. */
 import { waitUntil } from '../src/util/wait.ts';
-import { setTheScene } from '../src/verify/chaos/faults.ts';
-import { verifyWorld } from '../src/verify/conditions.ts';
-import { holds } from '../src/verify/chaos/quick-check.ts';
-import { inside, type World } from '../src/verify/cluster-view.ts';
-import { openRigWorld } from '../src/targets/local/chaos/cluster.ts';
+import { observeRoles } from '../src/verify/chaos/faults.ts';
+import { checkConditions } from '../src/verify/conditions.ts';
+import { allPass } from '../src/verify/chaos/quick-check.ts';
+import { execIn, type ChaosCluster } from '../src/verify/cluster-view.ts';
+import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
 import { wholeMachine } from '../src/targets/local/cut-off.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
@@ -14,7 +14,7 @@ const targetMs = 5_000;
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
-    const world = await openRigWorld(name);
+    const world = await openChaosCluster(name);
     try {
       const times: number[] = [];
       for (let round = 0; round < rounds; round += 1) times.push(await blockedMs(world, `/shared/notebooks/cut-off-${round}`));
@@ -26,17 +26,17 @@ export default function measure(): Promise<readonly Row[]> {
   });
 }
 
-async function blockedMs(world: World, file: string): Promise<number> {
-  const isHealthy = await waitUntil(async () => holds(await verifyWorld(world, ['C1', 'C3', 'C6'])), 120_000, 500);
-  const { leader, followers, pick } = await setTheScene(world, Math.random);
+async function blockedMs(world: ChaosCluster, file: string): Promise<number> {
+  const isHealthy = await waitUntil(async () => allPass(await checkConditions(world, ['C1', 'C3', 'C6'])), 120_000, 500);
+  const { leader, followers, pick } = await observeRoles(world, Math.random);
   const writer = pick(followers);
   const agent = (await world.tasks()).find(({ taskId }) => taskId === writer.taskId)?.hostname;
   if (!isHealthy || agent === undefined) throw new Error('the cluster is not healthy');
-  const writing = inside(world, writer.id, `while echo old; do sleep 0.01; done > ${file}`, { timeoutMs: 60_000 });
-  await inside(world, leader.id, `until [ -s ${file} ]; do sleep 0.1; done; sleep 1`);
+  const writing = execIn(world, writer.id, `while echo old; do sleep 0.01; done > ${file}`, { timeoutMs: 60_000 });
+  await execIn(world, leader.id, `until [ -s ${file} ]; do sleep 0.1; done; sleep 1`);
   const reconnect = await world.cutOff(wholeMachine(agent));
   const startMs = performance.now();
-  const { stdout, stderr } = await inside(world, leader.id, `echo new > ${file} && cat ${file}`, { timeoutMs: 60_000 });
+  const { stdout, stderr } = await execIn(world, leader.id, `echo new > ${file} && cat ${file}`, { timeoutMs: 60_000 });
   const tookMs = performance.now() - startMs;
   await writing;
   await reconnect();

@@ -10,7 +10,7 @@ import type { PartKind, PartState } from '../targets/local/part-states.ts';
 import { wordsOf } from '../domain/errors.ts';
 
 /** A running container, as the container engine reports it. */
-export interface SeenContainer {
+export interface ObservedContainer {
   readonly id: string;
   /** The task that Mesos associates with this container, or `null` if there is none. */
   readonly taskId: string | null;
@@ -18,7 +18,7 @@ export interface SeenContainer {
   readonly address: string | null;
 }
 
-export interface SeenTask {
+export interface ObservedTask {
   readonly taskId: string;
   readonly agentId: string;
   readonly hostname: string;
@@ -28,13 +28,13 @@ export interface SeenTask {
   readonly containerId: string | null;
 }
 
-export interface SeenEndpoint {
+export interface ObservedEndpoint {
   readonly node: string;
   readonly containerId: string;
   readonly addresses: readonly string[];
 }
 
-export interface SeenListener {
+export interface Listener {
   readonly address: string;
   readonly port: number;
   /** The listener's owner, as a noun phrase that follows "of" in a message. */
@@ -44,7 +44,7 @@ export interface SeenListener {
 }
 
 /** The host processes that support the containers. */
-export interface Parts {
+export interface Components {
   /** As `recover --yes`; absent if the operator has reserved that decision with `on-quorum-loss: ask`. */
   confirmRecovery?(): Promise<void>;
   /** The local cluster's services. `pid` is `null` while a service is not running. */
@@ -56,7 +56,7 @@ export interface Parts {
   daemon(): Promise<Pick<ClusterStatus, 'pid' | 'state' | 'frameworkId' | 'decisions'> | null>;
 }
 
-export interface World {
+export interface ChaosCluster {
   readonly name: string;
   readonly size: number;
   /** One or more networks in CIDR notation, separated by commas. */
@@ -68,15 +68,15 @@ export interface World {
   readonly etcd: EtcdCluster;
   /** Key-value access to the cluster etcd. */
   readonly registers: EtcdRegisters;
-  readonly parts: Parts;
-  tasks(): Promise<readonly SeenTask[]>;
+  readonly parts: Components;
+  tasks(): Promise<readonly ObservedTask[]>;
   /** Hostnames of the Mesos agents that are connected to the leading master. */
   agents(): Promise<readonly string[]>;
-  endpoints(): Promise<readonly SeenEndpoint[]>;
+  endpoints(): Promise<readonly ObservedEndpoint[]>;
   /** Addresses that Calico's IPAM has given to containers. */
   allocations(): Promise<readonly { readonly address: string; readonly containerId: string }[]>;
   /** What containers must not reach: this cluster's control ports, and a canary on the host that listens until `close`. */
-  listeners(): Promise<readonly SeenListener[]>;
+  listeners(): Promise<readonly Listener[]>;
   /** Runs a command as root over SSH in the container with this address, as an operator can. */
   asRoot(address: string, command: string): Promise<ExecResult>;
   /** Disconnects a part of the local cluster. Resolves to a function that restores the network. */
@@ -86,38 +86,38 @@ export interface World {
   close(): Promise<void>;
 }
 
-/** The subset of `World` that the conditions need. The optional members require access to the hosts. */
-export interface ObservedWorld
+/** The subset of `ChaosCluster` that the conditions need. The optional members require access to the hosts. */
+export interface ClusterView
   extends
-    Pick<World, 'name' | 'size' | 'pool' | 'outside' | 'token' | 'etcd' | 'tasks' | 'endpoints' | 'listeners' | 'asRoot'>,
-    Partial<Pick<World, 'allocations'>> {
-  readonly parts?: Pick<Parts, 'states'>;
+    Pick<ChaosCluster, 'name' | 'size' | 'pool' | 'outside' | 'token' | 'etcd' | 'tasks' | 'endpoints' | 'listeners' | 'asRoot'>,
+    Partial<Pick<ChaosCluster, 'allocations'>> {
+  readonly parts?: Pick<Components, 'states'>;
   readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
 }
 
 /** A snapshot of the containers and tasks, shared by the conditions of one check. */
-export interface Sight {
+export interface Snapshot {
   /** All running containers, including those without a task. */
-  readonly running: readonly SeenContainer[];
+  readonly running: readonly ObservedContainer[];
   /** The running containers that belong to a task of the cluster. */
-  readonly containers: readonly SeenContainer[];
-  readonly tasks: readonly SeenTask[];
+  readonly containers: readonly ObservedContainer[];
+  readonly tasks: readonly ObservedTask[];
 }
 
-export async function look(world: ObservedWorld): Promise<Sight> {
-  const [listed, tasks] = await Promise.all([world.engine.list(), world.tasks()]);
+export async function takeSnapshot(cluster: ClusterView): Promise<Snapshot> {
+  const [listed, tasks] = await Promise.all([cluster.engine.list(), cluster.tasks()]);
   const running = listed.filter(({ state }) => state === 'running' || state === 'paused');
   const seen = await Promise.all(
-    running.map(async ({ id, names, state }): Promise<SeenContainer> => {
+    running.map(async ({ id, names, state }): Promise<ObservedContainer> => {
       const task = tasks.find(({ containerId }) => containerId !== null && (containerId === id || names.includes(`mesos-${containerId}`)));
-      const address = state === 'paused' ? null : await addressInside(world.engine, id);
+      const address = state === 'paused' ? null : await addressInside(cluster.engine, id);
       return { id, taskId: task?.taskId ?? null, address };
     }),
   );
   return { running: seen, containers: seen.filter(({ taskId }) => taskId !== null), tasks };
 }
 
-async function addressInside(engine: ObservedWorld['engine'], id: string): Promise<string | null> {
+async function addressInside(engine: ClusterView['engine'], id: string): Promise<string | null> {
   const shown = await engine
     .exec(id, ['sh', '-c', 'ip -4 -o addr show dev eth0 2>/dev/null || hostname -I'], { timeoutMs: 4_000 })
     .catch(() => null);
@@ -125,15 +125,15 @@ async function addressInside(engine: ObservedWorld['engine'], id: string): Promi
 }
 
 /** Runs a shell script in a container. Never rejects: if the script cannot be run, the exit code is -1. */
-export async function inside(world: ObservedWorld, id: string, script: string, options: { timeoutMs?: number } = {}): Promise<ExecResult> {
+export async function execIn(cluster: ClusterView, id: string, script: string, options: { timeoutMs?: number } = {}): Promise<ExecResult> {
   try {
-    return await world.engine.exec(id, ['sh', '-c', script], options);
+    return await cluster.engine.exec(id, ['sh', '-c', script], options);
   } catch (error) {
     return { exitCode: -1, stdout: '', stderr: wordsOf(error) };
   }
 }
 
 /** Describes a failed command by its stderr or, if that is empty, by its exit status. */
-export function whyNot(exitCode: number, stderr: string): string {
+export function exitReason(exitCode: number, stderr: string): string {
   return stderr.trim() || (exitCode < 0 ? 'timed out' : `exit status ${exitCode}`);
 }

@@ -6,13 +6,13 @@ import { parseHostsTable } from '../domain/hosts-table.ts';
 import { jupyterPort } from '../domain/exposure.ts';
 import { nameAt } from '../domain/naming.ts';
 import { shellQuote } from '../util/shell.ts';
-import { probeClosed } from './isolation-probe.ts';
+import { probeIsolation } from './isolation-probe.ts';
 import { probeJupyter } from './jupyter-probe.ts';
-import { patient } from './retries.ts';
+import { withRetries } from './retries.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { look, inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
+import { takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 export interface ConditionResult {
   readonly id: string;
@@ -24,26 +24,26 @@ export interface ConditionResult {
   readonly tookMs: number;
 }
 
-type Condition = (world: ObservedWorld, snapshot: Sight, probes: Probes) => Promise<void>;
+type Condition = (cluster: ClusterView, snapshot: Snapshot, probes: Probes) => Promise<void>;
 
-const isInPool = (address: string, { pool }: ObservedWorld): boolean => pool.split(',').some((cidr) => isWithin(address, cidr));
+const isInPool = (address: string, { pool }: ClusterView): boolean => pool.split(',').some((cidr) => isWithin(address, cidr));
 const short = (id: string): string => id.slice(0, 12);
 
 /** The container that etcd's members report as their leader, or `null` if there is none. */
-async function leaderOf(world: ObservedWorld, snapshot: Sight): Promise<{ taskId: string; address: string } | null> {
+async function leaderOf(cluster: ClusterView, snapshot: Snapshot): Promise<{ taskId: string; address: string } | null> {
   const endpoints = endpointsOf(snapshot);
-  const leader = settledLeader(await world.etcd.statuses(endpoints, 2_000), world.size);
+  const leader = settledLeader(await cluster.etcd.statuses(endpoints, 2_000), cluster.size);
   return endpoints.find(({ taskId }) => taskId === leader?.taskId) ?? null;
 }
 
-function endpointsOf(snapshot: Sight): { taskId: string; address: string }[] {
+function endpointsOf(snapshot: Snapshot): { taskId: string; address: string }[] {
   return snapshot.containers.flatMap(({ id, taskId, address }) => (address === null ? [] : [{ taskId: taskId ?? short(id), address }]));
 }
 
-const containers: Condition = async (world, { running: containers, tasks }, probes) => {
+const containers: Condition = async (cluster, { running: containers, tasks }, probes) => {
   const running = tasks.filter(({ state }) => state === 'TASK_RUNNING');
-  probes.check(containers.length === world.size, `${containers.length} containers run, not ${world.size}`);
-  probes.check(running.length === world.size, `Mesos has ${running.length} running tasks, not ${world.size}`);
+  probes.check(containers.length === cluster.size, `${containers.length} containers run, not ${cluster.size}`);
+  probes.check(running.length === cluster.size, `Mesos has ${running.length} running tasks, not ${cluster.size}`);
   for (const { id, taskId } of containers) probes.check(taskId !== null, `container ${short(id)} runs for no task that Mesos knows`);
   for (const task of running) {
     const of = containers.filter(({ taskId }) => taskId === task.taskId);
@@ -56,10 +56,10 @@ const maxLeakPolls = 16;
 const leakPollIntervalMs = 500;
 
 /** Lists Calico addresses and endpoints that belong to no running container. Stray containers count as running; C1 reports them. */
-async function leakedIn(world: ObservedWorld, seen: readonly (string | null)[]): Promise<readonly string[]> {
+async function findLeaks(cluster: ClusterView, seen: readonly (string | null)[]): Promise<readonly string[]> {
   let addresses = seen;
   for (let polls = 1; ; polls += 1) {
-    const [endpoints, allocations] = await Promise.all([world.endpoints(), world.allocations?.() ?? []]);
+    const [endpoints, allocations] = await Promise.all([cluster.endpoints(), cluster.allocations?.() ?? []]);
     // If a write times out but commits, Calico allocates again under the same handle. CNI DEL releases both addresses.
     const alive = new Set(
       endpoints.filter((each) => each.addresses.some((one) => addresses.includes(one))).map((each) => each.containerId),
@@ -71,21 +71,21 @@ async function leakedIn(world: ObservedWorld, seen: readonly (string | null)[]):
       ...endpoints.flatMap((endpoint) =>
         endpoint.addresses.map((address) => ({ address, what: `the endpoint ${short(endpoint.containerId)} with ${address}` })),
       ),
-    ].filter(({ address }) => isInPool(address, world) && !addresses.includes(address));
+    ].filter(({ address }) => isInPool(address, cluster) && !addresses.includes(address));
     if (kept.length === 0 || polls >= maxLeakPolls) return kept.map(({ what }) => what);
     await new Promise((resolve) => setTimeout(resolve, leakPollIntervalMs));
-    addresses = (await look(world)).running.map(({ address }) => address);
+    addresses = (await takeSnapshot(cluster)).running.map(({ address }) => address);
   }
 }
 
-const network: Condition = async (world, { running, containers, tasks }, probes) => {
-  const endpoints = await world.endpoints();
+const network: Condition = async (cluster, { running, containers, tasks }, probes) => {
+  const endpoints = await cluster.endpoints();
   const addresses = containers.map(({ address }) => address);
   for (const { id, taskId, address } of containers) {
     if (
       !probes.check(
-        address !== null && isInPool(address, world),
-        `container ${short(id)} has ${address ?? 'no address'}, which is outside ${world.pool}`,
+        address !== null && isInPool(address, cluster),
+        `container ${short(id)} has ${address ?? 'no address'}, which is outside ${cluster.pool}`,
       )
     )
       continue;
@@ -95,8 +95,8 @@ const network: Condition = async (world, { running, containers, tasks }, probes)
     const reported = tasks.find((task) => task.taskId === taskId)?.address;
     probes.check(reported === address, `Mesos reports ${reported ?? 'no address'} for ${taskId ?? short(id)}, which has ${address}`);
   }
-  const leaked = await leakedIn(
-    world,
+  const leaked = await findLeaks(
+    cluster,
     running.map(({ address }) => address),
   );
   probes.check(leaked.length === 0, `leaked in Calico's datastore: ${leaked.join(', ')}`);
@@ -113,7 +113,7 @@ for a in sys.argv[1:]:
       const others = addresses.filter((other): other is string => other !== null && other !== address);
       if (address === null || others.length === 0) return;
       const script = `python3 -c ${shellQuote(reach)} ${others.join(' ')}`;
-      const { stdout, stderr } = await inside(world, id, script, { timeoutMs: 2_500 * others.length + 3_000 });
+      const { stdout, stderr } = await execIn(cluster, id, script, { timeoutMs: 2_500 * others.length + 3_000 });
       for (const other of others)
         probes.check(
           stdout.includes(`${other} reached`),
@@ -123,16 +123,16 @@ for a in sys.argv[1:]:
   );
 };
 
-const etcd: Condition = async (world, snapshot, probes) => {
+const etcd: Condition = async (cluster, snapshot, probes) => {
   const endpoints = endpointsOf(snapshot);
-  const statuses = await world.etcd.statuses(endpoints, 2_000);
+  const statuses = await cluster.etcd.statuses(endpoints, 2_000);
   for (const { taskId } of endpoints)
     probes.check(
       statuses.some((status) => status.taskId === taskId),
       `etcd in ${taskId} does not answer`,
     );
-  const members = await world.etcd.members(endpoints);
-  probes.check(members.length === world.size, `etcd lists ${members.length} members, not ${world.size}`);
+  const members = await cluster.etcd.members(endpoints);
+  probes.check(members.length === cluster.size, `etcd lists ${members.length} members, not ${cluster.size}`);
   for (const member of members) {
     probes.check(!member.isLearner, `member ${member.name || member.id} does not vote`);
     const held = endpoints.some(({ address }) => member.peerUrls.some((url) => url.includes(`//${address}:`)));
@@ -140,7 +140,7 @@ const etcd: Condition = async (world, snapshot, probes) => {
   }
   const leaders = new Set(statuses.map(({ leaderId, raftTerm }) => `${leaderId} in term ${raftTerm}`));
   probes.check(
-    leaders.size === 1 && settledLeader(statuses, world.size) !== null,
+    leaders.size === 1 && settledLeader(statuses, cluster.size) !== null,
     `the members report these leaders: ${[...leaders].join(', ') || 'no leader'}`,
   );
   const clusters = new Set(statuses.map(({ clusterId }) => clusterId ?? 'none'));
@@ -149,7 +149,7 @@ const etcd: Condition = async (world, snapshot, probes) => {
   await Promise.all(
     endpoints.map(async (writer) => {
       const others = endpoints.filter((endpoint) => endpoint !== writer);
-      const failure = await world.etcd
+      const failure = await cluster.etcd
         .putThroughOneGetThroughAll([writer, ...others], `regent-verify/${round}/${writer.taskId}`, round)
         .then(() => null, messageOf);
       probes.check(failure === null, `a write through ${writer.taskId} is not read back from every member: ${failure ?? ''}`);
@@ -157,18 +157,18 @@ const etcd: Condition = async (world, snapshot, probes) => {
   );
 };
 
-const names: Condition = async (world, snapshot, probes) => {
-  const leader = await leaderOf(world, snapshot);
-  const wanted = Array.from({ length: world.size }, (_, k) => nameAt(world.name, k));
+const names: Condition = async (cluster, snapshot, probes) => {
+  const leader = await leaderOf(cluster, snapshot);
+  const wanted = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
   const tables = await Promise.all(
-    snapshot.containers.map(async ({ id }) => ({ id, ...(await inside(world, id, 'cat /etc/hosts', { timeoutMs: 4_000 })) })),
+    snapshot.containers.map(async ({ id }) => ({ id, ...(await execIn(cluster, id, 'cat /etc/hosts', { timeoutMs: 4_000 })) })),
   );
   const addresses = sorted(snapshot.containers.map(({ address }) => address ?? ''));
   const first = tables.find(({ exitCode }) => exitCode === 0);
   for (const { id, stdout, stderr, exitCode } of tables) {
     // Skip the content checks for a file that could not be read; they would only add misleading failures.
-    if (!probes.check(exitCode === 0, `the hosts table of ${short(id)} was not read: ${whyNot(exitCode, stderr)}`)) continue;
-    const table = parseHostsTable(stdout, world.name);
+    if (!probes.check(exitCode === 0, `the hosts table of ${short(id)} was not read: ${exitReason(exitCode, stderr)}`)) continue;
+    const table = parseHostsTable(stdout, cluster.name);
     probes.check(sorted([...table.keys()]) === sorted(wanted), `${short(id)} names ${[...table.keys()].join(', ') || 'no container'}`);
     probes.check(
       sorted([...table.values()]) === addresses,
@@ -176,8 +176,8 @@ const names: Condition = async (world, snapshot, probes) => {
     );
     probes.check(stdout === first?.stdout, `the hosts files of ${short(id)} and ${short(first?.id ?? '')} differ`);
     probes.check(
-      leader !== null && table.get(nameAt(world.name, 0)) === leader.address,
-      `${nameAt(world.name, 0)} is ${table.get(nameAt(world.name, 0)) ?? 'missing'} in ${short(id)}, ` +
+      leader !== null && table.get(nameAt(cluster.name, 0)) === leader.address,
+      `${nameAt(cluster.name, 0)} is ${table.get(nameAt(cluster.name, 0)) ?? 'missing'} in ${short(id)}, ` +
         `but etcd is led by ${leader?.address ?? 'no-address'}`,
     );
   }
@@ -186,8 +186,8 @@ const names: Condition = async (world, snapshot, probes) => {
 const loginTimeoutMs = 6_000;
 const logIn = 'ssh -o BatchMode=yes -o ConnectTimeout=5 -o ConnectionAttempts=2';
 
-const ssh: Condition = async (world, snapshot, probes) => {
-  const wanted = Array.from({ length: world.size }, (_, k) => nameAt(world.name, k));
+const ssh: Condition = async (cluster, snapshot, probes) => {
+  const wanted = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
   // Each container logs in sequentially, because parallel logins would starve the etcd members of CPU.
   await Promise.all(
     snapshot.containers.map(async ({ id, address }, k) => {
@@ -197,12 +197,12 @@ const ssh: Condition = async (world, snapshot, probes) => {
       const logins = wanted.map((name) => `said=$(${logIn} ${name} /usr/lib/regent/expendable true 2>&1); echo "${name} $?" $said`);
       const asRoot = `said=$(${logIn} root@${next} true 2>&1); echo "root $?" $said`;
       const script = `${logins.join('\n')}\n${asRoot}\necho "checking $(ssh -G ${wanted[0] ?? ''} | grep -i '^stricthostkeychecking')"`;
-      const { exitCode, stdout, stderr } = await inside(world, id, script, {
+      const { exitCode, stdout, stderr } = await execIn(cluster, id, script, {
         timeoutMs: 10_000 + loginTimeoutMs * (wanted.length + 1),
       });
       for (const name of wanted) {
         const line = lastLine(stdout, name);
-        probes.check(line.trim() === `${name} 0`, `${short(id)} cannot log in to ${name}: ${line.trim() || whyNot(exitCode, stderr)}`);
+        probes.check(line.trim() === `${name} 0`, `${short(id)} cannot log in to ${name}: ${line.trim() || exitReason(exitCode, stderr)}`);
       }
       probes.check(/stricthostkeychecking (yes|true)/i.test(stdout), `${short(id)} does not check host keys strictly`);
       const refusal = lastLine(stdout, 'root');
@@ -210,10 +210,10 @@ const ssh: Condition = async (world, snapshot, probes) => {
         /^root 255 .*Permission denied/.test(refusal),
         refusal.trim() === 'root 0'
           ? `the user regent of ${short(id)} logs in as root at ${next}`
-          : `${next} does not refuse the user regent of ${short(id)} as root: ${refusal.trim() || whyNot(exitCode, stderr)}`,
+          : `${next} does not refuse the user regent of ${short(id)} as root: ${refusal.trim() || exitReason(exitCode, stderr)}`,
       );
-      const result = await world.asRoot(address ?? 'no-address', `${logIn} ${next} id -un`).catch((error: unknown) => messageOf(error));
-      const root = typeof result === 'string' ? result : result.stdout.trim() || whyNot(result.exitCode, result.stderr);
+      const result = await cluster.asRoot(address ?? 'no-address', `${logIn} ${next} id -un`).catch((error: unknown) => messageOf(error));
+      const root = typeof result === 'string' ? result : result.stdout.trim() || exitReason(result.exitCode, result.stderr);
       probes.check(root === 'root', `root of ${short(id)} cannot log in to ${next} as root: ${root}`);
     }),
   );
@@ -226,11 +226,11 @@ const jupyterListeners = [
     `':${jupyterPort.toString(16).toUpperCase()} .* 0A '; [ $? -lt 2 ]; }`,
 ].join(' ');
 
-const jupyter: Condition = async (world, snapshot, probes) => {
-  const leader = await leaderOf(world, snapshot);
+const jupyter: Condition = async (cluster, snapshot, probes) => {
+  const leader = await leaderOf(cluster, snapshot);
   await Promise.all(
     snapshot.running.map(async ({ id, address }) => {
-      const { exitCode, stdout, stderr } = await inside(world, id, jupyterListeners, { timeoutMs: 4_000 });
+      const { exitCode, stdout, stderr } = await execIn(cluster, id, jupyterListeners, { timeoutMs: 4_000 });
       if (!probes.check(exitCode === 0, `cannot check whether ${short(id)} serves Jupyter: ${stderr.trim() || `status ${exitCode}`}`))
         return;
       const serves = stdout.trim() !== '';
@@ -240,20 +240,20 @@ const jupyter: Condition = async (world, snapshot, probes) => {
       );
     }),
   );
-  await probeJupyter(world, snapshot, leader, probes);
+  await probeJupyter(cluster, snapshot, leader, probes);
 };
 
-const outside: Condition = async (world, _snapshot, probes) => {
-  const response = await world.outside.ask('/.regent/health', { signal: AbortSignal.timeout(4_000) }).catch(messageOf);
+const outside: Condition = async (cluster, _snapshot, probes) => {
+  const response = await cluster.outside.ask('/.regent/health', { signal: AbortSignal.timeout(4_000) }).catch(messageOf);
   if (
     !probes.check(
       typeof response !== 'string' && response.ok,
-      `no answer at ${world.outside.url}: ${typeof response === 'string' ? response : response.status}`,
+      `no answer at ${cluster.outside.url}: ${typeof response === 'string' ? response : response.status}`,
     )
   )
     return;
   const health = typeof response === 'string' ? null : ((await response.json()) as { name?: string; state?: string });
-  probes.check(health?.state === 'open', `the gateway at ${world.outside.url} has no open route`);
+  probes.check(health?.state === 'open', `the gateway at ${cluster.outside.url} has no open route`);
 };
 
 const probesOf: Readonly<Record<ConditionId, Condition>> = {
@@ -265,7 +265,7 @@ const probesOf: Readonly<Record<ConditionId, Condition>> = {
   C6: probeStorage,
   C7: jupyter,
   C8: outside,
-  C9: probeClosed,
+  C9: probeIsolation,
 };
 const conditions = (Object.keys(conditionTitles) as ConditionId[]).map((id) => ({ id, title: conditionTitles[id], probe: probesOf[id] }));
 
@@ -276,9 +276,9 @@ const etcdRetryMs = 8_000;
  * Checks the conditions in `only` (default: all) concurrently, against one snapshot of the containers. With `only`, etcd requests and root
  * logins are not retried, because `chaos` itself polls until the conditions pass.
  */
-export async function verifyWorld(seen: ObservedWorld, only?: readonly string[]): Promise<readonly ConditionResult[]> {
-  const world = only === undefined ? patient(seen, etcdRetryMs) : seen;
-  const snapshot = await look(world);
+export async function checkConditions(seen: ClusterView, only?: readonly string[]): Promise<readonly ConditionResult[]> {
+  const cluster = only === undefined ? withRetries(seen, etcdRetryMs) : seen;
+  const snapshot = await takeSnapshot(cluster);
   return Promise.all(
     conditions
       .filter(({ id }) => only === undefined || only.includes(id))
@@ -286,7 +286,7 @@ export async function verifyWorld(seen: ObservedWorld, only?: readonly string[])
         const startedMs = performance.now();
         const probes = new Probes();
         try {
-          await withTimeout(probe(world, snapshot, probes), conditionTimeoutMs);
+          await withTimeout(probe(cluster, snapshot, probes), conditionTimeoutMs);
         } catch (error) {
           probes.check(false, messageOf(error));
         }

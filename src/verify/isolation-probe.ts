@@ -1,7 +1,7 @@
 /** C9: containers can reach only their own network. */
 import { shellQuote } from '../util/shell.ts';
 import type { Probes } from './probes.ts';
-import { inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
+import { execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 /** Connects to all targets in parallel and prints the open ones. Even on a busy host, an open port responds well within the 1.5 s. */
 const connectScript = `import errno,select,socket,sys,time
@@ -17,8 +17,8 @@ while asked and time.monotonic()<end:
         if s.getsockopt(socket.SOL_SOCKET,socket.SO_ERROR)==0: print(target)
         s.close()`;
 
-export async function probeClosed(world: ObservedWorld, { containers, tasks }: Sight, probes: Probes): Promise<void> {
-  const listeners = await world.listeners();
+export async function probeIsolation(cluster: ClusterView, { containers, tasks }: Snapshot, probes: Probes): Promise<void> {
+  const listeners = await cluster.listeners();
   probes.check(listeners.length > 0, "cannot list the control plane's listeners");
   await Promise.all(
     containers.map(async ({ id, taskId }) => {
@@ -26,10 +26,10 @@ export async function probeClosed(world: ObservedWorld, { containers, tasks }: S
       const closed = listeners.filter(({ openTo }) => openTo === undefined || openTo !== agent);
       const targets = closed.map(({ address, port }) => `${address}:${port}`);
       const container = id.slice(0, 12);
-      const { exitCode, stdout, stderr } = await inside(world, id, `python3 -c ${shellQuote(connectScript)} ${targets.join(' ')}`, {
+      const { exitCode, stdout, stderr } = await execIn(cluster, id, `python3 -c ${shellQuote(connectScript)} ${targets.join(' ')}`, {
         timeoutMs: 12_000,
       });
-      if (!probes.check(exitCode === 0, `cannot probe the network from ${container}: ${whyNot(exitCode, stderr)}`)) return;
+      if (!probes.check(exitCode === 0, `cannot probe the network from ${container}: ${exitReason(exitCode, stderr)}`)) return;
       const open = stdout.split('\n');
       for (const { address, port, of } of closed)
         probes.check(!open.includes(`${address}:${port}`), `${container} reaches ${address}:${port} of ${of}`);

@@ -3,19 +3,19 @@ import { randomUUID } from 'node:crypto';
 import type { RequestInit, Response } from 'undici';
 import { WebSocket, type ClientOptions } from 'ws';
 import type { Probes } from './probes.ts';
-import { inside, type Sight, type ObservedWorld } from './cluster-view.ts';
+import { execIn, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 export async function probeJupyter(
-  world: ObservedWorld,
-  snapshot: Sight,
+  cluster: ClusterView,
+  snapshot: Snapshot,
   leader: { readonly address: string } | null,
   probes: Probes,
 ): Promise<void> {
-  const { outside } = world;
+  const { outside } = cluster;
   const request = (path: string, init: RequestInit = {}): Promise<Response> =>
     outside.ask(path, {
       ...init,
-      headers: { authorization: `token ${world.token}`, 'content-type': 'application/json' },
+      headers: { authorization: `token ${cluster.token}`, 'content-type': 'application/json' },
       // A save takes a few hundred round trips to the bricks.
       signal: AbortSignal.timeout(init.method === 'PUT' ? 30_000 : 10_000),
     });
@@ -38,7 +38,7 @@ export async function probeJupyter(
     const { id } = JSON.parse(String(await bodyOf(created))) as { id: string };
     try {
       const printed = await runCell(
-        `${outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`,
+        `${outside.socketUrl}/api/kernels/${id}/channels?token=${cluster.token}`,
         addressCell,
         false,
         outside.socketOptions,
@@ -58,7 +58,7 @@ export async function probeJupyter(
   if (probes.check(saved.ok, `cannot save a notebook: ${saved.status} ${saved.ok ? '' : String(await bodyOf(saved)).slice(0, 200)}`)) {
     // One container is enough, because C6 checks that all containers see the same share.
     const reader = snapshot.containers.find(({ address }) => address === leader?.address);
-    const { exitCode } = reader === undefined ? { exitCode: -1 } : await inside(world, reader.id, `test -s /shared/notebooks/${file}`);
+    const { exitCode } = reader === undefined ? { exitCode: -1 } : await execIn(cluster, reader.id, `test -s /shared/notebooks/${file}`);
     probes.check(exitCode === 0, 'a notebook saved through Jupyter is not in the shared directory');
     await request(`/api/contents/${file}`, { method: 'DELETE' });
   }

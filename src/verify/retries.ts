@@ -1,7 +1,7 @@
 /** Retries for probes on a busy host, where a timeout may mean that this process stalled and not that the member is down. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { retry } from '../util/wait.ts';
-import type { ObservedWorld } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
 
 const retryIntervalMs = 100;
 
@@ -10,12 +10,12 @@ const retryIntervalMs = 100;
  *
  * @param retryForMs how long to retry each etcd request
  */
-export function patient(world: ObservedWorld, retryForMs: number): ObservedWorld {
-  const { etcd } = world;
+export function withRetries(cluster: ClusterView, retryForMs: number): ClusterView {
+  const { etcd } = cluster;
   return {
-    ...world,
+    ...cluster,
     // All probes run concurrently, and that load alone can make a login time out.
-    asRoot: (address, command) => world.asRoot(address, command).catch(() => world.asRoot(address, command)),
+    asRoot: (address, command) => cluster.asRoot(address, command).catch(() => cluster.asRoot(address, command)),
     etcd: {
       ...etcd,
       async statuses(endpoints, timeoutMs) {

@@ -1,6 +1,6 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
 import { shellQuote } from '../util/shell.ts';
-import type { ObservedWorld } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
 import { readEndpoints } from '../adapters/calico/inventory.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { frameworkTasks } from '../adapters/mesos/operator.ts';
@@ -17,7 +17,7 @@ export async function observeOverSsh(
   settings: DaemonSettings,
   connections: ConnectionPool,
   lostAgents: readonly string[] = [],
-): Promise<Omit<ObservedWorld, 'outside' | 'pool' | 'size' | 'token' | 'etcd'>> {
+): Promise<Omit<ClusterView, 'outside' | 'pool' | 'size' | 'token' | 'etcd'>> {
   const tasks = (await frameworkTasks(readMesosAccess(settings), settings.name)).filter(({ hostname }) => !lostAgents.includes(hostname));
   const addresses = new Map(
     tasks.flatMap(({ containerId, address }) => (containerId === null || address === null ? [] : [[containerId, address]])),

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describeOffline } from '../targets/local/storage-health.ts';
 import type { Probes } from './probes.ts';
-import { inside, whyNot, type Sight, type ObservedWorld } from './cluster-view.ts';
+import { execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 const timeoutMs = 12_000;
 
@@ -19,47 +19,47 @@ interface Written {
 
 const short = (id: string): string => id.slice(0, 12);
 
-export async function probeStorage(world: ObservedWorld, { containers }: Sight, probes: Probes): Promise<void> {
+export async function probeStorage(cluster: ClusterView, { containers }: Snapshot, probes: Probes): Promise<void> {
   const ids = containers.map(({ id }) => id);
   const [first] = ids;
   if (first === undefined) return;
   // The probe runs as the notebook user in that user's folder, because root can write where users cannot.
   const prefix = `/shared/notebooks/.verify-${randomUUID()}`;
   const writeAndRead = async (verb: string): Promise<boolean> => {
-    const written = (await Promise.all(ids.map((id) => write(world, id, `${prefix}-${short(id)}`, probes)))).flat();
-    await Promise.all(ids.map((id) => readBack(world, id, written, verb, probes)));
+    const written = (await Promise.all(ids.map((id) => write(cluster, id, `${prefix}-${short(id)}`, probes)))).flat();
+    await Promise.all(ids.map((id) => readBack(cluster, id, written, verb, probes)));
     return written.length === ids.length;
   };
-  const [isWritable] = await Promise.all([writeAndRead('wrote'), probeMounts(world, ids, probes), probeBricks(world, probes)]);
+  const [isWritable] = await Promise.all([writeAndRead('wrote'), probeMounts(cluster, ids, probes), probeBricks(cluster, probes)]);
   // Every reader has the files cached now. The overwrite keeps their size, because a size change alone invalidates the cache.
   if (isWritable) await writeAndRead('overwrote');
-  await inside(world, first, `rm -f ${prefix}-*`);
+  await execIn(cluster, first, `rm -f ${prefix}-*`);
 }
 
-async function write(world: ObservedWorld, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
+async function write(cluster: ClusterView, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
   const script = `dd if=/dev/urandom of=${file} bs=64k count=1 iflag=fullblock conv=fsync status=none && sha256sum < ${file}`;
-  const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
+  const { exitCode, stdout, stderr } = await execIn(cluster, id, script, { timeoutMs });
   const checksum = stdout.trim();
   const isWritten = exitCode === 0 && checksum !== '';
-  probes.check(isWritten, `${short(id)} cannot write to /shared/notebooks: ${whyNot(exitCode, stderr)}`);
+  probes.check(isWritten, `${short(id)} cannot write to /shared/notebooks: ${exitReason(exitCode, stderr)}`);
   return isWritten ? [{ writer: id, file, checksum }] : [];
 }
 
-async function readBack(world: ObservedWorld, id: string, written: readonly Written[], verb: string, probes: Probes): Promise<void> {
+async function readBack(cluster: ClusterView, id: string, written: readonly Written[], verb: string, probes: Probes): Promise<void> {
   const others = written.filter(({ writer }) => writer !== id);
   const script = others.map(({ file }) => `echo "${file} $(sha256sum < ${file})"`).join('\n');
-  const { exitCode, stdout, stderr } = await inside(world, id, script, { timeoutMs });
-  const reason = exitCode === 0 && stderr === '' ? 'the content differs' : whyNot(exitCode, stderr);
+  const { exitCode, stdout, stderr } = await execIn(cluster, id, script, { timeoutMs });
+  const reason = exitCode === 0 && stderr === '' ? 'the content differs' : exitReason(exitCode, stderr);
   for (const { writer, file, checksum } of others)
     probes.check(stdout.includes(`${file} ${checksum}`), `${short(id)} does not read what ${short(writer)} ${verb}: ${reason}`);
 }
 
-async function probeMounts(world: ObservedWorld, ids: readonly string[], probes: Probes): Promise<void> {
+async function probeMounts(cluster: ClusterView, ids: readonly string[], probes: Probes): Promise<void> {
   const types = new Set<string>();
   await Promise.all(
     ids.map(async (id) => {
-      const { exitCode, stdout, stderr } = await inside(world, id, describeShare, { timeoutMs });
-      if (!probes.check(exitCode === 0, `${short(id)} cannot access /shared: ${whyNot(exitCode, stderr)}`)) return;
+      const { exitCode, stdout, stderr } = await execIn(cluster, id, describeShare, { timeoutMs });
+      if (!probes.check(exitCode === 0, `${short(id)} cannot access /shared: ${exitReason(exitCode, stderr)}`)) return;
       const [type = '', device, parentDevice] = stdout.trim().split(' ');
       probes.check(device !== parentDevice, `/shared is not a mount point in ${short(id)}`);
       types.add(type);
@@ -68,7 +68,7 @@ async function probeMounts(world: ObservedWorld, ids: readonly string[], probes:
   probes.check(types.size <= 1, `/shared has different file system types: ${[...types].join(', ')}`);
 }
 
-async function probeBricks(world: ObservedWorld, probes: Probes): Promise<void> {
-  const bricks = (await world.parts?.states('brick')) ?? [];
+async function probeBricks(cluster: ClusterView, probes: Probes): Promise<void> {
+  const bricks = (await cluster.parts?.states('brick')) ?? [];
   for (const brick of bricks) probes.check(brick.state === 'online', describeOffline(brick, bricks));
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { openRigWorld } from '../../src/targets/local/chaos/cluster.ts';
+import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/adapters/clients/etcd-json.ts';
 import { readOwn } from '../../src/embedded/mesos/credentials.ts';
 import { tableOf } from '../../src/targets/local/firewall.ts';
@@ -172,7 +172,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
 
   describe('on the gateway', () => {
     test('10,000 idle upgrade requests keep no user from Jupyter', async () => {
-      const world = await openRigWorld(name);
+      const world = await openChaosCluster(name);
       try {
         const headers = { authorization: `token ${world.token}` };
         let isOver = false;

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
-import { openRigWorld } from '../../src/targets/local/chaos/cluster.ts';
-import { faults, setTheScene, type Scene } from '../../src/verify/chaos/faults.ts';
+import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
+import { faults, observeRoles, type FaultContext } from '../../src/verify/chaos/faults.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { freePort } from '../rig/free-ports.ts';
 import { countThrough, type Fault } from './counting.ts';
@@ -109,7 +109,7 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     });
 
     test('a cell counts to 600 through a leader move and a killed Jupyter', async (t) => {
-      const world = await openRigWorld(name);
+      const world = await openChaosCluster(name);
       t.after(() => world.close());
       const page = await browser.newPage({ viewport });
       t.after(() => page.close());
@@ -117,11 +117,11 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
         const exposure = await world.exposure();
         return exposure?.container ? exposure.epoch : -1;
       };
-      const fault = (title: string, inject: (scene: Scene) => Promise<unknown>): Fault => ({
+      const fault = (title: string, inject: (scene: FaultContext) => Promise<unknown>): Fault => ({
         name: title,
         async inject() {
           const before = await epoch();
-          await inject(await until('etcd has a leader', () => setTheScene(world, Math.random).catch(() => null)));
+          await inject(await until('etcd has a leader', () => observeRoles(world, Math.random).catch(() => null)));
           await until('another Jupyter serves', async () => (await epoch()) > before, 120_000, 200);
         },
       });

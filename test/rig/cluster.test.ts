@@ -7,10 +7,10 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { faultNames } from '../../src/domain/fault-names.ts';
 import { faults } from '../../src/verify/chaos/faults.ts';
-import { verifyWorld } from '../../src/verify/conditions.ts';
-import { holds, isQuicklyWhole } from '../../src/verify/chaos/quick-check.ts';
-import type { World } from '../../src/verify/cluster-view.ts';
-import { openRigWorld } from '../../src/targets/local/chaos/cluster.ts';
+import { checkConditions } from '../../src/verify/conditions.ts';
+import { allPass, passesQuickCheck } from '../../src/verify/chaos/quick-check.ts';
+import type { ChaosCluster } from '../../src/verify/cluster-view.ts';
+import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { generator } from '../../src/targets/local/chaos/rounds.ts';
 import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';
 import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
@@ -24,7 +24,7 @@ import { findSecrets } from './find-secrets.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { spread } from '../../src/targets/operations/spread.ts';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
-import { play, type LastCheck } from '../../src/verify/chaos/round.ts';
+import { runRound, type LastCheck } from '../../src/verify/chaos/round.ts';
 import { temporaryFolder, timeoutMs } from '../package/installation.ts';
 import { freePort } from './free-ports.ts';
 import { installRegent, type Installation } from './installed.ts';
@@ -86,8 +86,8 @@ async function runUp(port: number, ...more: readonly string[]): Promise<string> 
 const up = async (port: number): Promise<UpAnswer> => JSON.parse(await runUp(port, '--json', '--quiet')) as UpAnswer;
 
 /** Gives access to the cluster in this process, which is cheaper than running `./regent verify`. */
-async function inWorld<T>(use: (world: World) => Promise<T>): Promise<T> {
-  const world = await openRigWorld(name);
+async function inWorld<T>(use: (world: ChaosCluster) => Promise<T>): Promise<T> {
+  const world = await openChaosCluster(name);
   try {
     return await use(world);
   } finally {
@@ -96,7 +96,7 @@ async function inWorld<T>(use: (world: World) => Promise<T>): Promise<T> {
 }
 
 async function failing(): Promise<{ ids: string[]; why: string }> {
-  const failed = (await inWorld((world) => verifyWorld(world))).filter(({ ok }) => !ok);
+  const failed = (await inWorld((world) => checkConditions(world))).filter(({ ok }) => !ok);
   return { ids: failed.map(({ id }) => id), why: failed.flatMap((condition) => condition.failed).join('; ') };
 }
 
@@ -104,7 +104,7 @@ async function failing(): Promise<{ ids: string[]; why: string }> {
 async function repaired(): Promise<void> {
   let last = 'the quick conditions never held';
   const isHealthy = async (): Promise<boolean> => {
-    if (!(await inWorld((world) => isQuicklyWhole(world, verifyWorld)).catch(() => false))) return false;
+    if (!(await inWorld((world) => passesQuickCheck(world, checkConditions)).catch(() => false))) return false;
     const { ids, why } = await failing();
     last = `${ids.join()}: ${why}`;
     return ids.length === 0;
@@ -212,9 +212,9 @@ describe('a cluster from an npm installation', () => {
   describe('each fault', () => {
     const random = generator(1);
     const last: LastCheck = { conditions: null };
-    let world: World;
+    let world: ChaosCluster;
     before(async () => {
-      world = await openRigWorld(name);
+      world = await openChaosCluster(name);
     });
     after(() => world.close());
 
@@ -222,7 +222,7 @@ describe('a cluster from an npm installation', () => {
       test(`${fault} is repaired`, async (t) => {
         // A fault on an agent with two containers would cost etcd its quorum.
         if ((await readStatusOf(name)).whole) await spread(localApi(name), () => undefined);
-        const round = await play(world, faults[fault], random, last);
+        const round = await runRound(world, faults[fault], random, last);
         t.diagnostic(`${round.did}: downtime ${round.serviceGapMs} ms, healthy after ${round.repairedMs} ms`);
         assert.deepEqual(round.failed, []);
         assert.equal(typeof round.closedAfterElectionMs === 'number', faults[fault].changesLeader);
@@ -245,7 +245,8 @@ describe('a cluster from an npm installation', () => {
       const pid = servicePid(join(rig.runDir, 'service'), part) ?? assert.fail(`${part} does not run`);
       process.kill(pid, 'SIGKILL');
       await until(`${part} runs again`, () => ![null, pid].includes(servicePid(join(rig.runDir, 'service'), part)), 60_000);
-      const isPassing = (): Promise<boolean> => inWorld(async (world) => holds(await verifyWorld(world, conditions))).catch(() => false);
+      const isPassing = (): Promise<boolean> =>
+        inWorld(async (world) => allPass(await checkConditions(world, conditions))).catch(() => false);
       await until(`${conditions.join()} hold`, isPassing, 60_000, 200);
     });
   }
@@ -367,7 +368,7 @@ describe('a cluster from an npm installation', () => {
       const { exitCode, stderr } = await regent('down', '--name', name, '--purge');
       assert.equal(exitCode, 1);
       assert.match(stderr, /holds the lock on/);
-      assert.ok(await inWorld((world) => isQuicklyWhole(world, verifyWorld)));
+      assert.ok(await inWorld((world) => passesQuickCheck(world, checkConditions)));
     });
   });
 

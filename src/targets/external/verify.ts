@@ -1,9 +1,9 @@
 /** Probes the acceptance conditions without access to the agents. */
-import { verifyWorld } from '../../verify/conditions.ts';
-import { staleProcessesIn } from '../../verify/stale-processes.ts';
-import { starvedIn } from '../../verify/starvation.ts';
+import { checkConditions } from '../../verify/conditions.ts';
+import { staleProcessWarnings } from '../../verify/stale-processes.ts';
+import { starvationWarnings } from '../../verify/starvation.ts';
 import { conditionTitles } from '../../verify/titles.ts';
-import { patient } from '../../verify/retries.ts';
+import { withRetries } from '../../verify/retries.ts';
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { Outside } from '../../adapters/outside.ts';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
@@ -45,9 +45,9 @@ export async function verifyFromDaemon(daemon: DaemonContext): Promise<Verificat
       pool: settings.pool ?? (canReadCalico ? pools.join(',') : ''),
     };
     const ids = Object.keys(conditionTitles).filter((id) => id !== 'C2' || canReadCalico);
-    const conditions = await verifyWorld(patient(world, etcdTimeoutMs), ids);
+    const conditions = await checkConditions(withRetries(world, etcdTimeoutMs), ids);
     // These run after the conditions, because sshd allows only ten sessions per connection.
-    const [starved, warnings] = await Promise.all([starvedIn(world), staleProcessesIn(world)]);
+    const [starved, warnings] = await Promise.all([starvationWarnings(world), staleProcessWarnings(world)]);
     return { ok: conditions.every(({ ok }) => ok), conditions, notChecked, starved, warnings };
   } finally {
     connections.close();

@@ -1,9 +1,9 @@
 /** Measures downtime by continuously polling Jupyter at the cluster's URL. */
 import type { Outside } from '../../adapters/outside.ts';
 
-export interface ServiceWatch {
+export interface DowntimeWatch {
   /** Resolves at the next successful response. */
-  nextAnswer(): Promise<void>;
+  nextResponse(): Promise<void>;
   /** The longest gap between successful responses so far, including the current one. */
   longestMs(): number;
   /** Stops polling. A gap that is still open counts until the first call. */
@@ -16,7 +16,7 @@ const probePath = '/api/me';
 const probeIntervalMs = 25;
 
 /** Resolves after the first successful response, or rejects after 20 s. */
-export async function watchService(outside: Outside, token: string): Promise<ServiceWatch> {
+export async function watchDowntime(outside: Outside, token: string): Promise<DowntimeWatch> {
   let lastMs = 0;
   let gapMs = 0;
   let failures: string[] = [];
@@ -46,8 +46,8 @@ export async function watchService(outside: Outside, token: string): Promise<Ser
     }
   };
   const timer = setInterval(() => void probe(), probeIntervalMs);
-  const nextAnswer = (): Promise<void> => new Promise((resolve) => (waiters = [...waiters, resolve]));
-  const first = nextAnswer();
+  const nextResponse = (): Promise<void> => new Promise((resolve) => (waiters = [...waiters, resolve]));
+  const first = nextResponse();
   const startTimeout = setTimeout(() => controller.abort(new Error('Jupyter does not answer')), 20_000);
   await Promise.race([
     first,
@@ -63,7 +63,7 @@ export async function watchService(outside: Outside, token: string): Promise<Ser
   failures = [];
   const longestMs = (): number => Math.max(gapMs, performance.now() - lastMs);
   return {
-    nextAnswer,
+    nextResponse,
     longestMs,
     stop() {
       if (!stopped) {

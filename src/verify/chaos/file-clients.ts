@@ -1,7 +1,7 @@
 /** The two ways in which the file workload reaches the share. Directories are relative to the notebook folder. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { whyNot, type SeenContainer, type World } from '../cluster-view.ts';
+import { exitReason, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
 import { contentOf, type Change, type Content, type Files } from './file-model.ts';
 
 export const notebookFolder = '/shared/notebooks';
@@ -26,7 +26,7 @@ export interface ContainerClient extends FileClient {
   increment(directory: string, file: string): Promise<number>;
 }
 
-export function containerClient({ engine }: World, { id, taskId }: SeenContainer): ContainerClient {
+export function containerClient({ engine }: ChaosCluster, { id, taskId }: ObservedContainer): ContainerClient {
   async function run(
     directory: string,
     operation: Change | { kind: 'read' | 'increment' | 'mkdir' | 'purge'; file: string },
@@ -34,7 +34,7 @@ export function containerClient({ engine }: World, { id, taskId }: SeenContainer
   ): Promise<unknown> {
     const command = ['python3', '-IS', '-c', program, join(notebookFolder, directory), JSON.stringify(operation)];
     const { exitCode, stdout, stderr } = await engine.exec(id, command, { timeoutMs: withinMs });
-    if (exitCode !== 0) throw new Error(whyNot(exitCode, stderr).split('\n').at(-1));
+    if (exitCode !== 0) throw new Error(exitReason(exitCode, stderr).split('\n').at(-1));
     return JSON.parse(stdout);
   }
   return {
@@ -49,7 +49,7 @@ export function containerClient({ engine }: World, { id, taskId }: SeenContainer
   };
 }
 
-export function jupyterClient({ outside, token }: World): FileClient {
+export function jupyterClient({ outside, token }: ChaosCluster): FileClient {
   async function request(method: string, path: string, body?: object): Promise<string | null> {
     const response = await outside.ask(`/api/contents/${path}`, {
       method,

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { wordsOf } from '../../domain/errors.ts';
-import type { SeenContainer } from '../cluster-view.ts';
+import type { ObservedContainer } from '../cluster-view.ts';
 import { containerClient, jupyterClient, notebookFolder, type ContainerClient, type FileClient } from './file-clients.ts';
 import {
   applyChange,
@@ -16,7 +16,7 @@ import {
   type ReadCall,
   type Violation,
 } from './file-model.ts';
-import type { Account, Surroundings, User } from './workloads.ts';
+import type { WorkloadResult, WorkloadContext, Workload } from './workloads.ts';
 
 const fileNames = ['a.txt', 'b.txt'] as const;
 const counterFile = 'counter';
@@ -33,17 +33,17 @@ interface Directory {
   files: Files;
 }
 
-export class FileWorkload implements User {
+export class FileWorkload implements Workload {
   readonly #root = `chaos-files-${randomUUID()}`;
-  readonly #surroundings: Surroundings;
+  readonly #context: WorkloadContext;
   readonly #directories: Directory[] = [];
   readonly #increments: IncrementCall[] = [];
   readonly #loops: Promise<unknown>;
   #isStopped = false;
   #version = 0;
 
-  constructor(surroundings: Surroundings) {
-    this.#surroundings = surroundings;
+  constructor(context: WorkloadContext) {
+    this.#context = context;
     const increment = (): Promise<void> => this.#increment(this.#pick(this.#containerClients()));
     this.#loops = Promise.all([
       this.#repeat(pauseMs.change, () => this.#change()),
@@ -56,7 +56,7 @@ export class FileWorkload implements User {
     ]);
   }
 
-  async leave(containers: readonly SeenContainer[]): Promise<Account> {
+  async stop(containers: readonly ObservedContainer[]): Promise<WorkloadResult> {
     this.#isStopped = true;
     await this.#loops;
     const failures = await this.#finalPass(containers);
@@ -84,7 +84,7 @@ export class FileWorkload implements User {
   }
 
   /** On the repaired cluster, every client must be able to read every file and save one, and every container to take the lock. */
-  async #finalPass(containers: readonly SeenContainer[]): Promise<readonly string[]> {
+  async #finalPass(containers: readonly ObservedContainer[]): Promise<readonly string[]> {
     const failures: string[] = [];
     const readAll = async (client: FileClient): Promise<void> => {
       for (const directory of this.#directories) for (const file of fileNames) await this.#read(client, directory, file, true);
@@ -161,7 +161,7 @@ export class FileWorkload implements User {
       replace,
       replace,
       { kind: 'append', file, data: data.slice(0, 500) },
-      { kind: 'truncate', file, size: Math.floor(this.#surroundings.random() * content.length) },
+      { kind: 'truncate', file, size: Math.floor(this.#context.random() * content.length) },
       { kind: 'rename', file, to },
       { kind: 'delete', file },
     ];
@@ -184,16 +184,16 @@ export class FileWorkload implements User {
     }
   }
 
-  #containerClients(containers = this.#surroundings.containers()): readonly ContainerClient[] {
-    return containers.map((container) => containerClient(this.#surroundings.world, container));
+  #containerClients(containers = this.#context.containers()): readonly ContainerClient[] {
+    return containers.map((container) => containerClient(this.#context.cluster, container));
   }
 
-  #clients(containers = this.#surroundings.containers()): readonly FileClient[] {
-    return [...this.#containerClients(containers), jupyterClient(this.#surroundings.world)];
+  #clients(containers = this.#context.containers()): readonly FileClient[] {
+    return [...this.#containerClients(containers), jupyterClient(this.#context.cluster)];
   }
 
   #pick<T>(items: readonly T[]): T {
-    const item = items[Math.floor(this.#surroundings.random() * items.length)];
+    const item = items[Math.floor(this.#context.random() * items.length)];
     if (item === undefined) throw new Error('no container is running');
     return item;
   }

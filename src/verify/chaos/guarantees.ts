@@ -1,9 +1,9 @@
 /** Guarantees about hostnames and requests during the recovery from a fault. The acceptance conditions check only the final state. */
 import { nameAt } from '../../domain/naming.ts';
-import type { Names } from './hostnames.ts';
+import type { Hostnames } from './hostnames.ts';
 
 /** The effect of a fault, in terms of task ids. */
-export type Deed =
+export type FaultEffect =
   | { readonly kind: 'followerDied' | 'leaderDied'; readonly taskId: string }
   | { readonly kind: 'leaderMoved'; readonly from: string; readonly to: string }
   /** The surviving members had no quorum. */
@@ -11,12 +11,12 @@ export type Deed =
   /** A component outside the containers failed, which must not affect them. */
   | { readonly kind: 'partFailed'; readonly title: `F${number}`; readonly part: string };
 
-export interface Course {
+export interface Recovery {
   readonly clusterName: string;
-  readonly deed: Deed;
-  readonly before: Names;
+  readonly effect: FaultEffect;
+  readonly before: Hostnames;
   /** `null` if the containers' hosts files differed at the end. */
-  readonly after: Names | null;
+  readonly after: Hostnames | null;
   /** Task ids of the leaders that etcd elected after the fault, in order. A re-elected leader appears again. */
   readonly leaders: readonly string[];
   /** One error message per failed request to the cluster's URL. */
@@ -24,17 +24,19 @@ export interface Course {
 }
 
 /** Returns one message per violated guarantee. */
-export function brokenPromises({ clusterName, deed, before, after, leaders, failures }: Course): readonly string[] {
+export function violatedGuarantees({ clusterName, effect, before, after, leaders, failures }: Recovery): readonly string[] {
   const violations: string[] = [];
   const title =
-    deed.kind === 'partFailed' ? deed.title : { followerDied: 'F1', leaderDied: 'F2', leaderMoved: 'F3', majorityDied: 'F10' }[deed.kind];
-  const unnoticed = deed.kind === 'partFailed' ? `${deed.part} failed` : deed.kind === 'followerDied' ? 'a follower died' : null;
+    effect.kind === 'partFailed'
+      ? effect.title
+      : { followerDied: 'F1', leaderDied: 'F2', leaderMoved: 'F3', majorityDied: 'F10' }[effect.kind];
+  const unnoticed = effect.kind === 'partFailed' ? `${effect.part} failed` : effect.kind === 'followerDied' ? 'a follower died' : null;
   if (unnoticed !== null && failures.length > 0) {
     violations.push(`${title}: ${failures.length} requests failed though only ${unnoticed}: ${[...new Set(failures)].join('; ')}`);
   }
   if (after === null) return [...violations, `${title}: the hosts tables of the containers differ`];
-  if (deed.kind === 'majorityDied') {
-    const dead = Object.entries(after).filter(([, taskId]) => deed.taskIds.includes(taskId));
+  if (effect.kind === 'majorityDied') {
+    const dead = Object.entries(after).filter(([, taskId]) => effect.taskIds.includes(taskId));
     const leader = leaders.at(-1);
     const first = after[nameAt(clusterName, 0)];
     return [
@@ -43,7 +45,7 @@ export function brokenPromises({ clusterName, deed, before, after, leaders, fail
       ...(leader === undefined || leader === first ? [] : [`${title}: ${nameAt(clusterName, 0)} is ${first}, while ${leader} leads`]),
     ];
   }
-  const expected = expectedNames(clusterName, deed, before, leaders);
+  const expected = expectedNames(clusterName, effect, before, leaders);
   if (expected === null)
     return [...violations, `${title}: etcd elected ${leaders.join(', then ')}, and the first of them had no name before`];
   for (const [name, wanted] of Object.entries(expected)) {
@@ -51,16 +53,16 @@ export function brokenPromises({ clusterName, deed, before, after, leaders, fail
     // The replacement's task id is unknown, so accept any task that did not exist before.
     const isRight = wanted === replacement ? !Object.values(before).includes(holder) : holder === wanted;
     if (isRight) continue;
-    const right = wanted === replacement ? `the replacement of ${'taskId' in deed ? deed.taskId : ''}` : wanted;
+    const right = wanted === replacement ? `the replacement of ${'taskId' in effect ? effect.taskId : ''}` : wanted;
     violations.push(`${title}: ${name} is ${holder}, not ${right}`);
   }
   return violations;
 }
 
 /** Counts the elections that the fault did not require. Ignores a victim of a majority kill that is elected just before it dies. */
-export function unaskedElections(deed: Deed, leaders: readonly string[]): number {
-  const required = deed.kind === 'followerDied' || deed.kind === 'partFailed' ? 0 : 1;
-  const lasting = deed.kind === 'majorityDied' ? leaders.filter((leader) => !deed.taskIds.includes(leader)) : leaders;
+export function unaskedElections(effect: FaultEffect, leaders: readonly string[]): number {
+  const required = effect.kind === 'followerDied' || effect.kind === 'partFailed' ? 0 : 1;
+  const lasting = effect.kind === 'majorityDied' ? leaders.filter((leader) => !effect.taskIds.includes(leader)) : leaders;
   return Math.max(0, lasting.length - required);
 }
 
@@ -72,20 +74,20 @@ const replacement = Symbol('the replacement of the dead one');
  */
 function expectedNames(
   clusterName: string,
-  deed: Exclude<Deed, { kind: 'majorityDied' }>,
-  before: Names,
+  effect: Exclude<FaultEffect, { kind: 'majorityDied' }>,
+  before: Hostnames,
   leaders: readonly string[],
 ): Readonly<Record<string, string | typeof replacement>> | null {
-  const dead = 'taskId' in deed ? deed.taskId : null;
+  const dead = 'taskId' in effect ? effect.taskId : null;
   const first = nameAt(clusterName, 0);
   // A re-elected leader keeps its hostname.
   const changes = leaders.filter((leader, k) => leader !== (leaders[k - 1] ?? before[first]));
   // etcd may elect any member, but a transfer determines the next leader, and a dead leader's successor must already have existed.
-  const elected = deed.kind === 'leaderMoved' && changes.length === 0 ? [deed.to] : changes;
+  const elected = effect.kind === 'leaderMoved' && changes.length === 0 ? [effect.to] : changes;
   const [successor] = elected;
-  if (deed.kind === 'leaderDied' && (successor === undefined || successor === dead || !Object.values(before).includes(successor)))
+  if (effect.kind === 'leaderDied' && (successor === undefined || successor === dead || !Object.values(before).includes(successor)))
     return null;
-  let names: Names = before;
+  let names: Hostnames = before;
   for (const leader of elected) {
     // A leader without a hostname is the replacement, which holds the dead container's name.
     const place = Object.keys(names).find((name) => names[name] === leader) ?? Object.keys(names).find((name) => names[name] === dead);

@@ -25,7 +25,7 @@ function readCpuTimes(): CpuTimes {
 }
 
 /** Resolves once the host's CPUs have been idle for a second, or after six seconds at most. */
-export async function untilCalm(read: () => CpuTimes = readCpuTimes, cores = cpus().length, sampleIntervalMs = 250): Promise<void> {
+export async function waitForIdleCpus(read: () => CpuTimes = readCpuTimes, cores = cpus().length, sampleIntervalMs = 250): Promise<void> {
   let last = read();
   let idleSamples = 0;
   for (let sample = 0; sample < maxSamples && idleSamples < requiredIdleSamples; sample += 1) {

@@ -1,18 +1,18 @@
 /** Records the leaders that etcd's members report, so that hostnames can be checked against the elections that actually happened. */
 import { isSameLeadership, settledLeader, type Leader } from '../../domain/leadership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import type { World } from '../cluster-view.ts';
+import type { ChaosCluster } from '../cluster-view.ts';
 
-export interface SeenLeader extends Leader {
+export interface ObservedLeader extends Leader {
   /** Start of the poll that first saw this leader, on the `performance.now()` clock. */
   readonly atMs: number;
 }
 
 export interface LeadersWatch {
   /** One entry per election since the watch started, in term order. A re-elected leader appears again. */
-  leaders(): readonly SeenLeader[];
+  leaders(): readonly ObservedLeader[];
   /** Polls all running members once more, so that the list ends with the current leader. */
-  lookAgain(): Promise<void>;
+  pollAgain(): Promise<void>;
   stop(): void;
 }
 
@@ -30,25 +30,25 @@ const statusTimeoutMs = 300;
  * @param isElectionDue whether an election is expected, and must therefore be timed precisely
  */
 export function watchLeaders(
-  world: Pick<World, 'etcd' | 'size' | 'tasks'>,
+  cluster: Pick<ChaosCluster, 'etcd' | 'size' | 'tasks'>,
   former: Leader,
   members: readonly EtcdEndpoint[],
   isElectionDue = true,
 ): LeadersWatch {
-  const leaders: SeenLeader[] = [];
+  const leaders: ObservedLeader[] = [];
   let last = former;
   let endpoints = members;
   let listedMs = performance.now();
   let stopped = false;
   const list = async (): Promise<void> => {
     listedMs = performance.now();
-    const tasks = await world.tasks();
+    const tasks = await cluster.tasks();
     const running = tasks.flatMap(({ taskId, address }) => (address === null ? [] : [{ taskId, address }]));
     if (running.length > 0) endpoints = running;
   };
   const poll = async (): Promise<void> => {
     const atMs = performance.now();
-    const leader = settledLeader(await world.etcd.statuses(endpoints, statusTimeoutMs), world.size, last);
+    const leader = settledLeader(await cluster.etcd.statuses(endpoints, statusTimeoutMs), cluster.size, last);
     // Leadership lasts one term, so the same container in a newer term counts as a new election (Raft, 5.2).
     if (leader === null || stopped || isSameLeadership(leader, last)) return;
     last = leader;
@@ -63,7 +63,7 @@ export function watchLeaders(
   })();
   return {
     leaders: () => leaders,
-    async lookAgain() {
+    async pollAgain() {
       await list().catch(() => undefined);
       await poll().catch(() => undefined);
     },

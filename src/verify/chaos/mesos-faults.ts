@@ -4,8 +4,8 @@ import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import type { PartKind, PartState } from '../../targets/local/part-states.ts';
 import { waitUntil } from '../../util/wait.ts';
-import type { World } from '../cluster-view.ts';
-import type { Done, Fault, Scene } from './faults.ts';
+import type { ChaosCluster } from '../cluster-view.ts';
+import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
 /** Time allowed for the masters, the agents and the daemon to reconnect. */
 const reconnectTimeoutMs = 60_000;
@@ -16,7 +16,7 @@ interface Running {
   readonly pid: number;
 }
 
-async function running({ parts }: World, kind: PartKind, state: PartState['state']): Promise<readonly Running[]> {
+async function running({ parts }: ChaosCluster, kind: PartKind, state: PartState['state']): Promise<readonly Running[]> {
   const states = await parts.states(kind);
   const processes = new Map(parts.list().map(({ role, pid }) => [role, pid]));
   return states.flatMap((part) => {
@@ -26,23 +26,23 @@ async function running({ parts }: World, kind: PartKind, state: PartState['state
 }
 
 /** Picks a random process of this kind and state. @throws {RegentError} `REGENT_CHAOS` if there is none */
-async function oneOf(scene: Scene, kind: PartKind, state: PartState['state'], next: string): Promise<Running> {
-  const found = await running(scene.world, kind, state);
+async function oneOf(context: FaultContext, kind: PartKind, state: PartState['state'], next: string): Promise<Running> {
+  const found = await running(context.cluster, kind, state);
   if (found.length === 0) throw new RegentError('REGENT_CHAOS', `no local ${kind} process ${state}`, { next });
-  return scene.pick(found);
+  return context.pick(found);
 }
 
-const needsMastersHint = ({ name }: World): string =>
+const needsMastersHint = ({ name }: ChaosCluster): string =>
   `Run ${hint('down', name)}, then ${hint('up --masters 3', name)}. Faults are never injected into an external Mesos.`;
 
 const isSame = (part: Running) => (other: Running) => other.role === part.role && other.pid === part.pid;
 
 /** Checks that the daemon resubscribes to Mesos under its former framework id. Returns the violations. */
-async function checkResubscription(world: World, title: string, former: string | null): Promise<readonly string[]> {
+async function checkResubscription(cluster: ChaosCluster, title: string, former: string | null): Promise<readonly string[]> {
   let now: string | null = null;
   const isBack = await waitUntil(
     async () => {
-      const daemon = await world.parts.daemon();
+      const daemon = await cluster.parts.daemon();
       now = daemon?.frameworkId ?? null;
       return daemon !== null && isSubscribed(daemon.state);
     },
@@ -55,22 +55,24 @@ async function checkResubscription(world: World, title: string, former: string |
 
 /** Sends SIGKILL to a process. Recovery is complete once a peer or the restarted process has reached the victim's state. */
 async function kill(
-  { world }: Scene,
+  { cluster }: FaultContext,
   victim: Running,
   { kind, state, title, what }: { kind: PartKind; state: PartState['state']; title: 'F5' | 'F6'; what: string },
-): Promise<Done> {
-  const former = (await world.parts.daemon())?.frameworkId ?? null;
-  world.parts.signal(victim.pid, 'SIGKILL');
+): Promise<InjectedFault> {
+  const former = (await cluster.parts.daemon())?.frameworkId ?? null;
+  cluster.parts.signal(victim.pid, 'SIGKILL');
   return {
     did: `SIGKILL to ${victim.role}, process ${victim.pid}, which ${state === 'leads' ? 'led' : 'was registered'}`,
-    deed: { kind: 'partFailed', title, part: victim.role },
-    hasTakenHold: () => Promise.resolve(!world.parts.list().some(({ pid }) => pid === victim.pid)),
+    effect: { kind: 'partFailed', title, part: victim.role },
+    hasTakenEffect: () => Promise.resolve(!cluster.parts.list().some(({ pid }) => pid === victim.pid)),
     successor: {
       what,
       // The same agent must register again, whereas any master or ZooKeeper server may become the leader.
-      isThere: async () =>
-        (await running(world, kind, state)).some((part) => (kind === 'agent' ? part.role === victim.role : true) && !isSame(victim)(part)),
-      aftermath: () => checkResubscription(world, title, former),
+      isDone: async () =>
+        (await running(cluster, kind, state)).some(
+          (part) => (kind === 'agent' ? part.role === victim.role : true) && !isSame(victim)(part),
+        ),
+      finish: () => checkResubscription(cluster, title, former),
     },
   };
 }
@@ -78,50 +80,50 @@ async function kill(
 export const mesosFaults = {
   'kill-agent': {
     changesLeader: false,
-    async inject(scene) {
-      const victim = await oneOf(scene, 'agent', 'is registered', needsMastersHint(scene.world));
-      return kill(scene, victim, { kind: 'agent', state: 'is registered', title: 'F6', what: 'agent registered again' });
+    async inject(context) {
+      const victim = await oneOf(context, 'agent', 'is registered', needsMastersHint(context.cluster));
+      return kill(context, victim, { kind: 'agent', state: 'is registered', title: 'F6', what: 'agent registered again' });
     },
   },
   'kill-master': {
     changesLeader: false,
-    async inject(scene) {
-      const victim = await oneOf(scene, 'master', 'leads', needsMastersHint(scene.world));
-      return kill(scene, victim, { kind: 'master', state: 'leads', title: 'F5', what: 'leading master' });
+    async inject(context) {
+      const victim = await oneOf(context, 'master', 'leads', needsMastersHint(context.cluster));
+      return kill(context, victim, { kind: 'master', state: 'leads', title: 'F5', what: 'leading master' });
     },
   },
   'kill-zookeeper': {
     changesLeader: false,
-    async inject(scene) {
-      const victim = await oneOf(scene, 'zookeeper', 'leads', needsMastersHint(scene.world));
-      return kill(scene, victim, { kind: 'zookeeper', state: 'leads', title: 'F5', what: 'leading ZooKeeper server' });
+    async inject(context) {
+      const victim = await oneOf(context, 'zookeeper', 'leads', needsMastersHint(context.cluster));
+      return kill(context, victim, { kind: 'zookeeper', state: 'leads', title: 'F5', what: 'leading ZooKeeper server' });
     },
   },
   'freeze-zookeeper': {
     changesLeader: false,
-    async inject(scene) {
-      const { world } = scene;
-      const leader = await oneOf(scene, 'zookeeper', 'leads', needsMastersHint(world));
-      const follower = await oneOf(scene, 'zookeeper', 'follows', needsMastersHint(world));
-      const former = (await world.parts.daemon())?.frameworkId ?? null;
+    async inject(context) {
+      const { cluster } = context;
+      const leader = await oneOf(context, 'zookeeper', 'leads', needsMastersHint(cluster));
+      const follower = await oneOf(context, 'zookeeper', 'follows', needsMastersHint(cluster));
+      const former = (await cluster.parts.daemon())?.frameworkId ?? null;
       const frozen = [leader, follower];
-      const watch = watchMasters(world);
-      for (const { pid } of frozen) world.parts.signal(pid, 'SIGSTOP');
+      const watch = watchMasters(cluster);
+      for (const { pid } of frozen) cluster.parts.signal(pid, 'SIGSTOP');
       // ZooKeeper cannot maintain sessions without a quorum, so the leading master must step down by itself.
       const hasStopped = await waitUntil(
-        async () => (await running(world, 'master', 'leads')).length === 0,
+        async () => (await running(cluster, 'master', 'leads')).length === 0,
         reconnectTimeoutMs,
         pollIntervalMs,
       );
-      for (const { pid } of frozen) world.parts.signal(pid, 'SIGCONT');
+      for (const { pid } of frozen) cluster.parts.signal(pid, 'SIGCONT');
       return {
         did: `SIGSTOP to ${frozen.map(({ role }) => role).join(' and ')}, two of three, and SIGCONT once no master led`,
-        deed: { kind: 'partFailed', title: 'F5', part: "ZooKeeper's quorum" },
-        hasTakenHold: () => Promise.resolve(hasStopped),
+        effect: { kind: 'partFailed', title: 'F5', part: "ZooKeeper's quorum" },
+        hasTakenEffect: () => Promise.resolve(hasStopped),
         successor: {
           what: 'leading master',
-          isThere: async () => (await running(world, 'master', 'leads')).length > 0,
-          aftermath: async () => [...(await checkResubscription(world, 'F5', former)), ...watch.stop()],
+          isDone: async () => (await running(cluster, 'master', 'leads')).length > 0,
+          finish: async () => [...(await checkResubscription(cluster, 'F5', former)), ...watch.stop()],
         },
       };
     },
@@ -129,10 +131,10 @@ export const mesosFaults = {
 } as const satisfies Readonly<Record<string, Fault>>;
 
 /** Detects two simultaneous leading masters. Polls are not atomic, so both must claim leadership in two consecutive polls. */
-function watchMasters(world: World): { stop(): readonly string[] } {
+function watchMasters(cluster: ChaosCluster): { stop(): readonly string[] } {
   let isWatching = true;
   const violations = new Set<string>();
-  const leading = async (): Promise<readonly string[]> => (await running(world, 'master', 'leads')).map(({ role }) => role);
+  const leading = async (): Promise<readonly string[]> => (await running(cluster, 'master', 'leads')).map(({ role }) => role);
   void (async () => {
     while (isWatching) {
       const [first, again] = [await leading(), await leading()];

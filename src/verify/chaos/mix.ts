@@ -6,14 +6,14 @@ import { RegentError, wordsOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { verifyWorld } from '../conditions.ts';
-import { watchService } from './downtime-watch.ts';
-import { look, type SeenContainer, type World } from '../cluster-view.ts';
-import { endpointOf, faults, setTheScene, type Done, type Fault, type Scene } from './faults.ts';
+import { checkConditions } from '../conditions.ts';
+import { watchDowntime } from './downtime-watch.ts';
+import { takeSnapshot, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import { endpointOf, faults, observeRoles, type InjectedFault, type Fault, type FaultContext } from './faults.ts';
 import { FileWorkload } from './file-workload.ts';
-import { requireWhole, sentencesOf } from './round.ts';
+import { requireHealthy, failuresOf } from './round.ts';
 import { killBrick, killStorageClient } from './storage-faults.ts';
-import { useEtcd, useJupyter, useShare } from './workloads.ts';
+import { etcdWorkload, jupyterWorkload, shareWorkload } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
 
@@ -27,7 +27,7 @@ const effectTimeoutMs = 15_000;
 const repairTimeoutMs = 180_000;
 const pollIntervalMs = 500;
 
-export interface Mixed {
+export interface MixResult {
   /** Descriptions of the faults, in injection order. */
   readonly faults: readonly string[];
   /** One summary per workload. */
@@ -41,22 +41,27 @@ export interface Mixed {
 }
 
 /** @param report called with the description of each injected fault */
-export async function playMix(world: World, count: number, random: () => number, report: (message: string) => void): Promise<Mixed> {
-  requireWhole(world, await verifyWorld(world));
-  let containers: readonly SeenContainer[] = (await look(world)).containers;
+export async function runMix(
+  cluster: ChaosCluster,
+  count: number,
+  random: () => number,
+  report: (message: string) => void,
+): Promise<MixResult> {
+  requireHealthy(cluster, await checkConditions(cluster));
+  let containers: readonly ObservedContainer[] = (await takeSnapshot(cluster)).containers;
   // The workloads draw at unpredictable times. Sharing the seeded generator would make the faults unrepeatable.
-  const surroundings = { world, random: Math.random, containers: () => containers };
-  const watch = await watchService(world.outside, world.token);
-  const workloads = [useEtcd(surroundings), useJupyter(surroundings), useShare(surroundings), new FileWorkload(surroundings)];
+  const context = { cluster, random: Math.random, containers: () => containers };
+  const watch = await watchDowntime(cluster.outside, cluster.token);
+  const workloads = [etcdWorkload(context), jupyterWorkload(context), shareWorkload(context), new FileWorkload(context)];
   try {
     const injected: string[] = [];
-    const aftermaths: Promise<readonly string[]>[] = [];
+    const recoveries: Promise<readonly string[]>[] = [];
     let possible = [...memberFaults, ...otherFaults];
     while (injected.length < count && possible.length > 0) {
       const fault = possible[Math.floor(random() * possible.length)] as Fault;
-      const scene = await sceneFor(world, random, memberFaults.includes(fault));
-      containers = [scene.leader, ...scene.followers];
-      const done = await fault.inject({ ...scene, isOneOfMany: true }).catch((error: unknown) => {
+      const context = await awaitContext(cluster, random, memberFaults.includes(fault));
+      containers = [context.leader, ...context.followers];
+      const done = await fault.inject({ ...context, isOverlapping: true }).catch((error: unknown) => {
         if (!(error instanceof RegentError)) throw error;
         // REGENT_CHAOS means that the fault does not apply, for example with a single master. Other errors are transient.
         if (error.code === 'REGENT_CHAOS') possible = possible.filter((other) => other !== fault);
@@ -66,28 +71,28 @@ export async function playMix(world: World, count: number, random: () => number,
       injected.push(done.did);
       report(done.did);
       // These promises are awaited only at the end, so turn a rejection into a message now.
-      aftermaths.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${wordsOf(error)}`]));
+      recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${wordsOf(error)}`]));
       await new Promise((resolve) => setTimeout(resolve, random() * maxPauseMs));
-      containers = await refreshContainers(world, containers);
+      containers = await refreshContainers(cluster, containers);
     }
     const lastMs = performance.now();
-    const failed = (await Promise.all(aftermaths)).flat();
+    const failed = (await Promise.all(recoveries)).flat();
     let last: readonly string[] = [];
     const isRepaired = await waitUntil(
       async () => {
-        last = await verifyWorld(world).then(sentencesOf, (error: unknown) => [String(error)]);
+        last = await checkConditions(cluster).then(failuresOf, (error: unknown) => [String(error)]);
         return last.length === 0;
       },
       repairTimeoutMs,
       pollIntervalMs,
     );
     const repairedMs = Math.round(performance.now() - lastMs);
-    containers = await refreshContainers(world, containers);
-    const accounts = await Promise.all(workloads.map((workload) => workload.leave(containers)));
-    const violations = [...failed, ...(isRepaired ? [] : last), ...accounts.flatMap((account) => account.broken)];
+    containers = await refreshContainers(cluster, containers);
+    const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
+    const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.broken)];
     return {
       faults: injected,
-      used: accounts.map(({ did }) => did),
+      used: results.map(({ did }) => did),
       serviceGapMs: Math.round(watch.stop().gapMs),
       repairedMs,
       ok: violations.length === 0,
@@ -95,47 +100,47 @@ export async function playMix(world: World, count: number, random: () => number,
     };
   } catch (error) {
     // Stop the workloads: their loops would keep this process alive, and their data would be left behind.
-    await Promise.allSettled(workloads.map((workload) => workload.leave(containers)));
+    await Promise.allSettled(workloads.map((workload) => workload.stop(containers)));
     watch.stop();
     throw error;
   }
 }
 
 /** Lists the containers again, or returns the previous list if that fails, as it does while no Mesos master responds. */
-function refreshContainers(world: World, before: readonly SeenContainer[]): Promise<readonly SeenContainer[]> {
-  return look(world).then(
+function refreshContainers(cluster: ChaosCluster, before: readonly ObservedContainer[]): Promise<readonly ObservedContainer[]> {
+  return takeSnapshot(cluster).then(
     ({ containers }) => containers,
     () => before,
   );
 }
 
 /** Waits until etcd has a leader and, if the fault removes a member, can lose one without losing its quorum. */
-async function sceneFor(world: World, random: () => number, removesMember: boolean): Promise<Scene> {
-  let scene: Scene | null = null;
+async function awaitContext(cluster: ChaosCluster, random: () => number, removesMember: boolean): Promise<FaultContext> {
+  let context: FaultContext | null = null;
   const isReady = await waitUntil(
     async () => {
-      scene = await setTheScene(world, random).catch(() => null);
-      return scene !== null && (!removesMember || (await canLoseOne(scene)));
+      context = await observeRoles(cluster, random).catch(() => null);
+      return context !== null && (!removesMember || (await canLoseOne(context)));
     },
     repairTimeoutMs,
     pollIntervalMs,
   );
-  if (isReady && scene !== null) return scene;
+  if (isReady && context !== null) return context;
   throw new RegentError('REGENT_CHAOS', `etcd did not recover within ${repairTimeoutMs / 1_000} s`);
 }
 
-async function canLoseOne({ world, leader, followers }: Scene): Promise<boolean> {
+async function canLoseOne({ cluster, leader, followers }: FaultContext): Promise<boolean> {
   const endpoints = [leader, ...followers].map(endpointOf);
-  const [listed, statuses] = await Promise.all([world.etcd.members(endpoints).catch(() => []), world.etcd.statuses(endpoints, 1_000)]);
+  const [listed, statuses] = await Promise.all([cluster.etcd.members(endpoints).catch(() => []), cluster.etcd.statuses(endpoints, 1_000)]);
   const healthy = statuses.filter(({ leaderId, isLearner }) => leaderId !== '0' && !isLearner).map(({ taskId }) => taskId);
-  return listed.length >= world.size && endpoints.every(({ taskId }) => canLose(listed, healthy, [taskId]));
+  return listed.length >= cluster.size && endpoints.every(({ taskId }) => canLose(listed, healthy, [taskId]));
 }
 
 /** Waits for one fault's recovery and runs its cleanup, such as restoring the network. Returns the violations. */
-async function awaitRecovery({ did, hasTakenHold, successor }: Done): Promise<readonly string[]> {
-  await waitUntil(hasTakenHold, effectTimeoutMs);
+async function awaitRecovery({ did, hasTakenEffect, successor }: InjectedFault): Promise<readonly string[]> {
+  await waitUntil(hasTakenEffect, effectTimeoutMs);
   if (successor === undefined) return [];
-  const isThere = await waitUntil(successor.isThere, repairTimeoutMs);
-  const violations = await successor.aftermath();
-  return isThere ? violations : [...violations, `${did}: no ${successor.what} within ${repairTimeoutMs / 1_000} s`];
+  const isDone = await waitUntil(successor.isDone, repairTimeoutMs);
+  const violations = await successor.finish();
+  return isDone ? violations : [...violations, `${did}: no ${successor.what} within ${repairTimeoutMs / 1_000} s`];
 }

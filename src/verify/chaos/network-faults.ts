@@ -2,8 +2,8 @@
 import { RegentError } from '../../domain/errors.ts';
 import { wholeMachine, type Cut } from '../../targets/local/cut-off.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { inside, type SeenContainer, type World } from '../cluster-view.ts';
-import type { Done, Fault, Scene } from './faults.ts';
+import { execIn, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
 /** Mesos marks an agent unreachable after 75 s without a response. */
 const unreachableTimeoutMs = 150_000;
@@ -23,9 +23,9 @@ const jupyterProbe = `bash --norc -c 'exec 3<>/dev/tcp/$(hostname -i)/8888 &&
 const maxPacketBytes = 1_200;
 
 /** Requests a large response over a new connection, because an existing one may already have discovered the path MTU. */
-async function receivesLargeResponse(world: World, { address }: SeenContainer): Promise<boolean> {
+async function receivesLargeResponse(cluster: ChaosCluster, { address }: ObservedContainer): Promise<boolean> {
   try {
-    return (await world.asRoot(address ?? 'no-address', 'seq 5000')).stdout.endsWith('5000\n');
+    return (await cluster.asRoot(address ?? 'no-address', 'seq 5000')).stdout.endsWith('5000\n');
   } catch {
     return false;
   }
@@ -42,34 +42,34 @@ interface CutOffPlan {
   readonly cut: (agent: string, address: string) => Cut;
   readonly did: (taskId: string, agent: string) => string;
   /** Resolves when the network may be restored. */
-  readonly until?: (world: World, taskId: string, agent: string) => Promise<WaitResult>;
-  readonly deed: (leader: string, newLeader: string) => Done['deed'];
+  readonly until?: (cluster: ChaosCluster, taskId: string, agent: string) => Promise<WaitResult>;
+  readonly effect: (leader: string, newLeader: string) => InjectedFault['effect'];
 }
 
-async function cutOffLeader({ world, leader, followers }: Scene, { cut, did, until, deed }: CutOffPlan): Promise<Done> {
+async function cutOffLeader({ cluster, leader, followers }: FaultContext, { cut, did, until, effect }: CutOffPlan): Promise<InjectedFault> {
   const taskId = leader.taskId ?? '';
-  const agent = (await world.tasks()).find((task) => task.taskId === taskId)?.hostname;
+  const agent = (await cluster.tasks()).find((task) => task.taskId === taskId)?.hostname;
   if (agent === undefined || leader.address === null) throw new RegentError('REGENT_CHAOS', `Mesos reports no agent for ${taskId}`);
-  const restoreNetwork = await world.cutOff(cut(agent, leader.address));
+  const restoreNetwork = await cluster.cutOff(cut(agent, leader.address));
   const hasRouteMoved = async (): Promise<boolean> => {
-    const { container } = await world.exposure();
+    const { container } = await cluster.exposure();
     return container !== null && container !== taskId;
   };
   let seen: string | null = null;
   return {
     did: did(taskId, agent),
-    deed: deed(taskId, followers[0]?.taskId ?? ''),
-    hasTakenHold: () => Promise.resolve(true),
+    effect: effect(taskId, followers[0]?.taskId ?? ''),
+    hasTakenEffect: () => Promise.resolve(true),
     successor: {
       what: 'another Jupyter',
-      isThere: hasRouteMoved,
+      isDone: hasRouteMoved,
       seen: () => seen,
-      async aftermath() {
-        const awaited = await until?.(world, taskId, agent);
+      async finish() {
+        const awaited = await until?.(cluster, taskId, agent);
         seen = awaited?.seen ?? null;
-        const broken = [...(await checkFenced(world, leader)), ...(awaited?.broken ?? [])];
+        const broken = [...(await checkFenced(cluster, leader)), ...(awaited?.broken ?? [])];
         await restoreNetwork();
-        const isBack = await waitUntil(async () => (await isRegistered(world, agent)) === true, reregisterTimeoutMs);
+        const isBack = await waitUntil(async () => (await isRegistered(cluster, agent)) === true, reregisterTimeoutMs);
         return isBack ? broken : [...broken, `the Mesos agent ${agent} did not come back within ${reregisterTimeoutMs / 1_000} s`];
       },
     },
@@ -77,14 +77,14 @@ async function cutOffLeader({ world, leader, followers }: Scene, { cut, did, unt
 }
 
 /** Checks that the former leader has stopped serving. The container engine can still reach it during the partition. */
-async function checkFenced(world: World, former: SeenContainer): Promise<readonly string[]> {
-  const { exitCode } = await inside(world, former.id, jupyterProbe);
+async function checkFenced(cluster: ChaosCluster, former: ObservedContainer): Promise<readonly string[]> {
+  const { exitCode } = await execIn(cluster, former.id, jupyterProbe);
   return exitCode === 0 ? [`F9: Jupyter on ${former.taskId} still serves after the route moved`] : [];
 }
 
 /** Returns `null` while Mesos has no leading master. */
-function isRegistered(world: World, agent: string): Promise<boolean | null> {
-  return world.agents().then(
+function isRegistered(cluster: ChaosCluster, agent: string): Promise<boolean | null> {
+  return cluster.agents().then(
     (agents) => agents.includes(agent),
     () => null,
   );
@@ -92,23 +92,23 @@ function isRegistered(world: World, agent: string): Promise<boolean | null> {
 
 const skipWait = (): Promise<WaitResult> => Promise.resolve({ broken: [], seen: null });
 
-async function awaitUnreachable(world: World, _: string, agent: string): Promise<WaitResult> {
-  const isDone = await waitUntil(async () => (await isRegistered(world, agent)) === false, unreachableTimeoutMs);
+async function awaitUnreachable(cluster: ChaosCluster, _: string, agent: string): Promise<WaitResult> {
+  const isDone = await waitUntil(async () => (await isRegistered(cluster, agent)) === false, unreachableTimeoutMs);
   return { broken: isDone ? [] : [`F4: Mesos did not mark ${agent} unreachable within ${unreachableTimeoutMs / 1_000} s`], seen: null };
 }
 
-async function awaitReplacement(world: World, taskId: string, agent: string): Promise<WaitResult> {
+async function awaitReplacement(cluster: ChaosCluster, taskId: string, agent: string): Promise<WaitResult> {
   const sinceMs = performance.now();
   const isDone = await waitUntil(async () => {
-    const running = (await world.tasks().catch(() => [])).filter((task) => task.state === 'TASK_RUNNING' && task.taskId !== taskId);
+    const running = (await cluster.tasks().catch(() => [])).filter((task) => task.state === 'TASK_RUNNING' && task.taskId !== taskId);
     const endpoints = running.flatMap((task) => (task.address === null ? [] : [{ taskId: task.taskId, address: task.address }]));
-    const statuses = await world.etcd.statuses(endpoints, statusTimeoutMs);
-    return statuses.filter(({ isLearner, leaderId }) => !isLearner && leaderId !== '0').length === world.size;
+    const statuses = await cluster.etcd.statuses(endpoints, statusTimeoutMs);
+    return statuses.filter(({ isLearner, leaderId }) => !isLearner && leaderId !== '0').length === cluster.size;
   }, replacementTimeoutMs);
   if (!isDone)
     return { broken: [`F4: ${taskId} was not replaced within ${replacementTimeoutMs / 1_000} s after the failover`], seen: null };
   const seen = `recovered without ${agent} ${Math.round(performance.now() - sinceMs)} ms after the failover`;
-  return { ...(await awaitUnreachable(world, taskId, agent)), seen };
+  return { ...(await awaitUnreachable(cluster, taskId, agent)), seen };
 }
 
 const statusTimeoutMs = 1_000;
@@ -126,40 +126,40 @@ const partitions: readonly (readonly [description: string, rules: (address: stri
 export const networkFaults = {
   'lose-agent': {
     changesLeader: true,
-    inject: (scene) =>
-      cutOffLeader(scene, {
+    inject: (context) =>
+      cutOffLeader(context, {
         cut: wholeMachine,
         did: (taskId, agent) => `the machine of ${agent} is lost, with its Mesos agent, its brick and the leader ${taskId}`,
         // In a mix of faults, the host often returns before Mesos marks it unreachable.
-        until: scene.isOneOfMany === undefined ? awaitReplacement : scene.pick([skipWait, skipWait, awaitUnreachable]),
-        deed: (taskId) => ({ kind: 'leaderDied', taskId }),
+        until: context.isOverlapping === undefined ? awaitReplacement : context.pick([skipWait, skipWait, awaitUnreachable]),
+        effect: (taskId) => ({ kind: 'leaderDied', taskId }),
       }),
   },
   partition: {
     changesLeader: true,
-    inject(scene) {
-      const [description, rules] = scene.pick(partitions);
-      return cutOffLeader(scene, {
-        cut: (agent, address) => ({ agent, ...rules(address, scene.world.pool) }),
+    inject(context) {
+      const [description, rules] = context.pick(partitions);
+      return cutOffLeader(context, {
+        cut: (agent, address) => ({ agent, ...rules(address, context.cluster.pool) }),
         did: (taskId) => `the leader ${taskId} is ${description}`,
-        deed: (from, to) => ({ kind: 'leaderMoved', from, to }),
+        effect: (from, to) => ({ kind: 'leaderMoved', from, to }),
       });
     },
   },
   'black-hole': {
     changesLeader: false,
-    async inject({ world, leader }) {
-      const agent = (await world.tasks()).find((task) => task.taskId === leader.taskId)?.hostname;
+    async inject({ cluster, leader }) {
+      const agent = (await cluster.tasks()).find((task) => task.taskId === leader.taskId)?.hostname;
       if (agent === undefined) throw new RegentError('REGENT_CHAOS', `Mesos reports no agent for ${leader.taskId}`);
-      const restoreNetwork = await world.cutOff({ agent, largest: maxPacketBytes });
+      const restoreNetwork = await cluster.cutOff({ agent, largest: maxPacketBytes });
       return {
         did: `packets of more than ${maxPacketBytes} bytes from the leader ${leader.taskId} are silently dropped`,
-        deed: { kind: 'partFailed', title: 'F9', part: 'path for large packets' },
-        hasTakenHold: () => Promise.resolve(true),
+        effect: { kind: 'partFailed', title: 'F9', part: 'path for large packets' },
+        hasTakenEffect: () => Promise.resolve(true),
         successor: {
           what: 'large response over a new connection',
-          isThere: () => receivesLargeResponse(world, leader),
-          aftermath: async () => {
+          isDone: () => receivesLargeResponse(cluster, leader),
+          finish: async () => {
             await restoreNetwork();
             return [];
           },

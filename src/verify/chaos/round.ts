@@ -1,16 +1,16 @@
 /** One chaos round: injects a fault, measures the downtime, then checks all conditions and the guarantees that apply during recovery. */
 import { RegentError } from '../../domain/errors.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { verifyWorld, type ConditionResult } from '../conditions.ts';
-import { holds, isQuicklyWhole, quickConditions } from './quick-check.ts';
-import { watchService, type ServiceWatch } from './downtime-watch.ts';
+import { checkConditions, type ConditionResult } from '../conditions.ts';
+import { allPass, passesQuickCheck, quickConditions } from './quick-check.ts';
+import { watchDowntime, type DowntimeWatch } from './downtime-watch.ts';
 import type { Outside } from '../../adapters/outside.ts';
-import type { World } from '../cluster-view.ts';
-import { watchClosing } from './route-watch.ts';
-import { endpointOf, setTheScene, type Fault } from './faults.ts';
-import { readNames, readNamesWithin } from './hostnames.ts';
+import type { ChaosCluster } from '../cluster-view.ts';
+import { watchRoute } from './route-watch.ts';
+import { endpointOf, observeRoles, type Fault } from './faults.ts';
+import { readHostnames, awaitHostnames } from './hostnames.ts';
 import { watchLeaders } from './leaders-watch.ts';
-import { brokenPromises, unaskedElections } from './guarantees.ts';
+import { violatedGuarantees, unaskedElections } from './guarantees.ts';
 import { hint } from '../../domain/hint.ts';
 
 export interface Round {
@@ -31,7 +31,7 @@ export interface Round {
   readonly heldLast: readonly string[];
   /** Time from etcd's election until the old route closed; `null` if no election was expected or observed. */
   readonly closedAfterElectionMs: number | null;
-  /** The fault's `Done.successor`, if it has one. `afterMs` counts from the fault, and is `null` if the recovery never happened. */
+  /** The fault's `InjectedFault.successor`, if it has one. `afterMs` counts from the fault, and is `null` if the recovery never happened. */
   readonly successor: { readonly what: string; readonly afterMs: number | null; readonly seen: string | null } | null;
   /** Number of elections that the fault did not require, including re-elections of the same container. */
   readonly unaskedElections: number;
@@ -40,21 +40,21 @@ export interface Round {
 }
 
 /** A round's checks and timeouts, injectable so that tests need no cluster. */
-export interface Means {
-  readonly verify: (world: World, only?: readonly string[]) => Promise<readonly ConditionResult[]>;
-  readonly watch: (outside: Outside, token: string) => Promise<ServiceWatch>;
-  readonly takesHoldWithinMs: number;
-  readonly repairWithinMs: number;
+export interface RoundOptions {
+  readonly verify: (cluster: ChaosCluster, only?: readonly string[]) => Promise<readonly ConditionResult[]>;
+  readonly watch: (outside: Outside, token: string) => Promise<DowntimeWatch>;
+  readonly effectTimeoutMs: number;
+  readonly repairTimeoutMs: number;
   /** How long to wait for Jupyter to respond after the repair, before the round fails. */
-  readonly answersWithinMs: number;
+  readonly responseTimeoutMs: number;
 }
 
-const defaultOptions: Means = {
-  verify: verifyWorld,
-  watch: watchService,
-  takesHoldWithinMs: 15_000,
-  repairWithinMs: 90_000,
-  answersWithinMs: 30_000,
+const defaultOptions: RoundOptions = {
+  verify: checkConditions,
+  watch: watchDowntime,
+  effectTimeoutMs: 15_000,
+  repairTimeoutMs: 90_000,
+  responseTimeoutMs: 30_000,
 };
 
 interface Repair {
@@ -73,7 +73,7 @@ interface Repair {
 
 const pollIntervalMs = 50;
 
-export const sentencesOf = (conditions: readonly ConditionResult[]): readonly string[] =>
+export const failuresOf = (conditions: readonly ConditionResult[]): readonly string[] =>
   conditions.flatMap(({ id, failed }) => failed.map((message) => `${id}: ${message}`));
 
 /** Carries a round's final check over to the next round. `conditions` is `null` if the round failed. */
@@ -88,49 +88,49 @@ export interface LastCheck {
  * @param last the previous round's final check, which this round overwrites; if it is empty, all conditions are checked first
  * @throws {RegentError} `REGENT_CHAOS` if the cluster is not healthy at the start
  */
-export async function play(
-  world: World,
+export async function runRound(
+  cluster: ChaosCluster,
   fault: Fault,
   random: () => number,
   last: LastCheck = { conditions: null },
-  options: Means = defaultOptions,
+  options: RoundOptions = defaultOptions,
 ): Promise<Round> {
-  const baseline = last.conditions ?? (await options.verify(world));
-  requireWhole(world, last.conditions === null ? baseline : await options.verify(world, quickConditions));
+  const baseline = last.conditions ?? (await options.verify(cluster));
+  requireHealthy(cluster, last.conditions === null ? baseline : await options.verify(cluster, quickConditions));
   last.conditions = null;
-  const scene = await setTheScene(world, random);
-  const before = await readNamesWithin(world, options.takesHoldWithinMs);
+  const context = await observeRoles(cluster, random);
+  const before = await awaitHostnames(cluster, options.effectTimeoutMs);
   if (before === null)
     throw new RegentError('REGENT_CHAOS', 'the containers do not agree on their names', {
-      next: `Retry when ${hint('verify', world.name)} passes.`,
+      next: `Retry when ${hint('verify', cluster.name)} passes.`,
     });
-  const watch = await options.watch(world.outside, world.token);
-  const { leader, leadership, followers } = scene;
-  const elected = watchLeaders(world, leadership, [leader, ...followers].map(endpointOf), fault.changesLeader);
-  const closing = fault.changesLeader ? await watchClosing(world, endpointOf(leader).taskId, elected) : null;
+  const watch = await options.watch(cluster.outside, cluster.token);
+  const { leader, leadership, followers } = context;
+  const elected = watchLeaders(cluster, leadership, [leader, ...followers].map(endpointOf), fault.changesLeader);
+  const closing = fault.changesLeader ? await watchRoute(cluster, endpointOf(leader).taskId, elected) : null;
   const startMs = performance.now();
   try {
-    const { did, deed, hasTakenHold, successor, reason: expected } = await fault.inject(scene);
-    const tookEffect = await waitUntil(hasTakenHold, options.takesHoldWithinMs);
-    const succeeds = successor !== undefined && tookEffect && (await waitUntil(successor.isThere, options.repairWithinMs));
+    const { did, effect, hasTakenEffect, successor, reason: expected } = await fault.inject(context);
+    const tookEffect = await waitUntil(hasTakenEffect, options.effectTimeoutMs);
+    const succeeds = successor !== undefined && tookEffect && (await waitUntil(successor.isDone, options.repairTimeoutMs));
     const afterMs = succeeds ? Math.round(performance.now() - startMs) : null;
-    const broken = (await successor?.aftermath()) ?? [];
-    const { conditions, gapMs, repairedMs, heldLast, failed } = await awaitRepair(world, watch, options, baseline, startMs);
+    const broken = (await successor?.finish()) ?? [];
+    const { conditions, gapMs, repairedMs, heldLast, failed } = await awaitRepair(cluster, watch, options, baseline, startMs);
     const { failures } = watch.stop();
-    const after = await readNames(world);
-    await elected.lookAgain();
+    const after = await readHostnames(cluster);
+    await elected.pollAgain();
     const leaders = elected.leaders().map(({ taskId }) => taskId);
-    const reason = 'taskId' in deed ? await reasonOf(world, deed.taskId) : null;
+    const reason = 'taskId' in effect ? await reasonOf(cluster, effect.taskId) : null;
     const violations = [
-      ...('taskId' in deed && tookEffect && reason === null ? [`the daemon did not report why ${deed.taskId} was lost`] : []),
+      ...('taskId' in effect && tookEffect && reason === null ? [`the daemon did not report why ${effect.taskId} was lost`] : []),
       ...(reason !== null && expected?.test(reason) === false ? [`the reported reason does not match ${expected.source}: ${reason}`] : []),
-      ...(tookEffect ? [] : [`the fault had no effect within ${options.takesHoldWithinMs / 1000} s`]),
+      ...(tookEffect ? [] : [`the fault had no effect within ${options.effectTimeoutMs / 1000} s`]),
       ...(successor !== undefined && tookEffect && !succeeds
-        ? [`timed out after ${options.repairWithinMs / 1000} s waiting for: ${successor.what}`]
+        ? [`timed out after ${options.repairTimeoutMs / 1000} s waiting for: ${successor.what}`]
         : []),
       ...broken,
       ...failed,
-      ...(tookEffect ? brokenPromises({ clusterName: world.name, deed, before, after, leaders, failures }) : []),
+      ...(tookEffect ? violatedGuarantees({ clusterName: cluster.name, effect, before, after, leaders, failures }) : []),
     ];
     const ok = violations.length === 0;
     if (ok) last.conditions = conditions;
@@ -144,7 +144,7 @@ export async function play(
       heldLast,
       closedAfterElectionMs: closing?.closedAfterElectionMs() ?? null,
       successor: successor === undefined ? null : { what: successor.what, afterMs, seen: successor.seen?.() ?? null },
-      unaskedElections: unaskedElections(deed, leaders),
+      unaskedElections: unaskedElections(effect, leaders),
       ok,
       failed: violations,
     };
@@ -155,52 +155,53 @@ export async function play(
   }
 }
 
-async function reasonOf({ parts }: World, taskId: string): Promise<string | null> {
+async function reasonOf({ parts }: ChaosCluster, taskId: string): Promise<string | null> {
   const { decisions = [] } = (await parts.daemon()) ?? {};
   for (const { code, fields } of decisions) if (code === 'container.lost' && fields.taskId === taskId) return fields.reason;
   return null;
 }
 
 /** @throws {RegentError} `REGENT_CHAOS` if a condition fails, because a fault on an unhealthy cluster proves nothing */
-export function requireWhole(world: World, conditions: readonly ConditionResult[]): void {
-  if (!holds(conditions)) {
-    throw new RegentError('REGENT_CHAOS', `the cluster is not healthy: ${sentencesOf(conditions).join('; ')}`, {
-      next: `Retry when ${hint('verify', world.name)} passes.`,
+export function requireHealthy(cluster: ChaosCluster, conditions: readonly ConditionResult[]): void {
+  if (!allPass(conditions)) {
+    throw new RegentError('REGENT_CHAOS', `the cluster is not healthy: ${failuresOf(conditions).join('; ')}`, {
+      next: `Retry when ${hint('verify', cluster.name)} passes.`,
     });
   }
 }
 
 async function awaitRepair(
-  world: World,
-  watch: ServiceWatch,
-  options: Means,
+  cluster: ChaosCluster,
+  watch: DowntimeWatch,
+  options: RoundOptions,
   baseline: readonly ConditionResult[],
   startMs: number,
 ): Promise<Repair> {
-  const { verify, repairWithinMs, answersWithinMs } = options;
+  const { verify, repairTimeoutMs, responseTimeoutMs } = options;
   const since = (): number => Math.round(performance.now() - startMs);
-  await waitUntil(() => isQuicklyWhole(world, verify), repairWithinMs, pollIntervalMs);
+  await waitUntil(() => passesQuickCheck(cluster, verify), repairTimeoutMs, pollIntervalMs);
   const quickMs = since();
   // Wait for a response to end the current outage, but with a timeout, so that a dead service cannot block the round.
-  const answeredMs = await withTimeout(watch.nextAnswer().then(since), answersWithinMs);
+  const respondedMs = await withTimeout(watch.nextResponse().then(since), responseTimeoutMs);
   const gapMs = watch.longestMs();
   let heldLast: readonly string[] = [];
   for (;;) {
     const checkStartMs = since();
-    const conditions = await verify(world);
-    if (!holds(conditions) && since() <= repairWithinMs) {
-      heldLast = sentencesOf(conditions);
+    const conditions = await verify(cluster);
+    if (!allPass(conditions) && since() <= repairTimeoutMs) {
+      heldLast = failuresOf(conditions);
       continue;
     }
-    const unresponsive = answeredMs === null ? [`Jupyter did not answer within ${(quickMs + answersWithinMs) / 1000} s of the fault`] : [];
+    const unresponsive =
+      respondedMs === null ? [`Jupyter did not answer within ${(quickMs + responseTimeoutMs) / 1000} s of the fault`] : [];
     const provedMs = conditions.map(({ id, tookMs }) => checkStartMs + tookMs - (baseline.find((one) => one.id === id)?.tookMs ?? 0));
     return {
       conditions,
       // If a full check failed, an outage during the checks may be due to the fault, so it counts.
-      gapMs: heldLast.length === 0 && holds(conditions) ? gapMs : watch.longestMs(),
-      repairedMs: holds(conditions) ? Math.round(Math.max(quickMs, answeredMs ?? since(), ...provedMs)) : since(),
+      gapMs: heldLast.length === 0 && allPass(conditions) ? gapMs : watch.longestMs(),
+      repairedMs: allPass(conditions) ? Math.round(Math.max(quickMs, respondedMs ?? since(), ...provedMs)) : since(),
       heldLast,
-      failed: [...sentencesOf(conditions), ...unresponsive],
+      failed: [...failuresOf(conditions), ...unresponsive],
     };
   }
 }

@@ -1,8 +1,8 @@
 /** Measures how long the old route stays open after etcd elects a new leader, by polling the route key. */
-import type { World } from '../cluster-view.ts';
+import type { ChaosCluster } from '../cluster-view.ts';
 import type { LeadersWatch } from './leaders-watch.ts';
 
-export interface ClosingWatch {
+export interface RouteWatch {
   /**
    * Time from the election until the route closed, accurate to about two poll intervals; 0 if it closed first. `null` if either event was
    * not observed, or the route did not point to the former leader.
@@ -19,18 +19,18 @@ const pollIntervalMs = 15;
  * @param former task id of the current leader
  * @param elected supplies the time of the election
  */
-export async function watchClosing(
-  world: Pick<World, 'exposure'>,
+export async function watchRoute(
+  cluster: Pick<ChaosCluster, 'exposure'>,
   former: string,
   elected: Pick<LeadersWatch, 'leaders'>,
-): Promise<ClosingWatch> {
-  const before = await world.exposure();
+): Promise<RouteWatch> {
+  const before = await cluster.exposure();
   let stopped = before.container !== former;
   let closedMs: number | null = null;
   void (async () => {
     while (!stopped && closedMs === null) {
       // Epochs only increase, so a higher one means that the old route has been closed.
-      const epoch = await world.exposure().then(
+      const epoch = await cluster.exposure().then(
         (route) => route.epoch,
         () => before.epoch,
       );

@@ -4,23 +4,23 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import { inside, type SeenContainer, type World } from '../cluster-view.ts';
+import { execIn, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
 
 /** A workload's summary, and one message per violated guarantee. */
-export interface Account {
+export interface WorkloadResult {
   readonly did: string;
   readonly broken: readonly string[];
 }
 
-export interface User {
+export interface Workload {
   /** Stops the workload and checks its data. Call this once the cluster is healthy again. */
-  readonly leave: (containers: readonly SeenContainer[]) => Promise<Account>;
+  readonly stop: (containers: readonly ObservedContainer[]) => Promise<WorkloadResult>;
 }
 
 /** The workloads' dependencies. `containers` is a function because faults replace containers. */
-export interface Surroundings {
-  readonly world: World;
-  readonly containers: () => readonly SeenContainer[];
+export interface WorkloadContext {
+  readonly cluster: ChaosCluster;
+  readonly containers: () => readonly ObservedContainer[];
   readonly random: () => number;
 }
 
@@ -30,7 +30,7 @@ const saveTimeoutMs = 10_000;
 const writeTimeoutMs = 8_000;
 
 /** Four clients read, write and compare-and-swap the same keys through random members. The history must be linearizable. */
-export function useEtcd({ world, containers, random }: Surroundings): User {
+export function etcdWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const prefix = `regent-chaos/${randomUUID()}/`;
   const histories = new RegisterHistories();
   let isStopped = false;
@@ -50,17 +50,17 @@ export function useEtcd({ world, containers, random }: Surroundings): User {
       const record = (operation: Operation): void => histories.note(register, operation);
       if (endpoint !== undefined) {
         if (chance < 0.5) {
-          const read = await world.registers.read(endpoint, key).catch(() => undefined);
+          const read = await cluster.registers.read(endpoint, key).catch(() => undefined);
           if (read !== undefined) record({ kind: 'read', value: read, calledMs, returnedMs: performance.now() });
           last = read ?? null;
         } else if (chance < 0.75) {
-          const isDone = await world.registers.write(endpoint, key, value).then(
+          const isDone = await cluster.registers.write(endpoint, key, value).then(
             () => true,
             () => false,
           );
           record({ kind: 'write', value, calledMs, returnedMs: isDone ? performance.now() : null });
         } else {
-          const done = await world.registers.swap(endpoint, key, last, value).catch(() => null);
+          const done = await cluster.registers.swap(endpoint, key, last, value).catch(() => null);
           record({ kind: 'swap', expected: last, value, done, calledMs, returnedMs: done === null ? null : performance.now() });
         }
       }
@@ -70,11 +70,11 @@ export function useEtcd({ world, containers, random }: Surroundings): User {
 
   const clients = Promise.all(Array.from({ length: etcdClients }, (_, number) => client(number)));
   return {
-    async leave() {
+    async stop() {
       isStopped = true;
       await clients;
       const [endpoint] = endpoints();
-      if (endpoint !== undefined) await world.registers.clear(endpoint, prefix).catch(() => undefined);
+      if (endpoint !== undefined) await cluster.registers.clear(endpoint, prefix).catch(() => undefined);
       const { operations, registers } = histories.size;
       return {
         did: `${operations} operations on ${registers} keys of etcd`,
@@ -85,15 +85,15 @@ export function useEtcd({ world, containers, random }: Surroundings): User {
 }
 
 /** Repeatedly saves an increasing number to one file, through Jupyter at the cluster's URL. */
-export function useJupyter({ world }: Surroundings): User {
+export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
   const file = `chaos-${randomUUID()}.txt`;
   let isStopped = false;
   let acknowledged = 0;
   let saves = 0;
-  const request = (method: string, body?: string): ReturnType<World['outside']['ask']> =>
-    world.outside.ask(`/api/contents/${file}`, {
+  const request = (method: string, body?: string): ReturnType<ChaosCluster['outside']['ask']> =>
+    cluster.outside.ask(`/api/contents/${file}`, {
       method,
-      headers: { authorization: `token ${world.token}`, 'content-type': 'application/json' },
+      headers: { authorization: `token ${cluster.token}`, 'content-type': 'application/json' },
       signal: AbortSignal.timeout(saveTimeoutMs),
       ...(body !== undefined && { body }),
     });
@@ -114,10 +114,10 @@ export function useJupyter({ world }: Surroundings): User {
 
   const saving = save();
   return {
-    async leave(containers) {
+    async stop(containers) {
       isStopped = true;
       await saving;
-      const read = await Promise.all(containers.map(({ id }) => inside(world, id, `cat /shared/notebooks/${file}`)));
+      const read = await Promise.all(containers.map(({ id }) => execIn(cluster, id, `cat /shared/notebooks/${file}`)));
       await request('DELETE').catch(() => undefined);
       return {
         did: `${saves} saves through Jupyter`,
@@ -132,7 +132,7 @@ export function useJupyter({ world }: Surroundings): User {
 }
 
 /** Creates numbered files on the share, each from a random container. */
-export function useShare({ world, containers, random }: Surroundings): User {
+export function shareWorkload({ cluster, containers, random }: WorkloadContext): Workload {
   const folder = `/shared/notebooks/chaos-${randomUUID()}`;
   const acknowledged: number[] = [];
   let isStopped = false;
@@ -143,7 +143,7 @@ export function useShare({ world, containers, random }: Surroundings): User {
       const container = present[Math.floor(random() * present.length)];
       if (container !== undefined) {
         const script = `mkdir -p ${folder} && echo ${number} > ${folder}/${number} && sync ${folder}/${number}`;
-        const { exitCode } = await inside(world, container.id, script, { timeoutMs: writeTimeoutMs });
+        const { exitCode } = await execIn(cluster, container.id, script, { timeoutMs: writeTimeoutMs });
         if (exitCode === 0) acknowledged.push(number);
       }
       await pause(pauseMs.share);
@@ -152,12 +152,12 @@ export function useShare({ world, containers, random }: Surroundings): User {
 
   const writing = write();
   return {
-    async leave(now) {
+    async stop(now) {
       isStopped = true;
       await writing;
-      const listed = await Promise.all(now.map(({ id }) => inside(world, id, `cd ${folder} && cat *`)));
+      const listed = await Promise.all(now.map(({ id }) => execIn(cluster, id, `cd ${folder} && cat *`)));
       const [first] = now;
-      if (first !== undefined) await inside(world, first.id, `rm -rf ${folder}`);
+      if (first !== undefined) await execIn(cluster, first.id, `rm -rf ${folder}`);
       return {
         did: `${acknowledged.length} files written in the shared storage`,
         broken: listed.flatMap(({ stdout }, k) => {

@@ -1,13 +1,13 @@
 /** What the environment tests need of a running, healthy cluster whose `base-url` is `baseUrl`. */
 import assert from 'node:assert/strict';
 import { shellQuote } from '../../../src/util/shell.ts';
-import { setTheScene } from '../../../src/verify/chaos/faults.ts';
-import { inside, type World } from '../../../src/verify/cluster-view.ts';
+import { observeRoles } from '../../../src/verify/chaos/faults.ts';
+import { execIn, type ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import { until } from '../../patience.ts';
 
 export const baseUrl = '/team/nb/';
 
-export type GetWorld = () => World;
+export type GetWorld = () => ChaosCluster;
 
 /** The output of a command that must succeed. */
 export async function outputOf(running: Promise<{ exitCode: number | null; stdout: string; stderr: string }>): Promise<string> {
@@ -17,7 +17,7 @@ export async function outputOf(running: Promise<{ exitCode: number | null; stdou
 }
 
 /** Runs a shell command in the container NAME-k, through an SSH login from the leader. */
-export async function login(world: World, k: number, command: string): Promise<string> {
-  const { leader } = await until('etcd has a leader', () => setTheScene(world, Math.random).catch(() => null), 60_000);
-  return outputOf(inside(world, leader.id, `ssh -n ${world.name}-${k} ${shellQuote(command)}`, { timeoutMs: 1_200_000 }));
+export async function login(world: ChaosCluster, k: number, command: string): Promise<string> {
+  const { leader } = await until('etcd has a leader', () => observeRoles(world, Math.random).catch(() => null), 60_000);
+  return outputOf(execIn(world, leader.id, `ssh -n ${world.name}-${k} ${shellQuote(command)}`, { timeoutMs: 1_200_000 }));
 }

@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { type World } from '../../../src/verify/cluster-view.ts';
+import { type ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import { cacheDirectory, imageSources } from '../../../src/provision/image/image.ts';
 import { pythonOf } from '../../../src/provision/image/wheels.ts';
 import { slowTest } from '../../extent.ts';
@@ -15,7 +15,7 @@ import { api } from '../lifecycle/notebook-user.ts';
 import { login, type GetWorld } from './context.ts';
 import { regent } from '../test-cluster.ts';
 
-async function kernel(world: World, t: TestContext): Promise<(code: string) => Promise<string>> {
+async function kernel(world: ChaosCluster, t: TestContext): Promise<(code: string) => Promise<string>> {
   const { id } = await api<{ id: string }>(world, 'POST', 'kernels', { name: 'python3' });
   t.after(() => world.outside.ask(`/api/kernels/${id}`, { method: 'DELETE', headers: { authorization: `token ${world.token}` } }));
   return async (code) => (await runCell(`${world.outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`, code, true)).trim();

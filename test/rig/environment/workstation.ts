@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { tryCommand } from '../../../src/util/process.ts';
-import { faults, setTheScene } from '../../../src/verify/chaos/faults.ts';
+import { faults, observeRoles } from '../../../src/verify/chaos/faults.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { readStatus } from '../../../src/targets/local/access/daemon-client.ts';
@@ -98,7 +98,7 @@ export function workstationTests(world: GetWorld): void {
 
     const before = await until('there is a leader', leader);
     await login(world(), 0, 'rm copied');
-    await faults['move-leader'].inject(await setTheScene(world(), Math.random));
+    await faults['move-leader'].inject(await observeRoles(world(), Math.random));
     const after = await until('another container leads', () => leader().then((now) => (now === before ? null : now)), 60_000, 200);
     await until('ssh reaches the new leader', async () => (await ssh(name, 'hostname').catch(String)) === after, 60_000);
   });

@@ -1,7 +1,7 @@
 /** The test cluster's etcd, accessed from inside its containers. */
 import assert from 'node:assert/strict';
 import type { ContainerStatus } from '../../../src/domain/status.ts';
-import { openRigWorld } from '../../../src/targets/local/chaos/cluster.ts';
+import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { readRig } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
@@ -34,8 +34,8 @@ export const read = (key: string): Promise<string> => asRoot(`etcdctl get ${key}
 export const put = async (key: string, value: string): Promise<number> =>
   JSON.parse(await asRoot(`etcdctl put -w json ${key} ${value}`)).header.revision;
 
-export async function inWorld<T>(use: (world: Awaited<ReturnType<typeof openRigWorld>>) => Promise<T>) {
-  const world = await openRigWorld(name);
+export async function inWorld<T>(use: (world: Awaited<ReturnType<typeof openChaosCluster>>) => Promise<T>) {
+  const world = await openChaosCluster(name);
   try {
     return await use(world);
   } finally {

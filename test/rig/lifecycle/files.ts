@@ -7,9 +7,9 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
-import { type SeenContainer, type World } from '../../../src/verify/cluster-view.ts';
+import { type ObservedContainer, type ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
-import { openRigWorld } from '../../../src/targets/local/chaos/cluster.ts';
+import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
 import { wholeMachine } from '../../../src/targets/local/cut-off.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
@@ -24,13 +24,13 @@ import { workstationTests } from '../environment/workstation.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 
 export function fileTests(): void {
-  let world: World;
-  let leader: SeenContainer;
-  let second: SeenContainer;
-  let third: SeenContainer;
+  let world: ChaosCluster;
+  let leader: ObservedContainer;
+  let second: ObservedContainer;
+  let third: ObservedContainer;
 
-  const sh = (container: SeenContainer, script: string): Promise<string> => shell(world, container, script);
-  const python = (container: SeenContainer, ...lines: readonly string[]): Promise<string> =>
+  const sh = (container: ObservedContainer, script: string): Promise<string> => shell(world, container, script);
+  const python = (container: ObservedContainer, ...lines: readonly string[]): Promise<string> =>
     sh(container, `python3 -I -c ${shellQuote(lines.join('\n'))}`);
   const foldersOf = (index: number): ReturnType<typeof agentFolders> => {
     const { rig } = readCluster(name);
@@ -44,7 +44,7 @@ export function fileTests(): void {
   before(async () => {
     // Cutting off one container's agent must not affect the others.
     await regent('rebalance');
-    world = await openRigWorld(name);
+    world = await openChaosCluster(name);
   });
   after(() => world.close());
 

@@ -1,14 +1,14 @@
 /** Saves during a planned move of Jupyter. */
 import assert from 'node:assert/strict';
-import { faults, setTheScene } from '../../../src/verify/chaos/faults.ts';
-import type { World } from '../../../src/verify/cluster-view.ts';
+import { faults, observeRoles } from '../../../src/verify/chaos/faults.ts';
+import type { ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import { Deadline, until } from '../../patience.ts';
 
 /**
  * Saves three files in a loop until the next Jupyter serves. Every save must succeed and read back.
  * @param move starts the move; default: etcd's MoveLeader
  */
-export async function saveDuringMove(world: World, move = (): Promise<unknown> => moveLeader(world)): Promise<void> {
+export async function saveDuringMove(world: ChaosCluster, move = (): Promise<unknown> => moveLeader(world)): Promise<void> {
   const request = async (path: string, body?: object): Promise<string> => {
     const response = await world.outside.ask(path, {
       headers: { authorization: `token ${world.token}` },
@@ -35,6 +35,6 @@ export async function saveDuringMove(world: World, move = (): Promise<unknown> =
   await Promise.all([...['moved-1.py', 'moved-2.py', 'moved-3.py'].map(keepSaving), move()]);
 }
 
-async function moveLeader(world: World): Promise<unknown> {
-  return faults['move-leader'].inject(await until('etcd has a leader', () => setTheScene(world, Math.random).catch(() => null)));
+async function moveLeader(world: ChaosCluster): Promise<unknown> {
+  return faults['move-leader'].inject(await until('etcd has a leader', () => observeRoles(world, Math.random).catch(() => null)));
 }

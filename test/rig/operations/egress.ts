@@ -5,10 +5,10 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { command, tryCommand } from '../../../src/util/process.ts';
-import { verifyWorld } from '../../../src/verify/conditions.ts';
+import { checkConditions } from '../../../src/verify/conditions.ts';
 import { ApiClient } from '../../../src/api/client.ts';
 import { configPath, readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { openRigWorld } from '../../../src/targets/local/chaos/cluster.ts';
+import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { closedNetworks } from '../../../src/daemon/features/closed-networks.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { daemonSettings } from '../../../src/daemon/settings.ts';
@@ -71,9 +71,9 @@ export function egressTests(): void {
     for (const output of await everywhere(`curl -sS http://${address}:81/`)) assert.match(output, /:81 is not listed/);
     assert.equal(savedEgress(), `${address}:80`);
 
-    const world = await openRigWorld(name);
+    const world = await openChaosCluster(name);
     try {
-      assert.deepEqual((await verifyWorld(world, ['C9']))[0]?.failed, []);
+      assert.deepEqual((await checkConditions(world, ['C9']))[0]?.failed, []);
       const closed = await closedNetworks(daemonSettings(gatherSettings({ config: configPath(name) }, {})));
       for (const each of [...(await world.listeners()), ...(await healthy()).containers])
         assert.ok(isInAny(each.address ?? '', closed), `${each.address} is not closed`);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { untilCalm } from '../../../src/verify/chaos/idle-wait.ts';
+import { waitForIdleCpus } from '../../../src/verify/chaos/idle-wait.ts';
 
 /** Counts the samples after the initial one, on two cores. @param shares CPU utilization before each sample, as a fraction */
 async function countSamples(shares: readonly number[]): Promise<number> {
@@ -12,7 +12,7 @@ async function countSamples(shares: readonly number[]): Promise<number> {
     totalMs += 100;
     return { busyMs, totalMs };
   };
-  await untilCalm(read, 2, 0);
+  await waitForIdleCpus(read, 2, 0);
   return samples;
 }
 

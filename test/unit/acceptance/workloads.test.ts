@@ -1,18 +1,18 @@
 /** The chaos workloads detect lost data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { useEtcd, useShare, type Account } from '../../../src/verify/chaos/workloads.ts';
-import type { SeenContainer, World } from '../../../src/verify/cluster-view.ts';
+import { etcdWorkload, shareWorkload, type WorkloadResult } from '../../../src/verify/chaos/workloads.ts';
+import type { ObservedContainer, ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import type { EtcdRegisters } from '../../../src/ports/etcd-registers.ts';
 import { FakeCluster } from '../cli/fake-world.ts';
 
 const durationMs = 400;
-const containers: readonly SeenContainer[] = [1, 2, 3].map((k) => ({ id: `id${k}`, taskId: `t${k}`, address: `10.9.0.${k}` }));
+const containers: readonly ObservedContainer[] = [1, 2, 3].map((k) => ({ id: `id${k}`, taskId: `t${k}`, address: `10.9.0.${k}` }));
 
-async function runWorkload(use: typeof useEtcd, world: World): Promise<Account> {
-  const workload = use({ world, containers: () => containers, random: Math.random });
+async function runWorkload(use: typeof etcdWorkload, world: ChaosCluster): Promise<WorkloadResult> {
+  const workload = use({ cluster: world, containers: () => containers, random: Math.random });
   await new Promise((resolve) => setTimeout(resolve, durationMs));
-  return workload.leave(containers);
+  return workload.stop(containers);
 }
 
 /** @param forgets whether to acknowledge the next write but drop it */
@@ -34,16 +34,16 @@ function fakeRegisters(forgets: () => boolean): EtcdRegisters {
 
 test('the etcd workload reports a violation only if a write was lost', async () => {
   const { world } = new FakeCluster();
-  const good = await runWorkload(useEtcd, { ...world, registers: fakeRegisters(() => false) });
+  const good = await runWorkload(etcdWorkload, { ...world, registers: fakeRegisters(() => false) });
   assert.match(good.did, /^\d\d+ operations on 1 keys of etcd$/);
   assert.deepEqual(good.broken, []);
-  const bad = await runWorkload(useEtcd, { ...world, registers: fakeRegisters(() => Math.random() < 0.5) });
+  const bad = await runWorkload(etcdWorkload, { ...world, registers: fakeRegisters(() => Math.random() < 0.5) });
   assert.match(bad.broken.join(), /is not linearizable/);
 });
 
 test('the share workload reports acknowledged files that are missing', async () => {
   const cluster = new FakeCluster();
-  const { did, broken } = await runWorkload(useShare, cluster.world);
+  const { did, broken } = await runWorkload(shareWorkload, cluster.world);
   assert.match(did, /^1 files/);
   assert.deepEqual(
     broken,

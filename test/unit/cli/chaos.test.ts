@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { describe, test } from 'node:test';
-import { watchClosing } from '../../../src/verify/chaos/route-watch.ts';
+import { watchRoute } from '../../../src/verify/chaos/route-watch.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import type { FaultName } from '../../../src/domain/fault-names.ts';
 import { faults } from '../../../src/verify/chaos/faults.ts';
 import { watchLeaders } from '../../../src/verify/chaos/leaders-watch.ts';
-import { brokenPromises, unaskedElections, type Deed } from '../../../src/verify/chaos/guarantees.ts';
-import { play, type LastCheck, type Means, type Round } from '../../../src/verify/chaos/round.ts';
+import { violatedGuarantees, unaskedElections, type FaultEffect } from '../../../src/verify/chaos/guarantees.ts';
+import { runRound, type LastCheck, type RoundOptions, type Round } from '../../../src/verify/chaos/round.ts';
 import type { ConditionResult } from '../../../src/verify/conditions.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import { watchService, type ServiceWatch } from '../../../src/verify/chaos/downtime-watch.ts';
+import { watchDowntime, type DowntimeWatch } from '../../../src/verify/chaos/downtime-watch.ts';
 import { FakeCluster, fakeContainer } from './fake-world.ts';
 
 const ids = ['C1', 'C2', 'C3', 'C4', 'C5', 'C6', 'C7', 'C8'];
@@ -19,17 +19,17 @@ const all = (ok = true): ConditionResult[] =>
   ids.map((id) => ({ id, title: id, ok, probes: 1, failed: ok ? [] : [`${id} is broken`], tookMs }));
 
 /** Everything is mended at once, and no request fails. */
-const means: Means = {
+const means: RoundOptions = {
   verify: () => Promise.resolve(all()),
-  watch: () => Promise.resolve({ nextAnswer: () => Promise.resolve(), longestMs: () => 3, stop: () => ({ gapMs: 3, failures: [] }) }),
-  takesHoldWithinMs: 200,
-  repairWithinMs: 5_000,
-  answersWithinMs: 200,
+  watch: () => Promise.resolve({ nextResponse: () => Promise.resolve(), longestMs: () => 3, stop: () => ({ gapMs: 3, failures: [] }) }),
+  effectTimeoutMs: 200,
+  repairTimeoutMs: 5_000,
+  responseTimeoutMs: 200,
 };
 
 /** Jupyter never answers. */
-const silent: ServiceWatch = {
-  nextAnswer: () => new Promise(() => undefined),
+const silent: DowntimeWatch = {
+  nextResponse: () => new Promise(() => undefined),
   longestMs: () => 4_321,
   stop: () => ({ gapMs: 4_321, failures: [] }),
 };
@@ -55,8 +55,8 @@ function swapped(names: readonly string[], leader: string): string[] {
   return names.map((taskId, k) => (k === 0 ? leader : taskId === leader ? first : taskId));
 }
 
-function round(cluster: FakeCluster, fault: FaultName, changed: Partial<Means> = {}): Promise<Round> {
-  return play(cluster.world, faults[fault], () => 0, { conditions: null }, { ...means, ...changed });
+function round(cluster: FakeCluster, fault: FaultName, changed: Partial<RoundOptions> = {}): Promise<Round> {
+  return runRound(cluster.world, faults[fault], () => 0, { conditions: null }, { ...means, ...changed });
 }
 
 describe('a round of chaos', () => {
@@ -120,7 +120,7 @@ describe('a round of chaos', () => {
     const { ok, failed } = await round(mendedCluster(), 'kill-follower', {
       watch: () =>
         Promise.resolve({
-          nextAnswer: () => Promise.resolve(),
+          nextResponse: () => Promise.resolve(),
           longestMs: () => 3,
           stop: () => ({ gapMs: 3, failures: ['502 Bad Gateway', '502 Bad Gateway'] }),
         }),
@@ -132,7 +132,7 @@ describe('a round of chaos', () => {
     let asked = 0;
     const { ok, failed } = await round(mendedCluster(), 'kill-follower', {
       verify: () => Promise.resolve(all((asked += 1) === 1)),
-      repairWithinMs: 1,
+      repairTimeoutMs: 1,
     });
     assert.equal(ok, false);
     assert.ok(failed.includes('C5: C5 is broken'), failed.join());
@@ -149,13 +149,13 @@ describe('a round of chaos', () => {
     const cluster = mendedCluster();
     const last: LastCheck = { conditions: null };
     let asked: string[] = [];
-    const verify: Means['verify'] = (_, only) => {
+    const verify: RoundOptions['verify'] = (_, only) => {
       asked.push(only?.join() ?? 'all');
       return Promise.resolve(all());
     };
-    const first = async (changed: Partial<Means> = {}): Promise<string | undefined> => {
+    const first = async (changed: Partial<RoundOptions> = {}): Promise<string | undefined> => {
       asked = [];
-      await play(cluster.world, faults['kill-follower'], () => 0, last, { ...means, verify, ...changed });
+      await runRound(cluster.world, faults['kill-follower'], () => 0, last, { ...means, verify, ...changed });
       return asked[0];
     };
     assert.equal(await first(), 'all');
@@ -173,7 +173,7 @@ describe('a round of chaos', () => {
       setTimeout(() => (cluster.exposed = next), 150);
     };
     const seen: (string | null)[] = [];
-    const verify: Means['verify'] = () => {
+    const verify: RoundOptions['verify'] = () => {
       seen.push(cluster.exposed.container);
       return Promise.resolve(all());
     };
@@ -206,9 +206,9 @@ test('where most containers are killed the member that is left goes on, and no n
   assert.deepEqual(failed, []);
   assert.match(did, /t1 and t2/);
   assert.equal(typeof successor?.afterMs, 'number');
-  const broken = brokenPromises({
+  const broken = violatedGuarantees({
     clusterName: 'c',
-    deed: { kind: 'majorityDied', taskIds: ['t1', 't2'] },
+    effect: { kind: 'majorityDied', taskIds: ['t1', 't2'] },
     before: { 'c-0': 't1', 'c-1': 't2', 'c-2': 't3' },
     after: { 'c-0': 't4', 'c-1': 't2', 'c-2': 't3' },
     leaders: ['t3'],
@@ -283,7 +283,7 @@ describe('a fault of the daemon', () => {
   test('fails where none goes on', async () => {
     const cluster = new FakeCluster();
     cluster.onSignal = () => (cluster.daemons = []);
-    const { failed } = await round(cluster, 'kill-daemon', { repairWithinMs: 100 });
+    const { failed } = await round(cluster, 'kill-daemon', { repairTimeoutMs: 100 });
     assert.deepEqual(failed, ['timed out after 0.1 s waiting for: active daemon', 'F8: the framework changed from F to null']);
   });
 
@@ -297,7 +297,7 @@ describe('a fault of the daemon', () => {
     const { failed } = await round(cluster, 'kill-daemon', {
       watch: () =>
         Promise.resolve({
-          nextAnswer: () => Promise.resolve(),
+          nextResponse: () => Promise.resolve(),
           longestMs: () => 3,
           stop: () => ({ gapMs: 3, failures: ['502 Bad Gateway'] }),
         }),
@@ -375,7 +375,7 @@ describe("a fault of Mesos' own programs", () => {
   test('a killed master that none follows is told', async () => {
     const cluster = withMasters();
     cluster.onSignal = () => (cluster.mesos = []);
-    const { failed } = await round(cluster, 'kill-master', { repairWithinMs: 100 });
+    const { failed } = await round(cluster, 'kill-master', { repairTimeoutMs: 100 });
     assert.deepEqual(failed, ['timed out after 0.1 s waiting for: leading master']);
   });
 
@@ -399,110 +399,111 @@ describe("a fault of Mesos' own programs", () => {
 
 describe('what must hold on the way', () => {
   const before = { 'c-0': 'a', 'c-1': 'b', 'c-2': 'd' };
-  const cases: readonly (readonly [string, Deed, readonly string[], Readonly<Record<string, string>> | null, readonly string[]])[] = [
+  const cases: readonly (readonly [string, FaultEffect, readonly string[], Readonly<Record<string, string>> | null, readonly string[]])[] =
     [
-      'a follower dies and its replacement takes its name',
-      { kind: 'followerDied', taskId: 'b' },
-      [],
-      { 'c-0': 'a', 'c-1': 'new', 'c-2': 'd' },
-      [],
-    ],
-    [
-      'a follower dies and another takes its name',
-      { kind: 'followerDied', taskId: 'b' },
-      [],
-      { 'c-0': 'a', 'c-1': 'd', 'c-2': 'new' },
-      ['F1: c-1 is d, not the replacement of b', 'F1: c-2 is new, not d'],
-    ],
-    ['a follower dies and keeps its name', { kind: 'followerDied', taskId: 'b' }, [], before, ['F1: c-1 is b, not the replacement of b']],
-    [
-      'the leader dies, the new one is NAME-0, the replacement takes its old name',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['d'],
-      { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
-      [],
-    ],
-    [
-      'the leader dies and a third name is changed',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['d'],
-      { 'c-0': 'd', 'c-1': 'new', 'c-2': 'b' },
-      ['F2: c-1 is new, not b', 'F2: c-2 is b, not the replacement of a'],
-    ],
-    [
-      'the leader dies and its replacement is NAME-0',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['new'],
-      { 'c-0': 'new', 'c-1': 'b', 'c-2': 'd' },
-      ['F2: etcd elected new, and the first of them had no name before'],
-    ],
-    [
-      'leadership moves and two names are swapped',
-      { kind: 'leaderMoved', from: 'a', to: 'd' },
-      ['d'],
-      { 'c-0': 'd', 'c-1': 'b', 'c-2': 'a' },
-      [],
-    ],
-    [
-      'a follower dies and its replacement is elected',
-      { kind: 'followerDied', taskId: 'b' },
-      ['new'],
-      { 'c-0': 'new', 'c-1': 'a', 'c-2': 'd' },
-      [],
-    ],
-    [
-      'leadership moves, and etcd elects the former leader again on top of it',
-      { kind: 'leaderMoved', from: 'a', to: 'd' },
-      ['d', 'a'],
-      before,
-      [],
-    ],
-    [
-      'etcd elects the leader again before it dies',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['a', 'd', 'd'],
-      { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
-      [],
-    ],
-    [
-      'the leader dies, and etcd elects twice',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['d', 'b'],
-      { 'c-0': 'b', 'c-1': 'd', 'c-2': 'new' },
-      [],
-    ],
-    [
-      'the leader dies, etcd elects twice, and the names follow the first election only',
-      { kind: 'leaderDied', taskId: 'a' },
-      ['d', 'b'],
-      { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
-      ['F2: c-1 is b, not d', 'F2: c-0 is d, not b'],
-    ],
-    [
-      'leadership moves and nothing follows',
-      { kind: 'leaderMoved', from: 'a', to: 'd' },
-      [],
-      before,
-      ['F3: c-0 is a, not d', 'F3: c-2 is d, not a'],
-    ],
-    [
-      'leadership moves and all names turn',
-      { kind: 'leaderMoved', from: 'a', to: 'd' },
-      ['d'],
-      { 'c-0': 'd', 'c-1': 'a', 'c-2': 'b' },
-      ['F3: c-1 is a, not b', 'F3: c-2 is b, not a'],
-    ],
-    [
-      'the tables differ in the end',
-      { kind: 'leaderMoved', from: 'a', to: 'd' },
-      ['d'],
-      null,
-      ['F3: the hosts tables of the containers differ'],
-    ],
-  ];
-  for (const [title, deed, leaders, after, broken] of cases) {
+      [
+        'a follower dies and its replacement takes its name',
+        { kind: 'followerDied', taskId: 'b' },
+        [],
+        { 'c-0': 'a', 'c-1': 'new', 'c-2': 'd' },
+        [],
+      ],
+      [
+        'a follower dies and another takes its name',
+        { kind: 'followerDied', taskId: 'b' },
+        [],
+        { 'c-0': 'a', 'c-1': 'd', 'c-2': 'new' },
+        ['F1: c-1 is d, not the replacement of b', 'F1: c-2 is new, not d'],
+      ],
+      ['a follower dies and keeps its name', { kind: 'followerDied', taskId: 'b' }, [], before, ['F1: c-1 is b, not the replacement of b']],
+      [
+        'the leader dies, the new one is NAME-0, the replacement takes its old name',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['d'],
+        { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
+        [],
+      ],
+      [
+        'the leader dies and a third name is changed',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['d'],
+        { 'c-0': 'd', 'c-1': 'new', 'c-2': 'b' },
+        ['F2: c-1 is new, not b', 'F2: c-2 is b, not the replacement of a'],
+      ],
+      [
+        'the leader dies and its replacement is NAME-0',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['new'],
+        { 'c-0': 'new', 'c-1': 'b', 'c-2': 'd' },
+        ['F2: etcd elected new, and the first of them had no name before'],
+      ],
+      [
+        'leadership moves and two names are swapped',
+        { kind: 'leaderMoved', from: 'a', to: 'd' },
+        ['d'],
+        { 'c-0': 'd', 'c-1': 'b', 'c-2': 'a' },
+        [],
+      ],
+      [
+        'a follower dies and its replacement is elected',
+        { kind: 'followerDied', taskId: 'b' },
+        ['new'],
+        { 'c-0': 'new', 'c-1': 'a', 'c-2': 'd' },
+        [],
+      ],
+      [
+        'leadership moves, and etcd elects the former leader again on top of it',
+        { kind: 'leaderMoved', from: 'a', to: 'd' },
+        ['d', 'a'],
+        before,
+        [],
+      ],
+      [
+        'etcd elects the leader again before it dies',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['a', 'd', 'd'],
+        { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
+        [],
+      ],
+      [
+        'the leader dies, and etcd elects twice',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['d', 'b'],
+        { 'c-0': 'b', 'c-1': 'd', 'c-2': 'new' },
+        [],
+      ],
+      [
+        'the leader dies, etcd elects twice, and the names follow the first election only',
+        { kind: 'leaderDied', taskId: 'a' },
+        ['d', 'b'],
+        { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
+        ['F2: c-1 is b, not d', 'F2: c-0 is d, not b'],
+      ],
+      [
+        'leadership moves and nothing follows',
+        { kind: 'leaderMoved', from: 'a', to: 'd' },
+        [],
+        before,
+        ['F3: c-0 is a, not d', 'F3: c-2 is d, not a'],
+      ],
+      [
+        'leadership moves and all names turn',
+        { kind: 'leaderMoved', from: 'a', to: 'd' },
+        ['d'],
+        { 'c-0': 'd', 'c-1': 'a', 'c-2': 'b' },
+        ['F3: c-1 is a, not b', 'F3: c-2 is b, not a'],
+      ],
+      [
+        'the tables differ in the end',
+        { kind: 'leaderMoved', from: 'a', to: 'd' },
+        ['d'],
+        null,
+        ['F3: the hosts tables of the containers differ'],
+      ],
+    ];
+  for (const [title, effect, leaders, after, broken] of cases) {
     test(title, () => {
-      const found = brokenPromises({ clusterName: 'c', deed, before, after, leaders, failures: [] });
+      const found = violatedGuarantees({ clusterName: 'c', effect, before, after, leaders, failures: [] });
       assert.deepEqual([...found].toSorted(), [...broken].toSorted());
     });
   }
@@ -540,7 +541,7 @@ test('an election that the same container wins again is seen by its term', async
     assert.deepEqual(watch.leaders(), []);
     cluster.raftTerm += 1;
     await looked();
-    await watch.lookAgain();
+    await watch.pollAgain();
     assert.deepEqual(
       watch.leaders().map(({ taskId, raftTerm }) => [taskId, raftTerm]),
       [['t1', '2']],
@@ -562,7 +563,7 @@ describe('the closing of the old exposure', () => {
       exposure: () => world.exposure().finally(() => (looks += 1)),
     };
     const elected = watchLeaders(counted, first, cluster.containers.slice(1));
-    const watch = await watchClosing(counted, 't1', elected);
+    const watch = await watchRoute(counted, 't1', elected);
     return {
       watch: { closedAfterElectionMs: () => watch.closedAfterElectionMs(), stop: () => (watch.stop(), elected.stop()) },
       elect: () => cluster.containers.shift(),
@@ -609,8 +610,8 @@ test('a silence that has not ended counts until the watch stops', async () => {
   const server = createServer((_, response) => (answers ? response.end('{}') : undefined)).listen(0, '127.0.0.1');
   try {
     await new Promise((resolve) => server.once('listening', resolve));
-    const watch = await watchService(new Outside(`127.0.0.1:${(server.address() as { port: number }).port}`), 'token');
-    await watch.nextAnswer();
+    const watch = await watchDowntime(new Outside(`127.0.0.1:${(server.address() as { port: number }).port}`), 'token');
+    await watch.nextResponse();
     answers = false;
     await new Promise((resolve) => setTimeout(resolve, 400));
     const { gapMs } = watch.stop();

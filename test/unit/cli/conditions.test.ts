@@ -5,13 +5,13 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { verifyWorld, type ConditionResult } from '../../../src/verify/conditions.ts';
+import { checkConditions, type ConditionResult } from '../../../src/verify/conditions.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { FakeCluster } from './fake-world.ts';
 
 async function condition(cluster: FakeCluster, id: string): Promise<ConditionResult> {
-  const [result = assert.fail(`no condition ${id}`)] = await verifyWorld(cluster.world, [id]);
+  const [result = assert.fail(`no condition ${id}`)] = await checkConditions(cluster.world, [id]);
   return result;
 }
 
@@ -29,7 +29,7 @@ test('a system that cannot be asked is told in the words of its adapter, once', 
   const why = new RegentError('REGENT_ETCD_UNREACHABLE', 'etcd does not answer: timed out', {
     cause: new Error('4 DEADLINE_EXCEEDED: Deadline exceeded after 0.703s'),
   });
-  const [result] = await verifyWorld({ ...world, etcd: { ...world.etcd, members: () => Promise.reject(why) } }, ['C3']);
+  const [result] = await checkConditions({ ...world, etcd: { ...world.etcd, members: () => Promise.reject(why) } }, ['C3']);
   assert.deepEqual(result?.failed, ['etcd does not answer: timed out']);
 });
 

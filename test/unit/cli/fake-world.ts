@@ -6,7 +6,7 @@ import type { Decision } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import type { BlackHole, Cut } from '../../../src/targets/local/cut-off.ts';
-import type { SeenEndpoint, SeenListener, World } from '../../../src/verify/cluster-view.ts';
+import type { ObservedEndpoint, Listener, ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import type { PartKind, PartState } from '../../../src/targets/local/part-states.ts';
 
 export interface FakeContainer {
@@ -31,11 +31,11 @@ export class FakeCluster {
   takesWrites: (taskId: string) => boolean = () => true;
   onKill: (id: string) => void = () => undefined;
   /** What Calico's datastore has. */
-  endpoints: () => readonly SeenEndpoint[] = () =>
+  endpoints: () => readonly ObservedEndpoint[] = () =>
     this.containers.map(({ id, address }) => ({ node: 'a', containerId: id, addresses: [address] }));
   allocations: () => readonly { readonly address: string; readonly containerId: string }[] = () =>
     this.containers.map(({ id, address }) => ({ address, containerId: id }));
-  listeners: () => readonly SeenListener[] = () => [{ address: '10.8.0.1', port: 5050, of: 'this machine' }];
+  listeners: () => readonly Listener[] = () => [{ address: '10.8.0.1', port: 5050, of: 'this machine' }];
   /** Process ids of the daemons; the first one is in charge unless it is frozen. */
   daemons: number[] = [11, 12];
   frozen: number[] = [];
@@ -48,7 +48,7 @@ export class FakeCluster {
   onSignal: (pid: number, signal: string) => void = () => undefined;
   onCut: (cut: Cut | BlackHole) => void = () => undefined;
   onMend: () => void = () => undefined;
-  readonly world: World;
+  readonly world: ChaosCluster;
 
   constructor() {
     const address = (taskId: string): string => this.containers.find((container) => container.taskId === taskId)?.address ?? '10.9.9.9';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { patient } from '../../../src/verify/retries.ts';
-import type { World } from '../../../src/verify/cluster-view.ts';
+import { withRetries } from '../../../src/verify/retries.ts';
+import type { ChaosCluster } from '../../../src/verify/cluster-view.ts';
 import { FakeCluster } from './fake-world.ts';
 
 /** A world whose etcd does not answer the first questions of each kind. */
-function slowWorld(silentTimes: number): { world: World; endpoints: { taskId: string; address: string }[] } {
+function slowWorld(silentTimes: number): { world: ChaosCluster; endpoints: { taskId: string; address: string }[] } {
   const { world, containers } = new FakeCluster();
   const asked = { statuses: 0, members: 0 };
   const { etcd } = world;
@@ -25,14 +25,14 @@ function slowWorld(silentTimes: number): { world: World; endpoints: { taskId: st
 
 test('a member that answers late on a busy machine is not silent', async () => {
   const { world, endpoints } = slowWorld(2);
-  const { etcd } = patient(world, 20_000);
+  const { etcd } = withRetries(world, 20_000);
   assert.equal((await etcd.statuses(endpoints, 10)).length, 3);
   assert.equal((await etcd.members(endpoints)).length, 3);
 });
 
 test('a member that never answers is silent once patience has run out', async () => {
   const { world, endpoints } = slowWorld(Infinity);
-  const { etcd } = patient(world, 1);
+  const { etcd } = withRetries(world, 1);
   assert.equal((await etcd.statuses(endpoints, 10)).length, 2);
   await assert.rejects(etcd.members(endpoints), /no answer in time/);
 });
@@ -40,7 +40,7 @@ test('a member that never answers is silent once patience has run out', async ()
 test('a login that was too slow is tried once more, and no more than that', async () => {
   for (const slowTimes of [1, 2]) {
     let tried = 0;
-    const world = patient(
+    const world = withRetries(
       {
         ...new FakeCluster().world,
         asRoot: (address) =>

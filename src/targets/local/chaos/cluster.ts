@@ -1,4 +1,4 @@
-/** The `World` through which `verify` and `chaos` observe and disturb a local cluster. */
+/** The `ChaosCluster` through which `verify` and `chaos` observe and disturb a local cluster. */
 import { createCalicoDatastore } from '../../../adapters/calico/datastore.ts';
 import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { createEtcdCluster } from '../../../adapters/etcd/cluster.ts';
@@ -18,7 +18,7 @@ import { giveOrder, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../../../adapters/outside.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
-import type { World } from '../../../verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../verify/cluster-view.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;
@@ -26,7 +26,7 @@ const daemonTimeoutMs = 300;
 /** The timeout of a root command. It must cover an SSH login from one container to another. */
 const rootCommandTimeoutMs = 16_000;
 
-export async function openRigWorld(name: string): Promise<World> {
+export async function openChaosCluster(name: string): Promise<ChaosCluster> {
   const { rig, settings } = readCluster(name);
   const services = servicesFolder(rig);
   const frozen = new Frozen();

@@ -3,10 +3,10 @@ import { RegentError } from '../../../domain/errors.ts';
 import type { Leader } from '../../../domain/leadership.ts';
 import { play, type Frame, type Scenario } from '../../../labs/kernel/scenario.ts';
 import { waitUntil } from '../../../util/wait.ts';
-import { endpointOf, faults, setTheScene } from '../../../verify/chaos/faults.ts';
+import { endpointOf, faults, observeRoles } from '../../../verify/chaos/faults.ts';
 import { watchLeaders } from '../../../verify/chaos/leaders-watch.ts';
 import { table } from '../../../util/output.ts';
-import type { World } from '../../../verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../verify/cluster-view.ts';
 
 /** A leader and its term. */
 export interface Led {
@@ -44,13 +44,13 @@ export function killIn(scenario: Scenario): Comparison['lab'] | null {
 const toLeaderTerm = ({ taskId, raftTerm }: Leader): Led => ({ leader: taskId, term: raftTerm });
 
 /** Kills the running cluster's leader. @throws {RegentError} `REGENT_CHAOS` if there is no leader, or no successor is elected in time */
-export async function compareEtcd(world: World, lab: Comparison['lab'], withinMs = electionTimeoutMs): Promise<Comparison> {
-  const scene = await setTheScene(world, () => 0);
-  const members = [scene.leader, ...scene.followers].map(endpointOf);
-  const elected = watchLeaders(world, scene.leadership, members);
+export async function compareEtcd(cluster: ChaosCluster, lab: Comparison['lab'], withinMs = electionTimeoutMs): Promise<Comparison> {
+  const context = await observeRoles(cluster, () => 0);
+  const members = [context.leader, ...context.followers].map(endpointOf);
+  const elected = watchLeaders(cluster, context.leadership, members);
   try {
     const killedMs = performance.now();
-    const { did } = await faults['kill-leader'].inject(scene);
+    const { did } = await faults['kill-leader'].inject(context);
     await waitUntil(() => Promise.resolve(elected.leaders().length > 0), withinMs);
     const [next] = elected.leaders();
     if (next === undefined) {
@@ -61,7 +61,7 @@ export async function compareEtcd(world: World, lab: Comparison['lab'], withinMs
     return {
       did,
       lab,
-      etcd: { before: toLeaderTerm(scene.leadership), after: { ...toLeaderTerm(next), afterMs: Math.round(next.atMs - killedMs) } },
+      etcd: { before: toLeaderTerm(context.leadership), after: { ...toLeaderTerm(next), afterMs: Math.round(next.atMs - killedMs) } },
     };
   } finally {
     elected.stop();

@@ -1,9 +1,9 @@
 /** Injects faults into a local cluster. A lock admits one run at a time, because two would mistake each other's faults for their own. */
 import type { FaultName } from '../../../domain/fault-names.ts';
-import { playMix } from '../../../verify/chaos/mix.ts';
+import { runMix } from '../../../verify/chaos/mix.ts';
 import type { Round } from '../../../verify/chaos/round.ts';
 import { withLock } from '../../../util/lock.ts';
-import { openRigWorld } from './cluster.ts';
+import { openChaosCluster } from './cluster.ts';
 import { generator, openRounds } from './rounds.ts';
 
 export interface ChaosRun {
@@ -19,19 +19,19 @@ interface Reporter {
 
 const locked = <T>(cluster: string, work: () => Promise<T>): Promise<T> => withLock(`the faults of ${cluster}`, 0, work);
 
-export function withFaultLock<T>(cluster: string, work: (world: Awaited<ReturnType<typeof openRigWorld>>) => Promise<T>): Promise<T> {
+export function withFaultLock<T>(cluster: string, work: (cluster: Awaited<ReturnType<typeof openChaosCluster>>) => Promise<T>): Promise<T> {
   return locked(cluster, async () => {
-    const world = await openRigWorld(cluster);
+    const cluster = await openChaosCluster(cluster);
     try {
-      return await work(world);
+      return await work(cluster);
     } finally {
-      await world.close();
+      await cluster.close();
     }
   });
 }
 
-export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof playMix> =>
-  withFaultLock(cluster, (world) => playMix(world, count, generator(seed), onFault));
+export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof runMix> =>
+  withFaultLock(cluster, (cluster) => runMix(cluster, count, generator(seed), onFault));
 
 /** Stops after the first failed round, because further rounds on a broken cluster would be meaningless. */
 export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultName, reporter: Reporter): Promise<readonly Round[]> {

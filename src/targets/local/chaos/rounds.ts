@@ -1,10 +1,10 @@
 /** Runs consecutive rounds of fault injection on a local cluster. */
-import { untilCalm } from '../../../verify/chaos/idle-wait.ts';
+import { waitForIdleCpus } from '../../../verify/chaos/idle-wait.ts';
 import { faults } from '../../../verify/chaos/faults.ts';
-import { play, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
+import { runRound, type Round, type LastCheck } from '../../../verify/chaos/round.ts';
 import type { FaultName } from '../../../domain/fault-names.ts';
 import { Random } from '../../../sim/random.ts';
-import { openRigWorld } from './cluster.ts';
+import { openChaosCluster } from './cluster.ts';
 import { spread } from '../../operations/spread.ts';
 import { readStatusOf, localApi } from '../access/api.ts';
 
@@ -20,15 +20,15 @@ export interface Rounds {
  * @param report receives a message for each container that has to be moved first
  */
 export async function openRounds(cluster: string, seed: number, report: (sentence: string) => void): Promise<Rounds> {
-  const world = await openRigWorld(cluster);
+  const world = await openChaosCluster(cluster);
   const random = generator(seed);
   const last: LastCheck = { conditions: null };
   return {
     async next(fault) {
       // Rebalance first: if a majority of the containers shares an agent, a fault on that agent would cost etcd its quorum.
       if ((await readStatusOf(cluster)).whole) await spread(localApi(cluster), report);
-      if (last.conditions !== null) await untilCalm();
-      return play(world, faults[fault], random, last);
+      if (last.conditions !== null) await waitForIdleCpus();
+      return runRound(world, faults[fault], random, last);
     },
     close: () => world.close(),
   };

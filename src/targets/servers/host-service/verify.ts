@@ -1,9 +1,9 @@
 /** Probes C1 to C9 of a deployment from a control host. It runs outside the daemon, so it neither needs nor slows it. */
-import { verifyWorld, type ConditionResult } from '../../../verify/conditions.ts';
+import { checkConditions, type ConditionResult } from '../../../verify/conditions.ts';
 import { Probes } from '../../../verify/probes.ts';
-import { staleProcessesIn } from '../../../verify/stale-processes.ts';
-import { starvedIn } from '../../../verify/starvation.ts';
-import type { ObservedWorld, SeenListener } from '../../../verify/cluster-view.ts';
+import { staleProcessWarnings } from '../../../verify/stale-processes.ts';
+import { starvationWarnings } from '../../../verify/starvation.ts';
+import type { ClusterView, Listener } from '../../../verify/cluster-view.ts';
 import { createCalicoDatastore } from '../../../adapters/calico/datastore.ts';
 import { readEndpoints, readPools } from '../../../adapters/calico/inventory.ts';
 import { openEtcdAuthority } from '../../../adapters/etcd/authority.ts';
@@ -52,7 +52,7 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       lost.map(({ name }) => name),
     );
     const address = `${deployment.floatingAddress ?? self.address}:${deployment.ports.gateway}`;
-    const world: ObservedWorld = {
+    const world: ClusterView = {
       ...overSsh,
       ...(await calicoOf(deployment, settings, lost)),
       size: (await store.load()).orders.size ?? settings.nodes,
@@ -64,9 +64,9 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       parts: { states: async () => bricksOf(deployment, survey) },
     };
     const gateways = await probeGateways(deployment, survey);
-    const conditions = (await verifyWorld(world)).map((result) => (result.id === 'C8' ? withProbes(result, gateways) : result));
+    const conditions = (await checkConditions(world)).map((result) => (result.id === 'C8' ? withProbes(result, gateways) : result));
     // These run after the conditions, because sshd allows only ten sessions per connection.
-    const [starved, stale] = await Promise.all([starvedIn(world), staleProcessesIn(world)]);
+    const [starved, stale] = await Promise.all([starvationWarnings(world), staleProcessWarnings(world)]);
     const warnings = [...survey.hosts.flatMap(hostProblems).map(({ message, fix }) => `${message}. ${fix}`), ...stale];
     return { ok: conditions.every(({ ok }) => ok), conditions, notChecked: notChecked(deployment, inventories), starved, warnings };
   });
@@ -77,7 +77,7 @@ async function calicoOf(
   { calico, pool }: Deployment,
   settings: DaemonSettings,
   lost: readonly Host[],
-): Promise<Partial<ObservedWorld> & { readonly pool: string }> {
+): Promise<Partial<ClusterView> & { readonly pool: string }> {
   const servers = infraEtcdFrom(settings.infraEtcd, settings);
   if (calico.kind === 'external') return { pool: (await readPools(servers)).join(',') };
   const isReachable = (address: string): boolean => !lost.some((host) => isWithin(address, host.pool));
@@ -89,7 +89,7 @@ async function calicoOf(
   };
 }
 
-function engineOf(inventories: Inventories, overSsh: ObservedWorld['engine']): ObservedWorld['engine'] {
+function engineOf(inventories: Inventories, overSsh: ClusterView['engine']): ClusterView['engine'] {
   const containers = inventories.flatMap(({ inventory }) => (typeof inventory === 'string' ? [] : (inventory.containers ?? [])));
   return {
     list: async () => containers,
@@ -102,7 +102,7 @@ function engineOf(inventories: Inventories, overSsh: ObservedWorld['engine']): O
   };
 }
 
-function listenersOf({ mesos }: Deployment, inventories: Inventories, configured: readonly SeenListener[]): readonly SeenListener[] {
+function listenersOf({ mesos }: Deployment, inventories: Inventories, configured: readonly Listener[]): readonly Listener[] {
   // The executor of the Mesos containerizer runs inside the container, and connects to its agent.
   const found = inventories.flatMap(({ host, inventory }) =>
     (typeof inventory === 'string' ? [] : inventory.listeners).map((listener) =>
