@@ -10,10 +10,11 @@ const frozen = join(import.meta.dirname, '../../../src/targets/local/chaos/froze
 const isStopped = (pid: number): boolean => /\) T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
 for (const [interruption, status] of [
+  ['SIGHUP', 129],
   ['SIGINT', 130],
   ['SIGTERM', 143],
 ] as const) {
-  test(`a program that chaos has frozen goes on when chaos is ended by ${interruption}`, async (t) => {
+  test(`a process that chaos has frozen resumes when chaos receives ${interruption}`, async (t) => {
     const victim = spawn('sleep', ['60']);
     t.after(() => victim.kill('SIGKILL'));
     const pid = victim.pid ?? assert.fail();

@@ -1,4 +1,6 @@
-/** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, SIGINT or SIGTERM. */
+import { constants } from 'node:os';
+
+/** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, SIGHUP, SIGINT or SIGTERM. */
 export class Frozen {
   readonly #pids = new Set<number>();
   #isWatched = false;
@@ -9,13 +11,10 @@ export class Frozen {
     this.#pids.add(pid);
     if (this.#isWatched) return;
     this.#isWatched = true;
-    for (const [interruption, status] of [
-      ['SIGINT', 130],
-      ['SIGTERM', 143],
-    ] as const)
+    for (const interruption of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
       process.once(interruption, () => {
         this.thaw();
-        process.exit(status);
+        process.exit(128 + constants.signals[interruption]);
       });
   }
 
