@@ -3,9 +3,10 @@ import { waitUntil } from '../src/util/wait.ts';
 import { observeRoles } from '../src/verify/chaos/faults.ts';
 import { checkConditions } from '../src/verify/conditions.ts';
 import { allPass } from '../src/verify/chaos/quick-check.ts';
-import { execIn, type ChaosCluster } from '../src/verify/cluster-view.ts';
+import { execIn } from '../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
-import { wholeMachine } from '../src/targets/local/cut-off.ts';
+import { wholeMachine } from '../src/verify/chaos/cluster.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 

@@ -28,3 +28,10 @@ export async function retry<T>(
     await delay(intervalMs);
   }
 }
+
+/** Resolves to `null` on timeout. The work is not cancelled. */
+export function withTimeout<T>(work: Promise<T>, ms: number): Promise<T | null> {
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<null>((resolve) => (timer = setTimeout(() => resolve(null), ms)));
+  return Promise.race([work, timeout]).finally(() => clearTimeout(timer));
+}

@@ -1,12 +1,8 @@
-/** The view of a cluster that `verify` and `chaos` use: container engine, Mesos, Calico's datastore, etcd and the cluster's URL. */
-import type { Exposure } from '../domain/exposure.ts';
-import type { ClusterStatus } from '../domain/status.ts';
+/** The view of a cluster that the conditions use: container engine, Mesos, Calico's datastore, etcd and the cluster's URL. */
 import type { ContainerEngine, ExecResult } from '../ports/container-engine.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
-import type { EtcdRegisters } from '../ports/etcd-registers.ts';
 import type { Outside } from '../adapters/outside.ts';
-import type { BlackHole, Cut } from '../targets/local/cut-off.ts';
-import type { PartKind, PartState } from '../targets/local/part-states.ts';
+import type { PartState } from '../domain/part-state.ts';
 import { wordsOf } from '../domain/errors.ts';
 
 /** A running container, as the container engine reports it. */
@@ -43,20 +39,8 @@ export interface Listener {
   readonly openTo?: string;
 }
 
-/** The host processes that support the containers. */
-export interface Components {
-  /** As `recover --yes`; absent if the operator has reserved that decision with `on-quorum-loss: ask`. */
-  confirmRecovery?(): Promise<void>;
-  /** The local cluster's services. `pid` is `null` while a service is not running. */
-  list(): readonly { readonly role: string; readonly pid: number | null }[];
-  /** The states that the local cluster's components of this kind report. */
-  states(kind: PartKind): Promise<readonly PartState[]>;
-  signal(pid: number, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void;
-  /** The active daemon's status, or `null` if no daemon responds. */
-  daemon(): Promise<Pick<ClusterStatus, 'pid' | 'state' | 'frameworkId' | 'decisions'> | null>;
-}
-
-export interface ChaosCluster {
+/** How the conditions reach a cluster, in any mode. The optional members need access to the hosts. */
+export interface ClusterView {
   readonly name: string;
   readonly size: number;
   /** One or more networks in CIDR notation, separated by commas. */
@@ -64,36 +48,21 @@ export interface ChaosCluster {
   /** Where Jupyter is served. */
   readonly outside: Outside;
   readonly token: string;
-  readonly engine: ContainerEngine;
+  readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
   readonly etcd: EtcdCluster;
-  /** Key-value access to the cluster etcd. */
-  readonly registers: EtcdRegisters;
-  readonly parts: Components;
+  readonly parts?: { states(kind: 'brick'): Promise<readonly PartState[]> };
   tasks(): Promise<readonly ObservedTask[]>;
-  /** Hostnames of the Mesos agents that are connected to the leading master. */
-  agents(): Promise<readonly string[]>;
   endpoints(): Promise<readonly ObservedEndpoint[]>;
   /** Addresses that Calico's IPAM has given to containers. */
-  allocations(): Promise<readonly { readonly address: string; readonly containerId: string }[]>;
-  /** What containers must not reach: this cluster's control ports, and a canary on the host that listens until `close`. */
+  allocations?(): Promise<readonly { readonly address: string; readonly containerId: string }[]>;
+  /** What containers must not reach: this cluster's control ports, and any canary. */
   listeners(): Promise<readonly Listener[]>;
   /** Runs a command as root over SSH in the container with this address, as an operator can. */
   asRoot(address: string, command: string): Promise<ExecResult>;
-  /** Disconnects a part of the local cluster. Resolves to a function that restores the network. */
-  cutOff(cut: Cut | BlackHole): Promise<() => Promise<void>>;
-  /** The current route. */
-  exposure(): Promise<Exposure>;
-  close(): Promise<void>;
 }
 
-/** The subset of `ChaosCluster` that the conditions need. The optional members require access to the hosts. */
-export interface ClusterView
-  extends
-    Pick<ChaosCluster, 'name' | 'size' | 'pool' | 'outside' | 'token' | 'etcd' | 'tasks' | 'endpoints' | 'listeners' | 'asRoot'>,
-    Partial<Pick<ChaosCluster, 'allocations'>> {
-  readonly parts?: Pick<Components, 'states'>;
-  readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
-}
+/** The timeout of `asRoot`. It must cover an SSH login from one container to another. */
+export const rootCommandTimeoutMs = 16_000;
 
 /** A snapshot of the containers and tasks, shared by the conditions of one check. */
 export interface Snapshot {
@@ -107,14 +76,14 @@ export interface Snapshot {
 export async function takeSnapshot(cluster: ClusterView): Promise<Snapshot> {
   const [listed, tasks] = await Promise.all([cluster.engine.list(), cluster.tasks()]);
   const running = listed.filter(({ state }) => state === 'running' || state === 'paused');
-  const seen = await Promise.all(
+  const observed = await Promise.all(
     running.map(async ({ id, names, state }): Promise<ObservedContainer> => {
       const task = tasks.find(({ containerId }) => containerId !== null && (containerId === id || names.includes(`mesos-${containerId}`)));
       const address = state === 'paused' ? null : await addressInside(cluster.engine, id);
       return { id, taskId: task?.taskId ?? null, address };
     }),
   );
-  return { running: seen, containers: seen.filter(({ taskId }) => taskId !== null), tasks };
+  return { running: observed, containers: observed.filter(({ taskId }) => taskId !== null), tasks };
 }
 
 async function addressInside(engine: ClusterView['engine'], id: string): Promise<string | null> {

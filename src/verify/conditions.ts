@@ -13,6 +13,7 @@ import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
 import { takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
+import { withTimeout } from '../util/wait.ts';
 
 export interface ConditionResult {
   readonly id: string;
@@ -269,15 +270,12 @@ const probesOf: Readonly<Record<ConditionId, Condition>> = {
 };
 const conditions = (Object.keys(conditionTitles) as ConditionId[]).map((id) => ({ id, title: conditionTitles[id], probe: probesOf[id] }));
 
-/** How long to retry an unresponsive etcd member during a full check, which saturates a small host's CPUs. */
-const etcdRetryMs = 8_000;
-
 /**
  * Checks the conditions in `only` (default: all) concurrently, against one snapshot of the containers. With `only`, etcd requests and root
  * logins are not retried, because `chaos` itself polls until the conditions pass.
  */
-export async function checkConditions(seen: ClusterView, only?: readonly string[]): Promise<readonly ConditionResult[]> {
-  const cluster = only === undefined ? withRetries(seen, etcdRetryMs) : seen;
+export async function checkConditions(view: ClusterView, only?: readonly string[]): Promise<readonly ConditionResult[]> {
+  const cluster = only === undefined ? withRetries(view) : view;
   const snapshot = await takeSnapshot(cluster);
   return Promise.all(
     conditions
@@ -286,7 +284,8 @@ export async function checkConditions(seen: ClusterView, only?: readonly string[
         const startedMs = performance.now();
         const probes = new Probes();
         try {
-          await withTimeout(probe(cluster, snapshot, probes), conditionTimeoutMs);
+          if ((await withTimeout(probe(cluster, snapshot, probes), conditionTimeoutMs)) === null)
+            probes.check(false, `the probes timed out after ${conditionTimeoutMs / 1000} s`);
         } catch (error) {
           probes.check(false, messageOf(error));
         }
@@ -306,13 +305,6 @@ export async function checkConditions(seen: ClusterView, only?: readonly string[
 
 /** A fallback for any probe that lacks its own timeout. */
 const conditionTimeoutMs = 75_000;
-
-function withTimeout(work: Promise<void>, ms: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`the probes timed out after ${ms / 1000} s`)), ms);
-    work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
-}
 
 function sorted(items: readonly string[]): string {
   return items.toSorted((a, b) => (a < b ? -1 : 1)).join();

@@ -1,16 +1,16 @@
 /** Retries for probes on a busy host, where a timeout may mean that this process stalled and not that the member is down. */
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { retry } from '../util/wait.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 const retryIntervalMs = 100;
 
 /**
- * Wraps the world so that etcd requests are retried until a deadline, and a root login is tried twice.
+ * Wraps the view so that etcd requests are retried until a deadline, and a root login is tried twice.
  *
- * @param retryForMs how long to retry each etcd request
+ * @param retryForMs how long to retry each etcd request; a full check saturates a small host's CPUs
  */
-export function withRetries(cluster: ClusterView, retryForMs: number): ClusterView {
+export function withRetries(cluster: ClusterView, retryForMs = 8_000): ClusterView {
   const { etcd } = cluster;
   return {
     ...cluster,
@@ -24,7 +24,7 @@ export function withRetries(cluster: ClusterView, retryForMs: number): ClusterVi
           // Poll all members again, so that the statuses describe the same moment.
           const statuses = await etcd.statuses(endpoints, timeoutMs);
           if (statuses.length >= endpoints.length || performance.now() > deadlineMs) return statuses;
-          await pause(retryIntervalMs);
+          await delay(retryIntervalMs);
         }
       },
       members: (endpoints) => retry(() => etcd.members(endpoints), retryForMs, retryIntervalMs),

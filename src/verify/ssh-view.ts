@@ -1,29 +1,34 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
 import { shellQuote } from '../util/shell.ts';
-import type { ClusterView } from './cluster-view.ts';
 import { readEndpoints } from '../adapters/calico/inventory.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { frameworkTasks } from '../adapters/mesos/operator.ts';
-import type { ConnectionPool } from '../adapters/ssh/pool.ts';
+import { ConnectionPool } from '../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { DaemonSettings } from '../daemon/settings.ts';
 import type { ExecResult } from '../ports/container-engine.ts';
-import { controlPlaneOf } from '../daemon/features/network-policy.ts';
+import { controlPlaneOf, type ControlPlaneSettings } from '../provision/control-plane.ts';
+import { Outside } from '../adapters/outside.ts';
+import { rootCommandTimeoutMs, type ClusterView } from './cluster-view.ts';
+import type { Authority } from '../adapters/ssh/authority.ts';
 
-const commandTimeoutMs = 16_000;
+interface Access extends Pick<ClusterView, 'size' | 'token' | 'etcd'> {
+  readonly authority: Authority;
+  /** Their tasks are ignored, because Mesos lists them as running for a while. */
+  readonly lostAgents?: readonly string[];
+}
 
-/** @param lostAgents their tasks are ignored, because Mesos lists them as running for a while */
-export async function observeOverSsh(
-  settings: DaemonSettings,
-  connections: ConnectionPool,
-  lostAgents: readonly string[] = [],
-): Promise<Omit<ClusterView, 'outside' | 'pool' | 'size' | 'token' | 'etcd'>> {
+export async function openSshView(
+  settings: ControlPlaneSettings,
+  { authority, lostAgents = [], ...known }: Access,
+): Promise<Omit<ClusterView, 'pool'> & AsyncDisposable> {
   const tasks = (await frameworkTasks(readMesosAccess(settings), settings.name)).filter(({ hostname }) => !lostAgents.includes(hostname));
+  const outside = new Outside(settings.listen, settings.tlsCert, { baseUrl: settings.baseUrl });
+  const connections = new ConnectionPool(authority);
   const addresses = new Map(
     tasks.flatMap(({ containerId, address }) => (containerId === null || address === null ? [] : [[containerId, address]])),
   );
   const isOwn = (address: string): boolean => tasks.some((task) => task.address === address);
-  const asRoot = async (address: string, command: string, timeoutMs = commandTimeoutMs): Promise<ExecResult> => {
+  const asRoot = async (address: string, command: string, timeoutMs = rootCommandTimeoutMs): Promise<ExecResult> => {
     if (!isOwn(address)) throw new Error(`no task has the address ${address}`);
     const signal = AbortSignal.timeout(timeoutMs);
     return (await connections.connection({ taskId: address, address }, signal)).run(command, { signal });
@@ -38,7 +43,9 @@ export async function observeOverSsh(
   );
   const asUser = ['chpst', '-u', 'regent:regent', 'env', '--chdir=/', 'HOME=/home/regent', 'USER=regent'];
   return {
+    ...known,
     name: settings.name,
+    outside,
     engine: {
       list: () => Promise.resolve(responding.flat()),
       exec: (id, command, options) =>
@@ -55,6 +62,10 @@ export async function observeOverSsh(
       const { services, neededPorts } = await controlPlaneOf(settings);
       // Inside a container, a loopback address is the container itself.
       return services.filter(({ address, port }) => !neededPorts.includes(port) && !address.startsWith('127.'));
+    },
+    async [Symbol.asyncDispose]() {
+      connections.close();
+      await outside.close();
     },
   };
 }

@@ -1,6 +1,6 @@
 /** C6: every container reads what any other wrote or overwrote, and every brick is online. */
 import { randomUUID } from 'node:crypto';
-import { describeOffline } from '../targets/local/storage-health.ts';
+import { describeOffline } from '../domain/part-state.ts';
 import type { Probes } from './probes.ts';
 import { execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 

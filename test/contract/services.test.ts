@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { servicesFolder } from '../../src/targets/local/description.ts';
-import { findProgram } from '../../src/targets/local/preconditions.ts';
+import { findProgram } from '../../src/provision/checks/host.ts';
 import { endAll, processesWorkingIn } from '../../src/targets/local/processes.ts';
 import { awaitReady, logTail } from '../../src/targets/local/service-logs.ts';
 import { addService, endServices, startService, superviseServices } from '../../src/targets/local/services.ts';

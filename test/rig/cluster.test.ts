@@ -9,7 +9,7 @@ import { faultNames } from '../../src/domain/fault-names.ts';
 import { faults } from '../../src/verify/chaos/faults.ts';
 import { checkConditions } from '../../src/verify/conditions.ts';
 import { allPass, passesQuickCheck } from '../../src/verify/chaos/quick-check.ts';
-import type { ChaosCluster } from '../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { generator } from '../../src/targets/local/chaos/rounds.ts';
 import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';

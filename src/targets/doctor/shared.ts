@@ -7,7 +7,7 @@ import { activeAgents } from '../../adapters/mesos/operator.ts';
 import { readSettingFile } from '../../adapters/setting-files.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
-import { checkPortFree } from '../local/preconditions.ts';
+import { checkPortFree } from '../../provision/checks/host.ts';
 import { error, failure, ok, warning, type Checks, type Result } from '../../provision/checks/result.ts';
 import { checkPrograms } from '../local/doctor/host.ts';
 

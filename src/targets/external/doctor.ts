@@ -6,7 +6,7 @@ import { readKeyFile } from '../../adapters/store/key-file.ts';
 import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../adapters/clients/etcd-json.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { existingParent } from '../local/preconditions.ts';
+import { existingParent } from '../../util/files.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
 import { gatherSettings } from '../../config/sources.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';

@@ -3,24 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { MachineError } from '../../domain/errors.ts';
 import type { RigDescription } from './description.ts';
-
-/** The packets to drop, as iptables(8) match expressions. */
-export interface Cut {
-  /** The agent's name. */
-  readonly agent: string;
-  readonly incoming: readonly string[];
-  readonly outgoing: readonly string[];
-}
-
-/** A path MTU black hole (RFC 2923, 2.1): oversized packets from the agent's containers are dropped without an ICMP error. */
-export interface BlackHole {
-  readonly agent: string;
-  /** The largest IP packet that gets through, in bytes. */
-  readonly largest: number;
-}
-
-/** Drops all traffic to and from the agent. */
-export const wholeMachine = (agent: string): Cut => ({ agent, incoming: ['-i eth0'], outgoing: ['-o eth0'] });
+import type { BlackHole, Cut } from '../../verify/chaos/cluster.ts';
 
 /**
  * Injects the fault, and resolves to a function that removes it. A child process removes the rules when its stdin closes, so they also

@@ -1,20 +1,11 @@
 /** Probes the current state of the local cluster's masters, agents, ZooKeeper servers and bricks. */
 import { existsSync, readFileSync } from 'node:fs';
-import { brickStates, type BrickState } from './bricks.ts';
+import { brickStates } from './bricks.ts';
 import { masterName } from './control-plane.ts';
 import type { RigDescription } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
 import { zooKeeperMode } from '../../provision/zookeeper.ts';
-
-export type PartKind = 'master' | 'agent' | 'zookeeper' | 'brick';
-
-export interface PartState {
-  /** Name of its service. */
-  readonly role: string;
-  readonly state: 'leads' | 'stands by' | 'follows' | 'is registered' | 'does not answer' | BrickState['state'];
-  /** Set for an online brick, which is a child of glusterd and not a service. */
-  readonly pid?: number;
-}
+import type { PartKind, PartState } from '../../domain/part-state.ts';
 
 const probeTimeoutMs = 1_000;
 

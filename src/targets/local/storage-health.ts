@@ -3,20 +3,15 @@ import { hint } from '../../domain/hint.ts';
 import { tryRead } from '../../util/files.ts';
 import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
-import type { PartState } from './part-states.ts';
 import { servicePid } from './services.ts';
 import { mountOptions } from '../../provision/storage.ts';
+import { describeOffline } from '../../domain/part-state.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
 export async function storageProblems(rig: RigDescription): Promise<readonly string[]> {
   const bricks = await brickStates(rig);
   const offline = bricks.filter(({ state }) => state === 'offline').map((brick) => describeOffline(brick, bricks));
   return [...offline, ...storageWarnings(rig)];
-}
-
-export function describeOffline({ role }: PartState, bricks: readonly PartState[]): string {
-  const online = bricks.filter(({ state }) => state === 'online').length;
-  return `shared storage: ${role} is offline (${online} of ${bricks.length} replicas online)`;
 }
 
 /** Risks that come from the configuration and remain while every brick is online. */

@@ -3,7 +3,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import { waitUntil } from '../../util/wait.ts';
-import type { ChaosCluster } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault } from './faults.ts';
 
 /** Time allowed for a resumed daemon to notice its expired lease and exit. */

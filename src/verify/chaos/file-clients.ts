@@ -1,7 +1,8 @@
 /** The two ways in which the file workload reaches the share. Directories are relative to the notebook folder. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { exitReason, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import { exitReason, type ObservedContainer } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import { contentOf, type Change, type Content, type Files } from './file-model.ts';
 
 export const notebookFolder = '/shared/notebooks';

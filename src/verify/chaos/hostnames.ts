@@ -2,7 +2,8 @@
 import { parseHostsTable } from '../../domain/hosts-table.ts';
 import { nameAt } from '../../domain/naming.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { execIn, takeSnapshot, type ChaosCluster } from '../cluster-view.ts';
+import { execIn, takeSnapshot } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 
 /** Task id for each hostname NAME-k. */
 export type Hostnames = Readonly<Record<string, string>>;

@@ -2,6 +2,7 @@
  * The pause between two chaos rounds. After a round the containers are still busy: the former leader preloads its next Jupyter, and the
  * checks' kernels exit. That load would inflate the measurements of the next fault.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { cpus } from 'node:os';
 
 /** Consecutive idle samples required. The remaining work comes in bursts, so one sample is not enough. */
@@ -29,7 +30,7 @@ export async function waitForIdleCpus(read: () => CpuTimes = readCpuTimes, cores
   let last = read();
   let idleSamples = 0;
   for (let sample = 0; sample < maxSamples && idleSamples < requiredIdleSamples; sample += 1) {
-    await new Promise((resolve) => setTimeout(resolve, sampleIntervalMs));
+    await delay(sampleIntervalMs);
     const now = read();
     const used = ((now.busyMs - last.busyMs) / Math.max(1, now.totalMs - last.totalMs)) * cores;
     idleSamples = used < idleThresholdCores ? idleSamples + 1 : 0;

@@ -1,7 +1,8 @@
 /** Records the leaders that etcd's members report, so that hostnames can be checked against the elections that actually happened. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { isSameLeadership, settledLeader, type Leader } from '../../domain/leadership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import type { ChaosCluster } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 
 export interface ObservedLeader extends Leader {
   /** Start of the poll that first saw this leader, on the `performance.now()` clock. */
@@ -58,7 +59,7 @@ export function watchLeaders(
     while (!stopped) {
       await poll().catch(() => undefined);
       if (performance.now() - listedMs > listIntervalMs) await list().catch(() => undefined);
-      await new Promise((resolve) => setTimeout(resolve, isElectionDue && leaders.length === 0 ? fastPollMs : slowPollMs));
+      await delay(isElectionDue && leaders.length === 0 ? fastPollMs : slowPollMs);
     }
   })();
   return {

@@ -1,10 +1,11 @@
 /** Faults of Mesos masters, agents and ZooKeeper. Containers must keep running, and the framework must keep its id. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
-import type { PartKind, PartState } from '../../targets/local/part-states.ts';
+import type { PartKind, PartState } from '../../domain/part-state.ts';
 import { waitUntil } from '../../util/wait.ts';
-import type { ChaosCluster } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
 /** Time allowed for the masters, the agents and the daemon to reconnect. */
@@ -140,7 +141,7 @@ function watchMasters(cluster: ChaosCluster): { stop(): readonly string[] } {
       const [first, again] = [await leading(), await leading()];
       const both = first.filter((role) => again.includes(role));
       if (both.length > 1) violations.add(`F5: ${both.join(' and ')} led at the same time`);
-      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
+      await delay(pollIntervalMs);
     }
   })();
   return {

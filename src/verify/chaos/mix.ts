@@ -2,13 +2,15 @@
  * Injects overlapping faults while workloads use the cluster. A fault may start before the previous one is repaired, but etcd always keeps
  * its quorum.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { checkConditions } from '../conditions.ts';
 import { watchDowntime } from './downtime-watch.ts';
-import { takeSnapshot, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import { takeSnapshot, type ObservedContainer } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import { endpointOf, faults, observeRoles, type InjectedFault, type Fault, type FaultContext } from './faults.ts';
 import { FileWorkload } from './file-workload.ts';
 import { requireHealthy, failuresOf } from './round.ts';
@@ -72,7 +74,7 @@ export async function runMix(
       report(done.did);
       // These promises are awaited only at the end, so turn a rejection into a message now.
       recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${wordsOf(error)}`]));
-      await new Promise((resolve) => setTimeout(resolve, random() * maxPauseMs));
+      await delay(random() * maxPauseMs);
       containers = await refreshContainers(cluster, containers);
     }
     const lastMs = performance.now();

@@ -1,8 +1,9 @@
 /** Network faults of the leader's host or container. If the leader is unreachable, Jupyter must fail over to another container. */
 import { RegentError } from '../../domain/errors.ts';
-import { wholeMachine, type Cut } from '../../targets/local/cut-off.ts';
+import { wholeMachine, type Cut } from './cluster.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { execIn, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import { execIn, type ObservedContainer } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
 /** Mesos marks an agent unreachable after 75 s without a response. */

@@ -1,7 +1,7 @@
 /** A cheap health check to run before the full one, which saturates a small host's CPUs and would slow a repair in progress. */
 import { settledLeader } from '../../domain/leadership.ts';
 import type { ConditionResult } from '../conditions.ts';
-import type { ChaosCluster } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 
 /** The fast conditions. The others need logins, writes or a kernel. */
 export const quickConditions = ['C1', 'C3', 'C4'];

@@ -1,11 +1,11 @@
 /** One chaos round: injects a fault, measures the downtime, then checks all conditions and the guarantees that apply during recovery. */
 import { RegentError } from '../../domain/errors.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { waitUntil, withTimeout } from '../../util/wait.ts';
 import { checkConditions, type ConditionResult } from '../conditions.ts';
 import { allPass, passesQuickCheck, quickConditions } from './quick-check.ts';
 import { watchDowntime, type DowntimeWatch } from './downtime-watch.ts';
 import type { Outside } from '../../adapters/outside.ts';
-import type { ChaosCluster } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 import { watchRoute } from './route-watch.ts';
 import { endpointOf, observeRoles, type Fault } from './faults.ts';
 import { readHostnames, awaitHostnames } from './hostnames.ts';
@@ -204,11 +204,4 @@ async function awaitRepair(
       failed: [...failuresOf(conditions), ...unresponsive],
     };
   }
-}
-
-/** Resolves to `null` on timeout. */
-function withTimeout<T>(work: Promise<T>, ms: number): Promise<T | null> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<null>((resolve) => (timer = setTimeout(() => resolve(null), ms)));
-  return Promise.race([work, timeout]).finally(() => clearTimeout(timer));
 }

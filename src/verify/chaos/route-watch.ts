@@ -1,5 +1,6 @@
 /** Measures how long the old route stays open after etcd elects a new leader, by polling the route key. */
-import type { ChaosCluster } from '../cluster-view.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ChaosCluster } from './cluster.ts';
 import type { LeadersWatch } from './leaders-watch.ts';
 
 export interface RouteWatch {
@@ -35,7 +36,7 @@ export async function watchRoute(
         () => before.epoch,
       );
       if (epoch > before.epoch) closedMs = performance.now();
-      else await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
+      else await delay(pollIntervalMs);
     }
   })();
   return {

@@ -1,7 +1,8 @@
 /** Faults of the shared storage, for `chaos mix`. */
 import { RegentError } from '../../domain/errors.ts';
-import { maxReplica } from '../../targets/local/bricks.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';
+
+const minReplicasForQuorum = 3;
 
 type Processes = readonly { readonly role: string; readonly pid?: number | null }[];
 
@@ -29,7 +30,7 @@ export const killBrick: Fault = {
   async inject(context) {
     const bricks = await context.cluster.parts.states('brick');
     // Without a quorum, killing bricks in turn could split-brain the user's own files.
-    if (bricks.length < maxReplica) throw new RegentError('REGENT_CHAOS', 'the shared storage has no replica to spare');
+    if (bricks.length < minReplicasForQuorum) throw new RegentError('REGENT_CHAOS', 'the shared storage has no replica to spare');
     if (bricks.some(({ state }) => state !== 'online')) throw new RegentError('REGENT_BUSY', 'a brick is still offline');
     return killOne(context, () => context.cluster.parts.states('brick'), 'storage replica');
   },

@@ -1,10 +1,12 @@
 /** Workloads that use etcd, Jupyter and the share during faults. Every acknowledged write must survive. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import { execIn, type ObservedContainer, type ChaosCluster } from '../cluster-view.ts';
+import { execIn, type ObservedContainer } from '../cluster-view.ts';
+import type { ChaosCluster } from './cluster.ts';
 
 /** A workload's summary, and one message per violated guarantee. */
 export interface WorkloadResult {
@@ -64,7 +66,7 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
           record({ kind: 'swap', expected: last, value, done, calledMs, returnedMs: done === null ? null : performance.now() });
         }
       }
-      await pause(pauseMs.etcd);
+      await delay(pauseMs.etcd);
     }
   }
 
@@ -108,7 +110,7 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
         () => false,
       );
       if (isSaved) [acknowledged, saves] = [number, saves + 1];
-      await pause(pauseMs.jupyter);
+      await delay(pauseMs.jupyter);
     }
   }
 
@@ -146,7 +148,7 @@ export function shareWorkload({ cluster, containers, random }: WorkloadContext):
         const { exitCode } = await execIn(cluster, container.id, script, { timeoutMs: writeTimeoutMs });
         if (exitCode === 0) acknowledged.push(number);
       }
-      await pause(pauseMs.share);
+      await delay(pauseMs.share);
     }
   }
 

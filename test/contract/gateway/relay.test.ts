@@ -9,7 +9,7 @@ import { test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { startRelay } from '../../../src/gateway/relay.ts';
 import { takePath } from '#inspector/take-path.ts';
-import { freePort } from '../../../src/targets/local/preconditions.ts';
+import { freePort } from '../../../src/util/ports.ts';
 import { until, within } from '../../patience.ts';
 import { listening } from '../servers.ts';
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { observeRoles } from '../../../src/verify/chaos/faults.ts';
-import { execIn, type ChaosCluster } from '../../../src/verify/cluster-view.ts';
+import { execIn } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { until } from '../../patience.ts';
 
 export const baseUrl = '/team/nb/';

@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { type ChaosCluster } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { cacheDirectory, imageSources } from '../../../src/provision/image/image.ts';
 import { pythonOf } from '../../../src/provision/image/wheels.ts';
 import { slowTest } from '../../extent.ts';

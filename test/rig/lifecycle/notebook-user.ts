@@ -4,7 +4,8 @@ import { observeRoles } from '../../../src/verify/chaos/faults.ts';
 import { checkConditions } from '../../../src/verify/conditions.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { allPass, passesQuickCheck } from '../../../src/verify/chaos/quick-check.ts';
-import { execIn, type ObservedContainer, type ChaosCluster } from '../../../src/verify/cluster-view.ts';
+import { execIn, type ObservedContainer } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { patiently, until } from '../../patience.ts';
 
 /** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdWorkload, shareWorkload, type WorkloadResult } from '../../../src/verify/chaos/workloads.ts';
-import type { ObservedContainer, ChaosCluster } from '../../../src/verify/cluster-view.ts';
+import type { ObservedContainer } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import type { EtcdRegisters } from '../../../src/ports/etcd-registers.ts';
 import { FakeCluster } from '../cli/fake-world.ts';
 

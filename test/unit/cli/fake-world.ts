@@ -5,9 +5,10 @@ import type { MemberStatus } from '../../../src/domain/leadership.ts';
 import type { Decision } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
-import type { BlackHole, Cut } from '../../../src/targets/local/cut-off.ts';
-import type { ObservedEndpoint, Listener, ChaosCluster } from '../../../src/verify/cluster-view.ts';
-import type { PartKind, PartState } from '../../../src/targets/local/part-states.ts';
+import type { BlackHole, Cut } from '../../../src/verify/chaos/cluster.ts';
+import type { ObservedEndpoint, Listener } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
+import type { PartKind, PartState } from '../../../src/domain/part-state.ts';
 
 export interface FakeContainer {
   readonly id: string;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withRetries } from '../../../src/verify/retries.ts';
-import type { ChaosCluster } from '../../../src/verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { FakeCluster } from './fake-world.ts';
 
 /** A world whose etcd does not answer the first questions of each kind. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { Canary, listeningPorts } from '../../../src/targets/local/listeners.ts';
+import { Canary, listeningPorts } from '../../../src/verify/listeners.ts';
 
 test('each port that is reachable at the address is listed once', () => {
   const shown = [

@@ -1,7 +1,8 @@
 /** Where a local cluster serves Jupyter and the inspector. */
 import { UsageError } from '../../../domain/errors.ts';
 import { parseInspect, parseListen } from '../../../domain/settings.ts';
-import { checkPortFree, freePort, isPortFree } from '../preconditions.ts';
+import { checkPortFree } from '../../../provision/checks/host.ts';
+import { freePort, isPortFree } from '../../../util/ports.ts';
 
 /**
  * Jupyter's address. Unless it is fixed, the first free one of: the previous port, the default port, any port.

@@ -9,7 +9,8 @@ import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.t
 import { connect } from '../../../adapters/ssh/connection.ts';
 import { cutOff } from '../cut-off.ts';
 import { servicesFolder } from '../description.ts';
-import { Canary, controlListeners } from '../listeners.ts';
+import { Canary } from '../../../verify/listeners.ts';
+import { controlListeners } from '../listeners.ts';
 import { partStates } from '../part-states.ts';
 import { serviceNames, servicePid } from '../services.ts';
 import { keyPath, readCluster, socketPath } from '../access/cluster-files.ts';
@@ -18,13 +19,11 @@ import { giveOrder, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { Outside } from '../../../adapters/outside.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
-import type { ChaosCluster } from '../../../verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
+import { rootCommandTimeoutMs } from '../../../verify/cluster-view.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;
-
-/** The timeout of a root command. It must cover an SSH login from one container to another. */
-const rootCommandTimeoutMs = 16_000;
 
 export async function openChaosCluster(name: string): Promise<ChaosCluster> {
   const { rig, settings } = readCluster(name);

@@ -6,7 +6,7 @@ import { waitUntil } from '../../../util/wait.ts';
 import { endpointOf, faults, observeRoles } from '../../../verify/chaos/faults.ts';
 import { watchLeaders } from '../../../verify/chaos/leaders-watch.ts';
 import { table } from '../../../util/output.ts';
-import type { ChaosCluster } from '../../../verify/cluster-view.ts';
+import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 
 /** A leader and its term. */
 export interface Led {

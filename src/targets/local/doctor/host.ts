@@ -5,17 +5,9 @@ import { basename, join } from 'node:path';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { rigPaths, stateRoot } from '../description.ts';
 import { isMountPoint } from '../mounts.ts';
-import {
-  checkCgroups,
-  checkDisk,
-  checkExecutable,
-  checkFileSystem,
-  checkForwarding,
-  checkNetworking,
-  existingParent,
-  findProgram,
-  programPackages,
-} from '../preconditions.ts';
+import { checkCgroups, checkExecutable, checkFileSystem, checkForwarding, checkNetworking, programPackages } from '../preconditions.ts';
+import { checkDisk, findProgram } from '../../../provision/checks/host.ts';
+import { existingParent } from '../../../util/files.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../../provision/checks/result.ts';
 

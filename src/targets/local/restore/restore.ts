@@ -10,7 +10,7 @@ import { agentFolders } from '../agent-mounts.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { readRig, rigPaths, type RigDescription } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
-import { isPortFree } from '../preconditions.ts';
+import { isPortFree } from '../../../util/ports.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
 import { labUrl } from '../access/urls.ts';
 import { keyPath } from '../access/cluster-files.ts';

@@ -1,5 +1,5 @@
 /** What `verify` needs from each host: the containers that really run there (C1), and the ports that they must not reach (C9). */
-import { globSync, readFileSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { runProgram } from '../run-program.ts';
 import { hostServicePort } from './mesh-channel.ts';
@@ -7,7 +7,8 @@ import type { Inventory } from './protocol.ts';
 import { installedUnits } from './units.ts';
 import type { Placement } from '../part.ts';
 import { containersCgroup, dockerHost } from '../parts/engines/layout.ts';
-import { Canary, listeningPorts } from '../../local/listeners.ts';
+import { Canary, listeningPorts } from '../../../verify/listeners.ts';
+import { tryRead } from '../../../util/files.ts';
 
 export async function takeInventory(placement: Placement, signal: AbortSignal): Promise<Inventory> {
   const { name, address, meshAddress } = placement.host;
@@ -25,15 +26,11 @@ async function containersOn({ deployment, paths }: Placement): Promise<Inventory
   if (deployment.mesos.kind === 'external') return null;
   if (deployment.mesos.kind === 'embedded') {
     const { createDockerEngine } = await import('../../../adapters/docker/engine.ts');
-    return (await createDockerEngine(dockerHost(paths)).list()).map(({ id, names, state }) => ({
-      id,
-      names,
-      state,
-    }));
+    return (await createDockerEngine(dockerHost(paths)).list()).map(({ id, names, state }) => ({ id, names, state }));
   }
   // The kernel also knows a container that its agent has forgotten. The Mesos containerizer names each cgroup after the container's UUID.
   return globSync(`/sys/fs/cgroup/{,freezer/}${containersCgroup(deployment)}/*-*-*-*-*`)
-    .filter((cgroup) => globSync(join(cgroup, '**/cgroup.procs')).some((file) => readIfPresent(file) !== ''))
+    .filter((cgroup) => globSync(join(cgroup, '**/cgroup.procs')).some((file) => Boolean(tryRead(file))))
     .map((cgroup) => ({ id: basename(cgroup), names: [], state: 'running' }));
 }
 
@@ -43,7 +40,7 @@ async function ownListeners(placement: Placement): Promise<Inventory['listeners'
   const sockets = await runProgram('ss', ['-Hltnp']);
   const processes = [...sockets.matchAll(/pid=(\d+)/g)].map(([, pid]) => ({
     pid: Number(pid),
-    cgroups: readIfPresent(`/proc/${pid}/cgroup`).split(/[/\n]/),
+    cgroups: tryRead(`/proc/${pid}/cgroup`)?.split(/[/\n]/) ?? [],
   }));
   // The gateway is public. The host service may hold the canaries of another run, whose ports are released at any time.
   const units = installedUnits(placement).filter(({ name }) => name !== 'gateway' && name !== 'host-service');
@@ -54,13 +51,4 @@ async function ownListeners(placement: Placement): Promise<Inventory['listeners'
     );
   });
   return [...listeners, { address: host.meshAddress, port: hostServicePort, of: `host-service on ${host.name}` }];
-}
-
-/** Empty if the process or cgroup no longer exists. */
-function readIfPresent(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
 }

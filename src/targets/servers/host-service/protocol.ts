@@ -8,6 +8,7 @@ import type { Verification } from '../../../api/routes/diagnostics.ts';
 import type { HostReport } from '../../../domain/host-health.ts';
 import type { RunningContainer } from '../../../ports/container-engine.ts';
 import type { Host } from '../deployment.ts';
+import type { Listener } from '../../../verify/cluster-view.ts';
 
 export interface LogQuery {
   readonly service?: string | undefined;
@@ -27,7 +28,7 @@ export interface Inventory {
   /** `null` if the site runs Mesos. */
   readonly containers: readonly RunningContainer[] | null;
   /** The cluster's own TCP ports, and a canary that listens until the client disconnects. */
-  readonly listeners: readonly { readonly address: string; readonly port: number; readonly of: string }[];
+  readonly listeners: readonly Listener[];
 }
 
 export interface Operations {

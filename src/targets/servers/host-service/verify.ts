@@ -1,17 +1,12 @@
 /** Probes C1 to C9 of a deployment from a control host. It runs outside the daemon, so it neither needs nor slows it. */
-import { checkConditions, type ConditionResult } from '../../../verify/conditions.ts';
 import { Probes } from '../../../verify/probes.ts';
-import { staleProcessWarnings } from '../../../verify/stale-processes.ts';
-import { starvationWarnings } from '../../../verify/starvation.ts';
 import type { ClusterView, Listener } from '../../../verify/cluster-view.ts';
 import { createCalicoDatastore } from '../../../adapters/calico/datastore.ts';
 import { readEndpoints, readPools } from '../../../adapters/calico/inventory.ts';
 import { openEtcdAuthority } from '../../../adapters/etcd/authority.ts';
 import { createEtcdCluster } from '../../../adapters/etcd/cluster.ts';
-import { Outside } from '../../../adapters/outside.ts';
 import { probeGateway } from '../../../adapters/readiness.ts';
 import { openAuthority } from '../../../adapters/ssh/authority.ts';
-import { ConnectionPool } from '../../../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../../../adapters/store/infra-etcd.ts';
 import type { Verification } from '../../../api/routes/diagnostics.ts';
 import type { DaemonSettings } from '../../../daemon/settings.ts';
@@ -24,8 +19,9 @@ import { wordsOf } from '../../../domain/errors.ts';
 import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../provision/mesos.ts';
-import { observeOverSsh } from '../../../verify/ssh-view.ts';
+import { openSshView } from '../../../verify/ssh-view.ts';
 import { readToken, withStore } from './stored.ts';
+import { runVerification } from '../../../verify/verification.ts';
 
 /** `inventory` is the error message if the host did not provide one. */
 type Inventories = readonly { readonly host: Host; readonly inventory: Inventory | string }[];
@@ -36,7 +32,6 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
   const { deployment, host: self, paths } = placement;
   return withStore(placement, async (store, settings) => {
     await using opened = new AsyncDisposableStack();
-    const closing = <T extends { close(): unknown }>(resource: T): T => opened.adopt(resource, async () => void (await resource.close()));
     const takeInventory = async (host: Host): Promise<Inventories[number]> => {
       const call = opened.use(new HostCall(overMesh(paths)(host), 'inventory', null));
       return { host, inventory: await call.next(AbortSignal.timeout(inventoryTimeoutMs)).catch(wordsOf) };
@@ -46,29 +41,30 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       Promise.all(deployment.hosts.map(takeInventory)),
     ]);
     const lost = inventories.filter(({ inventory }) => typeof inventory === 'string').map(({ host }) => host);
-    const overSsh = await observeOverSsh(
-      settings,
-      closing(new ConnectionPool(await openAuthority(deployment.name, store))),
-      lost.map(({ name }) => name),
+    const listen = `${deployment.floatingAddress ?? self.address}:${deployment.ports.gateway}`;
+    await using overSsh = await openSshView(
+      { ...settings, listen },
+      {
+        authority: await openAuthority(deployment.name, store),
+        etcd: opened.adopt(createEtcdCluster(await openEtcdAuthority(deployment.name, store)), (etcd) => etcd.close()),
+        size: (await store.load()).orders.size ?? settings.nodes,
+        token: await readToken(store),
+        lostAgents: lost.map(({ name }) => name),
+      },
     );
-    const address = `${deployment.floatingAddress ?? self.address}:${deployment.ports.gateway}`;
-    const world: ClusterView = {
+    const cluster: ClusterView = {
       ...overSsh,
       ...(await calicoOf(deployment, settings, lost)),
-      size: (await store.load()).orders.size ?? settings.nodes,
-      token: await readToken(store),
-      etcd: closing(createEtcdCluster(await openEtcdAuthority(deployment.name, store))),
-      outside: closing(new Outside(address, settings.tlsCert, { baseUrl: settings.baseUrl })),
       engine: deployment.mesos.kind === 'external' ? overSsh.engine : engineOf(inventories, overSsh.engine),
       listeners: async () => listenersOf(deployment, inventories, await overSsh.listeners()),
       parts: { states: async () => bricksOf(deployment, survey) },
     };
-    const gateways = await probeGateways(deployment, survey);
-    const conditions = (await checkConditions(world)).map((result) => (result.id === 'C8' ? withProbes(result, gateways) : result));
-    // These run after the conditions, because sshd allows only ten sessions per connection.
-    const [starved, stale] = await Promise.all([starvationWarnings(world), staleProcessWarnings(world)]);
-    const warnings = [...survey.hosts.flatMap(hostProblems).map(({ message, fix }) => `${message}. ${fix}`), ...stale];
-    return { ok: conditions.every(({ ok }) => ok), conditions, notChecked: notChecked(deployment, inventories), starved, warnings };
+    return await runVerification(cluster, {
+      isOverSsh: true,
+      extraProbes: { C8: await probeGateways(deployment, survey) },
+      notChecked: notChecked(deployment, inventories),
+      warnings: survey.hosts.flatMap(hostProblems).map(({ message, fix }) => `${message}. ${fix}`),
+    });
   });
 }
 
@@ -128,10 +124,6 @@ async function probeGateways({ ports }: Deployment, survey: DeploymentStatus): P
     probes.check(ready, `${name}: ${message}`);
   }
   return probes;
-}
-
-function withProbes(result: ConditionResult, { count, failed }: Probes): ConditionResult {
-  return { ...result, ok: result.ok && failed.length === 0, probes: result.probes + count, failed: [...result.failed, ...failed] };
 }
 
 function notChecked(deployment: Deployment, inventories: Inventories): Verification['notChecked'] {

@@ -1,0 +1,34 @@
+/** The addresses of the control plane, which containers must not reach. */
+import { lookup } from 'node:dns/promises';
+import type { ControlPlane } from '../adapters/calico/isolation.ts';
+import { readMesosAccess } from '../adapters/mesos/access.ts';
+import { agentsOf } from '../adapters/mesos/agents.ts';
+import { parseMasters } from '../domain/masters.ts';
+import type { Settings } from '../domain/settings.ts';
+import { mesosAgentPort } from './mesos.ts';
+
+export type ControlPlaneSettings = Settings & { readonly mesos: string; readonly infraEtcd: readonly string[] };
+
+export async function controlPlaneOf(settings: ControlPlaneSettings): Promise<ControlPlane> {
+  const masters = parseMasters(settings.mesos);
+  const agents = await agentsOf(readMesosAccess(settings));
+  const services = [
+    ...settings.infraEtcd.map((url) => ({ ...hostOf(url), of: 'the infra etcd' })),
+    ...(masters?.kind === 'urls' ? masters.urls : []).map((url) => ({ ...hostOf(url), of: 'a Mesos master' })),
+    ...(masters?.kind === 'zookeeper' ? masters.servers : []).map((server) => ({ ...hostOf(`http://${server}`), of: 'ZooKeeper' })),
+    ...agents.map(({ hostname, address, port }) => ({ host: address, port, of: `the Mesos agent ${hostname}` })),
+  ];
+  const agentPorts = agents.length === 0 ? [mesosAgentPort] : [...new Set(agents.map(({ port }) => port))];
+  return {
+    services: await Promise.all(
+      services.map(async ({ host, port, of }) => ({ address: (await lookup(host, { family: 4 })).address, port, of })),
+    ),
+    neededPorts: settings.containerizer === 'mesos' ? agentPorts : [],
+    isIncomplete: agents.length === 0,
+  };
+}
+
+function hostOf(url: string): { readonly host: string; readonly port: number } {
+  const { hostname, port, protocol } = new URL(url);
+  return { host: hostname, port: Number(port) || (protocol === 'https:' ? 443 : 80) };
+}
