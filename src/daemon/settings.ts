@@ -17,12 +17,15 @@ export function daemonSettings(settings: GivenSettings): DaemonSettings {
   const { infraEtcd, keyFile, mesos, network, image, socket = defaultSocketPath(settings.name) } = settings;
   if (infraEtcd !== undefined && keyFile !== undefined && mesos !== undefined && network !== undefined && image !== undefined)
     return { ...settings, infraEtcd, keyFile, mesos, network, image, socket };
-  const missing = Object.entries({ 'infra-etcd': infraEtcd, 'key-file': keyFile, mesos, network, image })
-    .filter(([, value]) => value === undefined)
-    .map(([flag]) => flag);
-  throw new UsageError(`settings are missing: ${missing.join(', ')}`, {
+  throw new UsageError(`settings are missing: ${missingSettings(settings).join(', ')}`, {
     next: 'Give them in the file, as options, or as REGENT_… variables.',
   });
+}
+
+/** The flags of the required settings that have no value. */
+export function missingSettings({ infraEtcd, keyFile, mesos, network, image }: Settings): readonly string[] {
+  const required = { 'infra-etcd': infraEtcd, 'key-file': keyFile, mesos, network, image };
+  return Object.entries(required).flatMap(([flag, value]) => (value === undefined ? flag : []));
 }
 
 /** The value of the last `apply`, or else the configured one. */

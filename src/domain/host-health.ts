@@ -46,7 +46,7 @@ export interface HostProblem {
 type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember'>;
 
 /** Below this the shared storage refuses writes. */
-const minFreeMib = 2_048;
+export const minFreeMib = 2_048;
 
 const votersIn = (containers: readonly Placed[]): readonly Placed[] =>
   containers.filter(({ etcdMember }) => etcdMember === 'leader' || etcdMember === 'follower');

@@ -1,5 +1,5 @@
 /** Writes files that other processes may be reading, or that must survive a power loss. */
-import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, closeSync, existsSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, rmdirSync, statfsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 export interface ReplaceOptions {
@@ -70,4 +70,17 @@ export function tryRead(path: string): string | null {
   } catch {
     return null;
   }
+}
+
+/** The path itself, or its nearest ancestor that exists. */
+export function existingParent(path: string): string {
+  for (let folder = path; ; folder = dirname(folder)) {
+    if (existsSync(folder) || folder === '/') return folder;
+  }
+}
+
+/** The space that an unprivileged user can still fill on the path's file system. */
+export function freeMibAt(path: string): number {
+  const { bavail, bsize } = statfsSync(path);
+  return Math.floor((bavail * bsize) / 1024 ** 2);
 }

@@ -1,8 +1,13 @@
+/** The results of the checks of `doctor`, `up` and the preflight of `deploy`. */
 import { RegentError, wordsOf } from '../../domain/errors.ts';
 
-export type Result =
-  | { readonly status: 'ok'; readonly message: string }
-  | { readonly status: 'warning' | 'error' | 'skipped'; readonly message: string; readonly fix: string };
+export interface Problem {
+  readonly message: string;
+  /** An imperative sentence. */
+  readonly fix: string;
+}
+
+export type Result = { readonly status: 'ok'; readonly message: string } | (Problem & { readonly status: 'warning' | 'error' | 'skipped' });
 
 export type Finding = Result & { readonly id: string };
 

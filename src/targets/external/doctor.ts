@@ -10,18 +10,17 @@ import { existingParent } from '../../util/files.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
 import { gatherSettings } from '../../config/sources.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
-import { addressChecks, checkKeyPair, sharedChecks } from '../doctor/shared.ts';
+import { addressChecks, checkKeyPair, sharedChecks } from '../../provision/checks/settings.ts';
+import { missingSettings } from '../../daemon/settings.ts';
 
 export function deploymentChecks(settings: Settings, options: Readonly<Record<string, unknown>>): Checks {
-  const { name, infraEtcd, keyFile, mesos, network, image, socket } = settings;
+  const { name, infraEtcd, keyFile, socket } = settings;
   let reachable: EtcdServers | undefined;
   return {
     settings: () => ok(`valid for the cluster ${gatherSettings(options, process.env).name}`),
     'required-settings': () => {
-      const missing = Object.entries({ 'infra-etcd': infraEtcd, 'key-file': keyFile, mesos, network, image }).filter(
-        ([, value]) => value === undefined,
-      );
-      return missing.length === 0 ? null : error(`missing: ${missing.map(([flag]) => flag).join(', ')}`, 'Add them to the config file.');
+      const missing = missingSettings(settings);
+      return missing.length === 0 ? null : error(`missing: ${missing.join(', ')}`, 'Add them to the config file.');
     },
     'key-file': () => {
       if (keyFile === undefined) return null;

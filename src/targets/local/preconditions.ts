@@ -1,10 +1,14 @@
-/** Checks of the host, shared by `up` and `doctor`. Each throws a `MachineError` that names the fix. */
-import { accessSync, constants, existsSync, readFileSync, statfsSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
-import { delimiter, dirname, join } from 'node:path';
+/** Checks of the host, shared by `up` and `doctor`. A failed check throws a `MachineError` that names the fix. */
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { tryCommand } from '../../util/process.ts';
 import { cgroupFolders } from './cgroups.ts';
+import { checkDisk, missingPrograms } from '../../provision/checks/host.ts';
+import { existingParent } from '../../util/files.ts';
+import { listenError } from '../../util/ports.ts';
+import { ok, type Checks, type Result } from '../../provision/checks/result.ts';
+import { zooKeeperPorts } from './zookeeper.ts';
 
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
 /** The programs that a local cluster runs, and their Debian packages. */
@@ -34,17 +38,8 @@ export async function checkMachine(stateDir: string): Promise<void> {
     throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
   checkDisk(stateDir, 1024);
   checkForwarding();
-  const missing = Object.keys(programPackages).filter((program) => findProgram(program) === undefined);
+  const missing = missingPrograms(Object.keys(programPackages));
   if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
-}
-
-/** Returns the free MiB. The folder need not exist. */
-export function checkDisk(folder: string, neededMib: number): number {
-  const { bavail, bsize } = statfsSync(existingParent(folder));
-  const freeMib = Math.floor((bavail * bsize) / 1024 ** 2);
-  if (freeMib < neededMib)
-    throw new MachineError(`${freeMib} MiB are free at ${folder}, ${neededMib} MiB are needed`, { next: 'Free some space there.' });
-  return freeMib;
 }
 
 /** Runs a script from that folder, or from its nearest existing parent. Needs root. */
@@ -111,64 +106,25 @@ export function checkCgroups(): void {
     throw new MachineError('no control groups are mounted, and Docker needs them', { next: 'Run: mount -t cgroup2 none /sys/fs/cgroup' });
 }
 
-/** Checks ports on the bridge's address before the bridge exists. Only a program that listens on all addresses can conflict. */
-export async function checkBridgePorts(ports: readonly (readonly [port: number, what: string])[]): Promise<void> {
-  for (const [port, what] of ports) {
-    // This loopback address is in use only where a program listens on all addresses.
-    const cause = await listenError('127.99.99.99', port);
-    if (cause !== null)
-      throw new MachineError(`port ${port}, which ${what} needs on the cluster's bridge, is in use on all addresses of this machine`, {
-        cause,
-        next: `Stop that program or bind it to one address; \`ss -ltnp sport = ${port}\` shows it.`,
-      });
-  }
+/**
+ * Checks ports on the bridge's address before the bridge exists. Only a program that listens on all addresses can conflict.
+ *
+ * @param masters the ports of the embedded Mesos masters
+ */
+export function bridgePortChecks(masters: readonly number[]): Checks {
+  const users = { 'the infra etcd': [2379, 2380], 'a Mesos master': masters, ZooKeeper: masters.length > 1 ? zooKeeperPorts : [] };
+  return Object.fromEntries(
+    Object.entries(users).flatMap(([user, ports]) => ports.map((port) => [`port-${port}`, () => checkBridgePort(port, user)])),
+  );
 }
 
-export async function isPortFree(address: string, port: number): Promise<boolean> {
-  return (await listenError(address, port)) === null;
-}
-
-/** @throws {MachineError} if the port is in use or the address is unavailable */
-export async function checkPortFree(address: string, port: number, flag = 'listen'): Promise<void> {
-  const cause = await listenError(address, port);
-  if (cause === null) return;
-  const what =
-    cause.code === 'EADDRINUSE'
-      ? 'is in use'
-      : cause.code === 'EADDRNOTAVAIL'
-        ? 'is not an address of this machine'
-        : `is unavailable: ${cause.message}`;
-  throw new MachineError(`--${flag}: ${address}:${port} ${what}`, {
+async function checkBridgePort(port: number, user: string): Promise<Result> {
+  // This loopback address is in use only where a program listens on all addresses.
+  const cause = await listenError('127.99.99.99', port);
+  if (cause === null) return ok(`free for ${user}`);
+  throw new MachineError(`port ${port}, which ${user} needs on the cluster's bridge, is in use on all addresses of this machine`, {
     cause,
-    next: `Choose another --${flag} ADDRESS:PORT${cause.code === 'EADDRINUSE' ? ', or stop the program that listens there' : ''}.`,
-  });
-}
-
-/** A port of that address that is free now. */
-export function freePort(address: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.once('error', (error) =>
-      reject(
-        new MachineError(`--inspect: ${address} is unavailable: ${error.message}`, {
-          cause: error,
-          next: 'Choose another --inspect ADDRESS:PORT, or off.',
-        }),
-      ),
-    );
-    probe.listen(0, address, () => {
-      const { port } = probe.address() as AddressInfo;
-      probe.close(() => resolve(port));
-    });
-  });
-}
-
-/** The error from listening at that address; `null` if listening succeeds. */
-function listenError(address: string, port: number): Promise<NodeJS.ErrnoException | null> {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.once('error', resolve);
-    probe.listen(port, address, () => probe.close(() => resolve(null)));
+    next: `Stop that program or bind it to one address; \`ss -ltnp sport = ${port}\` shows it.`,
   });
 }
 
@@ -176,24 +132,4 @@ function hasFileSystem(type: string): boolean {
   return readFileSync('/proc/filesystems', 'utf8')
     .split('\n')
     .some((line) => line.trim().split(/\s+/).at(-1) === type);
-}
-
-export function findProgram(program: string): string | undefined {
-  return `${process.env['PATH'] ?? ''}${delimiter}/usr/sbin${delimiter}/sbin`
-    .split(delimiter)
-    .map((folder) => join(folder, program))
-    .find((path) => {
-      try {
-        accessSync(path, constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
-}
-
-export function existingParent(path: string): string {
-  for (let folder = path; ; folder = dirname(folder)) {
-    if (existsSync(folder) || folder === '/') return folder;
-  }
 }

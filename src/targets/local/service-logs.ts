@@ -1,10 +1,10 @@
 /** Waits for a service, and explains from the logs why it did not become ready. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { servicesFolder, type RigDescription } from './description.ts';
 import { supervisorLogFolder } from './services.ts';
+import { tryRead } from '../../util/files.ts';
 
 type Logged = Pick<RigDescription, 'runDir' | 'logDir'>;
 
@@ -43,12 +43,4 @@ export function logTail(rig: Logged, service: string, count = 5): string {
 const supervisorLines = (rig: Logged, service: string): readonly string[] =>
   readLog(supervisorLogFolder(servicesFolder(rig))).filter((line) => line.split(/[\s:/]/).includes(service));
 
-function readLog(folder: string): readonly string[] {
-  try {
-    return readFileSync(join(folder, 'current'), 'utf8')
-      .split('\n')
-      .filter((line) => line !== '');
-  } catch {
-    return [];
-  }
-}
+const readLog = (folder: string): readonly string[] => (tryRead(join(folder, 'current')) ?? '').split('\n').filter((line) => line !== '');

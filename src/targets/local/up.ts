@@ -17,7 +17,7 @@ import { mesosCgroup, mesosGroup, prepareForMesos } from './mesos.ts';
 import { makeNetwork } from './network.ts';
 import { makeInMemory } from './mounts.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
-import { checkBridgePorts, checkExecutable, checkKernel, checkMachine } from './preconditions.ts';
+import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './preconditions.ts';
 import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planRig, type RigLayout, type RigSettings } from './settings.ts';
@@ -25,7 +25,7 @@ import { addStorageServices, makeStorage, refuseOtherBricks } from './storage.ts
 import { addCommandVersion, requireSameVersion } from './versions/running.ts';
 import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';
-import { checkZooKeeper, zooKeeperPorts } from './zookeeper.ts';
+import { checkZooKeeper } from './zookeeper.ts';
 
 export { servicesFolder } from './description.ts';
 export type { Phase } from '../../util/phase.ts';
@@ -119,11 +119,7 @@ async function prepare(settings: RigSettings): Promise<void> {
   await checkKernel();
   if (settings.isVersioned === true) await checkExecutable(stateRoot);
   const masters = settings.mesos === 'embedded' ? masterPorts(settings) : [];
-  await checkBridgePorts([
-    ...[2379, 2380].map((port) => [port, 'the infra etcd'] as const),
-    ...masters.map((port) => [port, 'a Mesos master'] as const),
-    ...(masters.length > 1 ? zooKeeperPorts : []).map((port) => [port, 'ZooKeeper'] as const),
-  ]);
+  for (const check of Object.values(bridgePortChecks(masters))) await check();
 }
 
 /** Allocates the cluster's addresses and saves its description. Needs `machineLock`, so that no other cluster picks the same ones. */

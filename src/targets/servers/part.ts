@@ -2,6 +2,7 @@
 import type { Deployment, Host, Secrets } from './deployment.ts';
 import type { Obstacle } from './obstacle.ts';
 import type { HostPaths } from './paths.ts';
+import type { Problem } from '../../provision/checks/result.ts';
 
 export interface Placement {
   readonly deployment: Deployment;
@@ -42,11 +43,9 @@ export interface Port {
 }
 
 /** Something that Regent cannot install. */
-export interface Prerequisite {
+export interface Prerequisite extends Problem {
   /** Commands or absolute paths, of which one must exist. */
   readonly anyOf: readonly string[];
-  readonly problem: string;
-  readonly fix: string;
 }
 
 export interface Needs {

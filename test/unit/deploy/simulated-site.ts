@@ -152,7 +152,7 @@ export class SimulatedSite implements Disposable {
     return {
       name: 'network',
       runsOn: () => true,
-      needs: () => ({ prerequisites: [{ anyOf: ['mesos'], problem: 'Mesos is not installed', fix: 'Set mesos-package.' }] }),
+      needs: () => ({ prerequisites: [{ anyOf: ['mesos'], message: 'Mesos is not installed', fix: 'Set mesos-package.' }] }),
       resources: ({ deployment, paths }) => {
         const path = join(paths.config, 'network.service.conf');
         const unit = { name: 'network.service', text: `# ${deployment.version}\n${wanted}`, reloadOn: [path] };

@@ -1,5 +1,4 @@
 /** The status of a local cluster: the daemon's view, and what only its host can see. */
-import { statfsSync } from 'node:fs';
 import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { labUrlOfConfig } from '../../../daemon/lab-url.ts';
 import { RegentError } from '../../../domain/errors.ts';
@@ -18,9 +17,9 @@ import { daysSince, oldAfterDays } from '../../../provision/image/age.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { runningVersion } from '../versions/running.ts';
+import { freeMibAt } from '../../../util/files.ts';
+import { minFreeMib } from '../../../domain/host-health.ts';
 
-/** Below this much free space, the share refuses writes, and etcd and Docker are about to fail. */
-const lowSpaceMib = 2_048;
 
 export async function localStatus(name: string): Promise<StatusReport> {
   const { rig, settings } = readCluster(name);
@@ -46,7 +45,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     imageMade,
     versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
     problems: [
-      ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibOf(rig.stateDir) }, imageMade),
+      ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibAt(rig.stateDir) }, imageMade),
       ...(isDockerUp ? [] : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }]),
       ...warnings.map((message) => ({ message })),
     ],
@@ -64,12 +63,12 @@ export function problemsOf(
     ...(dead.length === 0
       ? []
       : [{ message: `not running: ${dead.join(', ')}`, fix: `Check \`./regent logs ${dead[0]}\`, then run \`./regent up\`.` }]),
-    ...(disk.freeMib >= lowSpaceMib
+    ...(disk.freeMib >= minFreeMib
       ? []
       : [
           {
             message: `only ${disk.freeMib} MiB are free on the disk of ${disk.path}`,
-            fix: `Free up space: the shared storage needs ${lowSpaceMib} MiB.`,
+            fix: `Free up space: the shared storage needs ${minFreeMib} MiB.`,
           },
         ]),
     ...(imageMade === null || daysSince(imageMade) < oldAfterDays
@@ -100,8 +99,3 @@ async function explainNoDaemon({ name, infraEtcd }: RigDescription, services: st
 }
 
 const pingMs = 2_000;
-
-function freeMibOf(path: string): number {
-  const { bavail, bsize } = statfsSync(path);
-  return Math.floor((bavail * bsize) / 1_048_576);
-}

@@ -6,7 +6,7 @@ import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { rigPaths, stateRoot } from '../description.ts';
 import { isMountPoint } from '../mounts.ts';
 import { checkCgroups, checkExecutable, checkFileSystem, checkForwarding, checkNetworking, programPackages } from '../preconditions.ts';
-import { checkDisk, findProgram } from '../../../provision/checks/host.ts';
+import { checkDisk, checkPrograms, findProgram, missingPrograms } from '../../../provision/checks/host.ts';
 import { existingParent } from '../../../util/files.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../../provision/checks/result.ts';
@@ -22,9 +22,8 @@ const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 
 
 export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
   const { state } = rigPaths(name);
-  const disk = (folder: string): Result => ok(`${checkDisk(folder, diskMib)} MiB free at ${folder}`);
   const stateDisk = (folder: string): Result => {
-    const result = disk(folder);
+    const result = checkDisk(folder, diskMib);
     if (isRoot) accessSync(existingParent(folder), constants.W_OK);
     const type = unsuitable[statfsSync(existingParent(folder)).type];
     return type === undefined ? result : warning(`${folder} is on ${type}`, 'Mount an ext4 or XFS disk there.');
@@ -45,7 +44,7 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
     'state-disk': () => stateDisk(state),
     'docker-disk': () => (isMountPoint(join(state, 'docker')) ? stateDisk(join(state, 'docker')) : null),
     'state-exec': () => (isRoot ? checkExecutable(stateRoot).then(() => ok(`programs run from ${stateRoot}`)) : needsRoot),
-    'cache-disk': () => disk(cacheDirectory()),
+    'cache-disk': () => checkDisk(cacheDirectory(), diskMib),
     programs: () =>
       checkPrograms({
         ...programPackages,
@@ -69,7 +68,7 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
     },
     networking: async () => {
       if (!isRoot) return needsRoot;
-      if (['unshare', 'ip', 'nft'].some((program) => findProgram(program) === undefined))
+      if (missingPrograms(['unshare', 'ip', 'nft']).length > 0)
         return skipped('not checked without unshare, ip and nft', 'Install the missing programs.');
       await checkNetworking();
       return ok('namespaces, veth pairs, bridges and nftables work');
@@ -81,17 +80,6 @@ export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
       return ok('mounted');
     },
   };
-}
-
-/** @param packages Debian packages by program */
-export function checkPrograms(packages: Readonly<Record<string, string>>): Result {
-  const missing = Object.keys(packages).filter((program) => findProgram(program) === undefined);
-  if (missing.length === 0) return ok('installed');
-  const names = [...new Set(missing.map((program) => packages[program]))].join(' ');
-  const message = `missing: ${missing.join(', ')}`;
-  return findProgram('apt-get') === undefined
-    ? error(message, `Install your distribution's equivalents of these Debian packages: ${names}`)
-    : warning(message, `Regent installs them when it starts as root. Or run: apt-get install ${names}`);
 }
 
 /** Podman provides `docker` as a link or as a short script. */

@@ -2,15 +2,14 @@
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
 import { membersOf } from '../cgroups.ts';
-import { checkBridgePorts } from '../preconditions.ts';
+import { bridgePortChecks } from '../preconditions.ts';
 import { checkPool, masterPorts } from '../settings.ts';
-import { zooKeeperPorts } from '../zookeeper.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
 import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../../provision/checks/result.ts';
 import { hostChecks, isRoot, needsRoot } from './host.ts';
-import { addressChecks, sharedChecks } from '../../doctor/shared.ts';
+import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
 import { runTrial } from './trial.ts';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -43,21 +42,11 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     ...checks,
     // If the default port is taken, `up` picks another.
     ...addressChecks(settings, (flag) => (flag === 'listen' && !isListenFixed ? warning : error)),
-    ...bridgePortChecks(settings),
+    ...bridgePortChecks(settings.mesos === undefined ? masterPorts(settings) : []),
     pool: () => {
       if (!isRoot) return needsRoot;
       checkPool(settings.name, settings.pool);
       return ok(`${settings.pool ?? 'a private network'} is free`);
     },
   };
-}
-
-function bridgePortChecks(settings: Settings): Checks {
-  const masters = settings.mesos === undefined ? masterPorts(settings) : [];
-  const users = { 'the infra etcd': [2379, 2380], 'a Mesos master': masters, ZooKeeper: masters.length > 1 ? zooKeeperPorts : [] };
-  return Object.fromEntries(
-    Object.entries(users).flatMap(([user, ports]) =>
-      ports.map((port) => [`port-${port}`, () => checkBridgePorts([[port, user]]).then(() => ok(`free for ${user}`))]),
-    ),
-  );
 }

@@ -1,6 +1,6 @@
 /** The checks that run a temporary cluster. */
 import { readFileSync } from 'node:fs';
-import { findProgram } from '../../../provision/checks/host.ts';
+import { missingPrograms } from '../../../provision/checks/host.ts';
 import { programPackages } from '../preconditions.ts';
 import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
@@ -32,7 +32,7 @@ function obstacleOf(earlier: readonly Finding[]): Result | null {
   if (!isRoot) return needsRoot;
   const failed = earlier.find(({ id, status }) => status === 'error' && prerequisites.includes(id));
   if (failed !== undefined) return skipped(`no trial cluster, because of the error in ${failed.id}`, 'Fix it, then repeat this command.');
-  if (Object.keys(programPackages).every((program) => findProgram(program) !== undefined)) return null;
+  if (missingPrograms(Object.keys(programPackages)).length === 0) return null;
   return skipped('no trial cluster without the missing programs', '`./regent image` installs them. Then repeat this command.');
 }
 

@@ -1,5 +1,5 @@
 /** Reports this host's state. Its probes are cheap, and do not hang while another host is down. */
-import { realpathSync, statfsSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { basename } from 'node:path';
 import type { Duplex } from 'node:stream';
@@ -15,6 +15,7 @@ import { infraEtcdAccess } from '../parts/etcd-access.ts';
 import { isBrickOnline } from '../parts/gluster/brick.ts';
 import { glusterLayout, usesGluster } from '../parts/gluster/layout.ts';
 import { unitStates } from './units.ts';
+import { freeMibAt } from '../../../util/files.ts';
 
 const probeTimeoutMs = 2_000;
 
@@ -43,7 +44,6 @@ export async function reportHost(placement: Placement): Promise<HostReport> {
     brickOf(placement),
     connectToDaemon(deployment.name).then((connection) => connection?.destroy()),
   ]);
-  const { bavail, bsize } = statfsSync(paths.data);
   return {
     version: basename(realpathSync(paths.runtime.sourceDir)),
     services,
@@ -52,7 +52,7 @@ export async function reportHost(placement: Placement): Promise<HostReport> {
     ),
     isDaemonActive: daemon !== undefined,
     brick,
-    freeMib: Math.floor((bavail * bsize) / 1024 ** 2),
+    freeMib: freeMibAt(paths.data),
   };
 }
 

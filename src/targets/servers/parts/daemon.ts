@@ -64,7 +64,7 @@ function needs({ deployment }: Placement): Needs {
     ports: [{ port: deployment.ports.api, protocol: 'tcp' }],
     prerequisites:
       kind === 'folder'
-        ? [{ anyOf: [repository], problem: `backup-repository: ${repository} does not exist`, fix: sharedRepositoryAdvice }]
+        ? [{ anyOf: [repository], message: `backup-repository: ${repository} does not exist`, fix: sharedRepositoryAdvice }]
         : [],
   };
 }

@@ -60,7 +60,7 @@ export const mesh: Part = {
     ports: [{ port: deployment.ports.mesh, protocol: 'udp' }],
     prerequisites: host.hasKernelWireguard
       ? []
-      : [{ anyOf: ['/dev/net/tun'], problem: 'the kernel has neither WireGuard nor TUN devices', fix: "Boot Debian's standard kernel." }],
+      : [{ anyOf: ['/dev/net/tun'], message: 'the kernel has neither WireGuard nor TUN devices', fix: "Boot Debian's standard kernel." }],
   }),
   createSecrets: ({ hosts }) => Object.fromEntries(hosts.map((host) => [secretName(host), createKey()])),
 

@@ -44,7 +44,7 @@ export const share: Part = {
       : [
           {
             anyOf: [siteShare(deployment)],
-            problem: `storage: ${siteShare(deployment)} does not exist`,
+            message: `storage: ${siteShare(deployment)} does not exist`,
             fix: 'Mount the shared file system there on every host, and add it to /etc/fstab.',
           },
         ],

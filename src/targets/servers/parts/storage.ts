@@ -60,7 +60,7 @@ export const storage: Part = {
         : []),
     ],
     ports: isControlHost(host) ? [{ port: glusterdPort, protocol: 'tcp', address: host.meshAddress }] : [],
-    prerequisites: [{ anyOf: ['/dev/fuse'], problem: 'the kernel has no FUSE, which GlusterFS needs', fix: 'Run `modprobe fuse`.' }],
+    prerequisites: [{ anyOf: ['/dev/fuse'], message: 'the kernel has no FUSE, which GlusterFS needs', fix: 'Run `modprobe fuse`.' }],
   }),
 
   resources(context) {

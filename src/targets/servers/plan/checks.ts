@@ -7,7 +7,7 @@ import { usesGluster } from '../parts/gluster/layout.ts';
 import type { HostPaths } from '../paths.ts';
 import { recordOf, type Fleet, type Listed } from './fleet.ts';
 import { siteAddressOf } from './identify.ts';
-import type { Problem } from './problems.ts';
+import type { Problem } from '../../../provision/checks/result.ts';
 
 const maxSkewMs = 2_000;
 /** The workstation's limit is looser, because its clock is used only to date certificates. */
@@ -24,11 +24,11 @@ export function serverProblems(fleet: Fleet): readonly Problem[] {
 
 function systemProblem({ server: { label }, facts }: Listed): Problem | undefined {
   if (facts.os !== 'debian' || !['12', '13'].includes(facts.release))
-    return { problem: `${label}: runs ${facts.os || 'an unknown system'} ${facts.release}`.trim(), fix: 'Use Debian 12 or 13.' };
+    return { message: `${label}: runs ${facts.os || 'an unknown system'} ${facts.release}`.trim(), fix: 'Use Debian 12 or 13.' };
   if (facts.architecture !== 'x86_64')
-    return { problem: `${label}: its architecture is ${facts.architecture}`, fix: 'Use an x86-64 server.' };
-  if (!facts.hasSystemd) return { problem: `${label}: systemd is not running`, fix: 'Install systemd-sysv, and reboot.' };
-  if (facts.addresses.length === 0) return { problem: `${label}: the ip command is missing`, fix: 'Install iproute2.' };
+    return { message: `${label}: its architecture is ${facts.architecture}`, fix: 'Use an x86-64 server.' };
+  if (!facts.hasSystemd) return { message: `${label}: systemd is not running`, fix: 'Install systemd-sysv, and reboot.' };
+  if (facts.addresses.length === 0) return { message: `${label}: the ip command is missing`, fix: 'Install iproute2.' };
   return undefined;
 }
 
@@ -40,17 +40,17 @@ function identityProblem(fleet: Fleet, listed: Listed): Problem | undefined {
   const chooseAddress = `List it as ${entry.ssh}=ADDRESS, with the IPv4 address at which the other hosts reach it.`;
 
   const twin = earlier((other) => other.facts.machine === facts.machine);
-  if (twin !== undefined) return { problem: `${entry.ssh}: is the same machine as ${twin}`, fix: 'List each server once.' };
+  if (twin !== undefined) return { message: `${entry.ssh}: is the same machine as ${twin}`, fix: 'List each server once.' };
   if (address === undefined)
     return {
-      problem: `${entry.ssh}: ${entry.address ?? facts.sshAddress} is not an IPv4 address of its network interfaces`,
+      message: `${entry.ssh}: ${entry.address ?? facts.sshAddress} is not an IPv4 address of its network interfaces`,
       fix: chooseAddress,
     };
   const rival = earlier((other) => siteAddressOf(fleet, other)?.address === address);
-  if (rival !== undefined) return { problem: `${entry.ssh}: duplicate address ${address}, which ${rival} has too`, fix: chooseAddress };
+  if (rival !== undefined) return { message: `${entry.ssh}: duplicate address ${address}, which ${rival} has too`, fix: chooseAddress };
   const original = earlier((other) => recordOf(other) !== null && recordOf(other)?.self === recordOf(listed)?.self);
   if (original !== undefined)
-    return { problem: `${entry.ssh}: has the same identity in the cluster as ${original}`, fix: 'Reinstall the one that is a clone.' };
+    return { message: `${entry.ssh}: has the same identity in the cluster as ${original}`, fix: 'Reinstall the one that is a clone.' };
   return undefined;
 }
 
@@ -63,7 +63,7 @@ export function clockProblems(listed: readonly Listed[]): readonly Problem[] {
     if (Math.max(aheadMs, behindMs) <= limitMs) return [];
     const skew = `${Math.round(Math.max(aheadMs, behindMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     const fix = 'Synchronize the clocks: install systemd-timesyncd, and run `timedatectl set-ntp true`.';
-    return [{ problem: `${label}: clock skew: it is ${skew} ${median.entry.ssh}`, fix }];
+    return [{ message: `${label}: clock skew: it is ${skew} ${median.entry.ssh}`, fix }];
   };
   return [
     ...listed.flatMap(({ entry, facts }) => compare(entry.ssh, facts.clockAheadMs, maxSkewMs)),
@@ -79,7 +79,7 @@ export function releaseProblems({ record }: Fleet, deployment: Deployment): read
     const older = hosts.find((other) => other.debian < debian);
     if (older === undefined || established.some((host) => host.index === index)) return [];
     return {
-      problem: `${ssh}: the GlusterFS of Debian ${debian} cannot join ${older.ssh}, which runs Debian ${older.debian}`,
+      message: `${ssh}: the GlusterFS of Debian ${debian} cannot join ${older.ssh}, which runs Debian ${older.debian}`,
       fix: 'Use the same Debian release on all control hosts.',
     };
   });
@@ -101,7 +101,7 @@ export function networkProblems({ meshNetwork, pool, calico }: Deployment, host:
   return Object.entries({ 'mesh-network': meshNetwork, ...(calico.kind !== 'external' && { pool }) }).flatMap(([flag, network]) => {
     const clash = used.find((each) => isOverlapping(each, network));
     const fix = `Set ${flag} to a network that the hosts do not use.`;
-    return clash === undefined ? [] : { problem: `${host.ssh}: ${flag} ${network} overlaps ${clash}, which it uses`, fix };
+    return clash === undefined ? [] : { message: `${host.ssh}: ${flag} ${network} overlaps ${clash}, which it uses`, fix };
   });
 }
 
@@ -112,9 +112,9 @@ export function floatingProblems({ floatingAddress }: Deployment, host: Host, fa
   const size = 2 ** (32 - host.prefixLength);
   const fix = "Set floating-address to an unused address in the control hosts' subnet, or to none behind a load balancer.";
   if (floatingAddress === host.address || (!isOwn && facts.addresses.some(({ address }) => address === floatingAddress)))
-    return [{ problem: `${host.ssh}: the floating address ${floatingAddress} is in use as its own address`, fix }];
+    return [{ message: `${host.ssh}: the floating address ${floatingAddress} is in use as its own address`, fix }];
   if (isControlHost(host) && (!isWithin(floatingAddress, subnet) || [0, size - 1].includes(toNumber(floatingAddress) % size)))
-    return [{ problem: `${host.ssh}: the floating address ${floatingAddress} is not a host address in its subnet ${subnet}`, fix }];
+    return [{ message: `${host.ssh}: the floating address ${floatingAddress} is not a host address in its subnet ${subnet}`, fix }];
   return [];
 }
 
@@ -133,7 +133,7 @@ export function portProblems(
     const listener = facts.listeners.find((each) => isSame(each, port));
     if (listener === undefined || own.some((each) => isSame(each, port))) return [];
     return {
-      problem: `${host.ssh}: ${port.protocol.toUpperCase()} port ${port.port} is in use by ${listener.program}`,
+      message: `${host.ssh}: ${port.protocol.toUpperCase()} port ${port.port} is in use by ${listener.program}`,
       fix: `Stop and disable that service${port.port in flags ? `, or set ${flags[port.port]}` : ''}.`,
     };
   });
@@ -150,7 +150,7 @@ export function diskProblems(
   return (['install', 'data'] as const)
     .filter((folder) => freeMib[folder] < neededMib[folder])
     .map((folder) => ({
-      problem: `${host.ssh}: the disk of ${paths[folder]} has ${freeMib[folder]} MiB free, but needs ${neededMib[folder]} MiB`,
+      message: `${host.ssh}: the disk of ${paths[folder]} has ${freeMib[folder]} MiB free, but needs ${neededMib[folder]} MiB`,
       fix: 'Free some space, or mount a larger disk there.',
     }));
 }

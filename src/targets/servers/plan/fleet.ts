@@ -4,7 +4,8 @@ import type { HostEntry } from '../../../domain/settings/host-list.ts';
 import type { Secrets } from '../deployment.ts';
 import type { DeploymentRecord, HostRecord } from '../record.ts';
 import type { Server, Surveyed } from '../server.ts';
-import { requireNone, type Problem } from './problems.ts';
+import { requireNone } from './problems.ts';
+import type { Problem } from '../../../provision/checks/result.ts';
 
 export interface Listed extends Surveyed {
   readonly entry: HostEntry;
@@ -58,7 +59,7 @@ export async function surveyFleet(entries: readonly HostEntry[], connect: (ssh: 
 
 function toProblem(error: unknown): Problem {
   if (!(error instanceof RegentError) || error.code === 'REGENT_UNKNOWN_FORMAT') throw error;
-  return { problem: wordsOf(error), fix: error.next ?? '' };
+  return { message: wordsOf(error), fix: error.next ?? '' };
 }
 
 function requireOneCluster(listed: readonly Listed[]): void {
@@ -68,7 +69,7 @@ function requireOneCluster(listed: readonly Listed[]): void {
   );
   requireNone(
     others.flat().map(({ server }) => ({
-      problem: `${server.label}: belongs to another cluster of the same name than ${largest[0]?.server.label}`,
+      message: `${server.label}: belongs to another cluster of the same name than ${largest[0]?.server.label}`,
       fix: "Check the host list. To reuse the host, first run `./regent undeploy FILE --purge` with the other cluster's file.",
     })),
   );

@@ -6,7 +6,8 @@ import { inParallel, type Artifact, type Surveyed } from '../server.ts';
 import { clockProblems, diskProblems, floatingProblems, networkProblems, portProblems, releaseProblems } from './checks.ts';
 import type { Fleet } from './fleet.ts';
 import { installedRecord } from './identify.ts';
-import { requireNone, type Problem } from './problems.ts';
+import { requireNone } from './problems.ts';
+import type { Problem } from '../../../provision/checks/result.ts';
 
 /** Disk space for the cache and the temporary files of a node image build. */
 const buildMib = 2_048;
@@ -40,7 +41,7 @@ export async function preflight(subject: Subject): Promise<readonly Supplies[]> 
     ...results.flatMap((result) => result.problems),
     ...(await checkNeighbours(subject)),
   ];
-  const distinct = new Map(problems.map((each) => [each.problem, each])).values();
+  const distinct = new Map(problems.map((each) => [each.message, each])).values();
   requireNone([...Map.groupBy(distinct, ({ fix }) => fix).values()].flat());
   return results.map(({ supplies }) => supplies);
 }
@@ -94,7 +95,7 @@ async function checkHost(
       ...diskProblems(subject.paths, host, facts, uploadMib),
       ...prerequisites
         .filter(({ anyOf }) => anyOf.every((name) => missing.includes(name)))
-        .map(({ problem, fix }) => ({ problem: `${host.ssh}: ${problem}`, fix })),
+        .map(({ message, fix }) => ({ message: `${host.ssh}: ${message}`, fix })),
     ],
   };
 }
@@ -113,6 +114,6 @@ async function checkNeighbours({ fleet, servers, deployments }: Subject): Promis
   // An address outside the subnet is reported already, and is not probed.
   if (host === undefined || prober === undefined || floatingProblems(deployment, host, prober.facts, false).length > 0) return [];
   if (!(await prober.server.hasNeighbour(deployment.floatingAddress))) return [];
-  const problem = `${host.ssh}: the floating address ${deployment.floatingAddress} is in use by another machine on its network`;
-  return [{ problem, fix: 'Set floating-address to an unused address.' }];
+  const message = `${host.ssh}: the floating address ${deployment.floatingAddress} is in use by another machine on its network`;
+  return [{ message, fix: 'Set floating-address to an unused address.' }];
 }

@@ -43,8 +43,8 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
     const fleet = await survey();
     const reached = [...fleet.listed, ...fleet.unlisted];
     if (reached.length === 0) requireNone(fleet.failures);
-    if (!force) requireNone(fleet.failures.map(({ problem, fix }) => ({ problem, fix: `${fix} To skip it, add --force.` })));
-    for (const { problem } of fleet.failures) warn(output, `skipping ${problem}`);
+    if (!force) requireNone(fleet.failures.map(({ message, fix }) => ({ message, fix: `${fix} To skip it, add --force.` })));
+    for (const { message } of fleet.failures) warn(output, `skipping ${message}`);
     const hosts = reached.map(({ server }) => server.label);
     if (!(await approve(hosts))) return null;
 

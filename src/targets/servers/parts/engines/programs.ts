@@ -70,7 +70,7 @@ export function requireInstalled(deployment: Deployment, engine: EngineName, pro
   const { kind, folder } = deployment[engine];
   const { prefixes, fix } = engines[engine];
   return kind === 'installed' && folder === null
-    ? [{ anyOf: pathsOf(program, prefixes), problem: `${program} is not installed`, fix }]
+    ? [{ anyOf: pathsOf(program, prefixes), message: `${program} is not installed`, fix }]
     : [];
 }
 

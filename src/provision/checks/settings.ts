@@ -1,4 +1,4 @@
-/** Checks that apply to every deployment. */
+/** Checks of the settings that `up` and `run` share. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { configuredAccess } from '../../adapters/backup/access.ts';
@@ -7,9 +7,8 @@ import { activeAgents } from '../../adapters/mesos/operator.ts';
 import { readSettingFile } from '../../adapters/setting-files.ts';
 import { wordsOf } from '../../domain/errors.ts';
 import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
-import { checkPortFree } from '../../provision/checks/host.ts';
-import { error, failure, ok, warning, type Checks, type Result } from '../../provision/checks/result.ts';
-import { checkPrograms } from '../local/doctor/host.ts';
+import { error, failure, ok, warning, type Checks, type Result } from './result.ts';
+import { checkPortFree, checkPrograms } from './host.ts';
 
 const renewBeforeMs = 14 * 86_400_000;
 
