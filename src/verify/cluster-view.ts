@@ -1,6 +1,6 @@
 /** The view of a cluster that the conditions use: container engine, Mesos, Calico's datastore, etcd and the cluster's URL. */
 import type { ContainerEngine, ExecResult } from '../ports/container-engine.ts';
-import type { EtcdCluster } from '../ports/etcd-cluster.ts';
+import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { Outside } from '../adapters/outside.ts';
 import type { PartState } from '../domain/part-state.ts';
 import { wordsOf } from '../domain/errors.ts';
@@ -106,3 +106,11 @@ export async function execIn(cluster: ClusterView, id: string, script: string, o
 export function exitReason(exitCode: number, stderr: string): string {
   return stderr.trim() || (exitCode < 0 ? 'timed out' : `exit status ${exitCode}`);
 }
+
+/** The etcd endpoints of the tasks or containers that have both a task id and an address. */
+export function etcdEndpoints(members: readonly Pick<ObservedContainer, 'taskId' | 'address'>[]): readonly EtcdEndpoint[] {
+  return members.flatMap(({ taskId, address }) => (taskId === null || address === null ? [] : { taskId, address }));
+}
+
+/** Abbreviates a container's id, as Docker does. */
+export const shortId = (id: string): string => id.slice(0, 12);

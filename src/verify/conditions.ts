@@ -12,7 +12,7 @@ import { withRetries } from './retries.ts';
 import { Probes } from './probes.ts';
 import { probeStorage } from './storage-probe.ts';
 import { conditionTitles, type ConditionId } from './titles.ts';
-import { takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
+import { shortId, etcdEndpoints, takeSnapshot, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 import { withTimeout } from '../util/wait.ts';
 
 export interface ConditionResult {
@@ -28,24 +28,19 @@ export interface ConditionResult {
 type Condition = (cluster: ClusterView, snapshot: Snapshot, probes: Probes) => Promise<void>;
 
 const isInPool = (address: string, { pool }: ClusterView): boolean => pool.split(',').some((cidr) => isWithin(address, cidr));
-const short = (id: string): string => id.slice(0, 12);
 
 /** The container that etcd's members report as their leader, or `null` if there is none. */
 async function leaderOf(cluster: ClusterView, snapshot: Snapshot): Promise<{ taskId: string; address: string } | null> {
-  const endpoints = endpointsOf(snapshot);
+  const endpoints = etcdEndpoints(snapshot.containers);
   const leader = settledLeader(await cluster.etcd.statuses(endpoints, 2_000), cluster.size);
   return endpoints.find(({ taskId }) => taskId === leader?.taskId) ?? null;
-}
-
-function endpointsOf(snapshot: Snapshot): { taskId: string; address: string }[] {
-  return snapshot.containers.flatMap(({ id, taskId, address }) => (address === null ? [] : [{ taskId: taskId ?? short(id), address }]));
 }
 
 const containers: Condition = async (cluster, { running: containers, tasks }, probes) => {
   const running = tasks.filter(({ state }) => state === 'TASK_RUNNING');
   probes.check(containers.length === cluster.size, `${containers.length} containers run, not ${cluster.size}`);
   probes.check(running.length === cluster.size, `Mesos has ${running.length} running tasks, not ${cluster.size}`);
-  for (const { id, taskId } of containers) probes.check(taskId !== null, `container ${short(id)} runs for no task that Mesos knows`);
+  for (const { id, taskId } of containers) probes.check(taskId !== null, `container ${shortId(id)} runs for no task that Mesos knows`);
   for (const task of running) {
     const of = containers.filter(({ taskId }) => taskId === task.taskId);
     probes.check(of.length === 1, `task ${task.taskId} runs in ${of.length} containers`);
@@ -57,8 +52,8 @@ const maxLeakPolls = 16;
 const leakPollIntervalMs = 500;
 
 /** Lists Calico addresses and endpoints that belong to no running container. Stray containers count as running; C1 reports them. */
-async function findLeaks(cluster: ClusterView, seen: readonly (string | null)[]): Promise<readonly string[]> {
-  let addresses = seen;
+async function findLeaks(cluster: ClusterView, initial: readonly (string | null)[]): Promise<readonly string[]> {
+  let addresses = initial;
   for (let polls = 1; ; polls += 1) {
     const [endpoints, allocations] = await Promise.all([cluster.endpoints(), cluster.allocations?.() ?? []]);
     // If a write times out but commits, Calico allocates again under the same handle. CNI DEL releases both addresses.
@@ -68,9 +63,9 @@ async function findLeaks(cluster: ClusterView, seen: readonly (string | null)[])
     const kept = [
       ...allocations
         .filter(({ containerId }) => !alive.has(containerId))
-        .map(({ address, containerId }) => ({ address, what: `${address} of ${short(containerId)}` })),
+        .map(({ address, containerId }) => ({ address, what: `${address} of ${shortId(containerId)}` })),
       ...endpoints.flatMap((endpoint) =>
-        endpoint.addresses.map((address) => ({ address, what: `the endpoint ${short(endpoint.containerId)} with ${address}` })),
+        endpoint.addresses.map((address) => ({ address, what: `the endpoint ${shortId(endpoint.containerId)} with ${address}` })),
       ),
     ].filter(({ address }) => isInPool(address, cluster) && !addresses.includes(address));
     if (kept.length === 0 || polls >= maxLeakPolls) return kept.map(({ what }) => what);
@@ -86,7 +81,7 @@ const network: Condition = async (cluster, { running, containers, tasks }, probe
     if (
       !probes.check(
         address !== null && isInPool(address, cluster),
-        `container ${short(id)} has ${address ?? 'no address'}, which is outside ${cluster.pool}`,
+        `container ${shortId(id)} has ${address ?? 'no address'}, which is outside ${cluster.pool}`,
       )
     )
       continue;
@@ -94,7 +89,7 @@ const network: Condition = async (cluster, { running, containers, tasks }, probe
     const holders = endpoints.filter((endpoint) => endpoint.addresses.includes(address ?? ''));
     probes.check(holders.length === 1, `${address} belongs to ${holders.length} endpoints in Calico's datastore`);
     const reported = tasks.find((task) => task.taskId === taskId)?.address;
-    probes.check(reported === address, `Mesos reports ${reported ?? 'no address'} for ${taskId ?? short(id)}, which has ${address}`);
+    probes.check(reported === address, `Mesos reports ${reported ?? 'no address'} for ${taskId ?? shortId(id)}, which has ${address}`);
   }
   const leaked = await findLeaks(
     cluster,
@@ -125,7 +120,7 @@ for a in sys.argv[1:]:
 };
 
 const etcd: Condition = async (cluster, snapshot, probes) => {
-  const endpoints = endpointsOf(snapshot);
+  const endpoints = etcdEndpoints(snapshot.containers);
   const statuses = await cluster.etcd.statuses(endpoints, 2_000);
   for (const { taskId } of endpoints)
     probes.check(
@@ -160,7 +155,7 @@ const etcd: Condition = async (cluster, snapshot, probes) => {
 
 const names: Condition = async (cluster, snapshot, probes) => {
   const leader = await leaderOf(cluster, snapshot);
-  const wanted = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
+  const hostnames = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
   const tables = await Promise.all(
     snapshot.containers.map(async ({ id }) => ({ id, ...(await execIn(cluster, id, 'cat /etc/hosts', { timeoutMs: 4_000 })) })),
   );
@@ -168,17 +163,17 @@ const names: Condition = async (cluster, snapshot, probes) => {
   const first = tables.find(({ exitCode }) => exitCode === 0);
   for (const { id, stdout, stderr, exitCode } of tables) {
     // Skip the content checks for a file that could not be read; they would only add misleading failures.
-    if (!probes.check(exitCode === 0, `the hosts table of ${short(id)} was not read: ${exitReason(exitCode, stderr)}`)) continue;
+    if (!probes.check(exitCode === 0, `the hosts table of ${shortId(id)} was not read: ${exitReason(exitCode, stderr)}`)) continue;
     const table = parseHostsTable(stdout, cluster.name);
-    probes.check(sorted([...table.keys()]) === sorted(wanted), `${short(id)} names ${[...table.keys()].join(', ') || 'no container'}`);
+    probes.check(sorted([...table.keys()]) === sorted(hostnames), `${shortId(id)} names ${[...table.keys()].join(', ') || 'no container'}`);
     probes.check(
       sorted([...table.values()]) === addresses,
-      `${short(id)} has other addresses than the containers: ${[...table.values()].join(', ')}`,
+      `${shortId(id)} has other addresses than the containers: ${[...table.values()].join(', ')}`,
     );
-    probes.check(stdout === first?.stdout, `the hosts files of ${short(id)} and ${short(first?.id ?? '')} differ`);
+    probes.check(stdout === first?.stdout, `the hosts files of ${shortId(id)} and ${shortId(first?.id ?? '')} differ`);
     probes.check(
       leader !== null && table.get(nameAt(cluster.name, 0)) === leader.address,
-      `${nameAt(cluster.name, 0)} is ${table.get(nameAt(cluster.name, 0)) ?? 'missing'} in ${short(id)}, ` +
+      `${nameAt(cluster.name, 0)} is ${table.get(nameAt(cluster.name, 0)) ?? 'missing'} in ${shortId(id)}, ` +
         `but etcd is led by ${leader?.address ?? 'no-address'}`,
     );
   }
@@ -188,34 +183,37 @@ const loginTimeoutMs = 6_000;
 const logIn = 'ssh -o BatchMode=yes -o ConnectTimeout=5 -o ConnectionAttempts=2';
 
 const ssh: Condition = async (cluster, snapshot, probes) => {
-  const wanted = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
+  const hostnames = Array.from({ length: cluster.size }, (_, k) => nameAt(cluster.name, k));
   // Each container logs in sequentially, because parallel logins would starve the etcd members of CPU.
   await Promise.all(
     snapshot.containers.map(async ({ id, address }, k) => {
       // Root logins (allowed for root, refused for regent) are tested in a ring: n logins cover every certificate and every sshd.
       const next = snapshot.containers[(k + 1) % snapshot.containers.length]?.address ?? 'no-address';
       // A login that runs one of Regent's own programs does not wait for the share, which C6 checks.
-      const logins = wanted.map((name) => `said=$(${logIn} ${name} /usr/lib/regent/expendable true 2>&1); echo "${name} $?" $said`);
+      const logins = hostnames.map((name) => `said=$(${logIn} ${name} /usr/lib/regent/expendable true 2>&1); echo "${name} $?" $said`);
       const asRoot = `said=$(${logIn} root@${next} true 2>&1); echo "root $?" $said`;
-      const script = `${logins.join('\n')}\n${asRoot}\necho "checking $(ssh -G ${wanted[0] ?? ''} | grep -i '^stricthostkeychecking')"`;
+      const script = `${logins.join('\n')}\n${asRoot}\necho "checking $(ssh -G ${hostnames[0] ?? ''} | grep -i '^stricthostkeychecking')"`;
       const { exitCode, stdout, stderr } = await execIn(cluster, id, script, {
-        timeoutMs: 10_000 + loginTimeoutMs * (wanted.length + 1),
+        timeoutMs: 10_000 + loginTimeoutMs * (hostnames.length + 1),
       });
-      for (const name of wanted) {
+      for (const name of hostnames) {
         const line = lastLine(stdout, name);
-        probes.check(line.trim() === `${name} 0`, `${short(id)} cannot log in to ${name}: ${line.trim() || exitReason(exitCode, stderr)}`);
+        probes.check(
+          line.trim() === `${name} 0`,
+          `${shortId(id)} cannot log in to ${name}: ${line.trim() || exitReason(exitCode, stderr)}`,
+        );
       }
-      probes.check(/stricthostkeychecking (yes|true)/i.test(stdout), `${short(id)} does not check host keys strictly`);
+      probes.check(/stricthostkeychecking (yes|true)/i.test(stdout), `${shortId(id)} does not check host keys strictly`);
       const refusal = lastLine(stdout, 'root');
       probes.check(
         /^root 255 .*Permission denied/.test(refusal),
         refusal.trim() === 'root 0'
-          ? `the user regent of ${short(id)} logs in as root at ${next}`
-          : `${next} does not refuse the user regent of ${short(id)} as root: ${refusal.trim() || exitReason(exitCode, stderr)}`,
+          ? `the user regent of ${shortId(id)} logs in as root at ${next}`
+          : `${next} does not refuse the user regent of ${shortId(id)} as root: ${refusal.trim() || exitReason(exitCode, stderr)}`,
       );
       const result = await cluster.asRoot(address ?? 'no-address', `${logIn} ${next} id -un`).catch((error: unknown) => messageOf(error));
       const root = typeof result === 'string' ? result : result.stdout.trim() || exitReason(result.exitCode, result.stderr);
-      probes.check(root === 'root', `root of ${short(id)} cannot log in to ${next} as root: ${root}`);
+      probes.check(root === 'root', `root of ${shortId(id)} cannot log in to ${next} as root: ${root}`);
     }),
   );
 };
@@ -232,12 +230,12 @@ const jupyter: Condition = async (cluster, snapshot, probes) => {
   await Promise.all(
     snapshot.running.map(async ({ id, address }) => {
       const { exitCode, stdout, stderr } = await execIn(cluster, id, jupyterListeners, { timeoutMs: 4_000 });
-      if (!probes.check(exitCode === 0, `cannot check whether ${short(id)} serves Jupyter: ${stderr.trim() || `status ${exitCode}`}`))
+      if (!probes.check(exitCode === 0, `cannot check whether ${shortId(id)} serves Jupyter: ${stderr.trim() || `status ${exitCode}`}`))
         return;
       const serves = stdout.trim() !== '';
       probes.check(
         serves === (address !== null && address === leader?.address),
-        serves ? `${short(id)} serves Jupyter, but does not lead` : `${short(id)} leads, but serves no Jupyter`,
+        serves ? `${shortId(id)} serves Jupyter, but does not lead` : `${shortId(id)} leads, but serves no Jupyter`,
       );
     }),
   );

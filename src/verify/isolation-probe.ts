@@ -1,7 +1,7 @@
 /** C9: containers can reach only their own network. */
 import { shellQuote } from '../util/shell.ts';
 import type { Probes } from './probes.ts';
-import { execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
+import { shortId, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 /** Connects to all targets in parallel and prints the open ones. Even on a busy host, an open port responds well within the 1.5 s. */
 const connectScript = `import errno,select,socket,sys,time
@@ -25,7 +25,7 @@ export async function probeIsolation(cluster: ClusterView, { containers, tasks }
       const agent = tasks.find((task) => task.taskId === taskId)?.hostname;
       const closed = listeners.filter(({ openTo }) => openTo === undefined || openTo !== agent);
       const targets = closed.map(({ address, port }) => `${address}:${port}`);
-      const container = id.slice(0, 12);
+      const container = shortId(id);
       const { exitCode, stdout, stderr } = await execIn(cluster, id, `python3 -c ${shellQuote(connectScript)} ${targets.join(' ')}`, {
         timeoutMs: 12_000,
       });

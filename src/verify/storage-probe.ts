@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { describeOffline } from '../domain/part-state.ts';
 import type { Probes } from './probes.ts';
-import { execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
+import { shortId, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
 const timeoutMs = 12_000;
 
@@ -17,8 +17,6 @@ interface Written {
   readonly checksum: string;
 }
 
-const short = (id: string): string => id.slice(0, 12);
-
 export async function probeStorage(cluster: ClusterView, { containers }: Snapshot, probes: Probes): Promise<void> {
   const ids = containers.map(({ id }) => id);
   const [first] = ids;
@@ -26,7 +24,7 @@ export async function probeStorage(cluster: ClusterView, { containers }: Snapsho
   // The probe runs as the notebook user in that user's folder, because root can write where users cannot.
   const prefix = `/shared/notebooks/.verify-${randomUUID()}`;
   const writeAndRead = async (verb: string): Promise<boolean> => {
-    const written = (await Promise.all(ids.map((id) => write(cluster, id, `${prefix}-${short(id)}`, probes)))).flat();
+    const written = (await Promise.all(ids.map((id) => write(cluster, id, `${prefix}-${shortId(id)}`, probes)))).flat();
     await Promise.all(ids.map((id) => readBack(cluster, id, written, verb, probes)));
     return written.length === ids.length;
   };
@@ -41,7 +39,7 @@ async function write(cluster: ClusterView, id: string, file: string, probes: Pro
   const { exitCode, stdout, stderr } = await execIn(cluster, id, script, { timeoutMs });
   const checksum = stdout.trim();
   const isWritten = exitCode === 0 && checksum !== '';
-  probes.check(isWritten, `${short(id)} cannot write to /shared/notebooks: ${exitReason(exitCode, stderr)}`);
+  probes.check(isWritten, `${shortId(id)} cannot write to /shared/notebooks: ${exitReason(exitCode, stderr)}`);
   return isWritten ? [{ writer: id, file, checksum }] : [];
 }
 
@@ -51,7 +49,7 @@ async function readBack(cluster: ClusterView, id: string, written: readonly Writ
   const { exitCode, stdout, stderr } = await execIn(cluster, id, script, { timeoutMs });
   const reason = exitCode === 0 && stderr === '' ? 'the content differs' : exitReason(exitCode, stderr);
   for (const { writer, file, checksum } of others)
-    probes.check(stdout.includes(`${file} ${checksum}`), `${short(id)} does not read what ${short(writer)} ${verb}: ${reason}`);
+    probes.check(stdout.includes(`${file} ${checksum}`), `${shortId(id)} does not read what ${shortId(writer)} ${verb}: ${reason}`);
 }
 
 async function probeMounts(cluster: ClusterView, ids: readonly string[], probes: Probes): Promise<void> {
@@ -59,9 +57,9 @@ async function probeMounts(cluster: ClusterView, ids: readonly string[], probes:
   await Promise.all(
     ids.map(async (id) => {
       const { exitCode, stdout, stderr } = await execIn(cluster, id, describeShare, { timeoutMs });
-      if (!probes.check(exitCode === 0, `${short(id)} cannot access /shared: ${exitReason(exitCode, stderr)}`)) return;
+      if (!probes.check(exitCode === 0, `${shortId(id)} cannot access /shared: ${exitReason(exitCode, stderr)}`)) return;
       const [type = '', device, parentDevice] = stdout.trim().split(' ');
-      probes.check(device !== parentDevice, `/shared is not a mount point in ${short(id)}`);
+      probes.check(device !== parentDevice, `/shared is not a mount point in ${shortId(id)}`);
       types.add(type);
     }),
   );

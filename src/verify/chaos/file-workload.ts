@@ -68,7 +68,7 @@ export class FileWorkload implements Workload {
       ...this.#directories.flatMap((directory) => describe(directory.path, checkDirectory(directory.changes, directory.reads))),
       ...describe(`${this.#root}/${counterFile}`, checkCounter(this.#increments)),
     ];
-    const broken = [...failures, ...new Set(violations)];
+    const all = [...failures, ...new Set(violations)];
     // After a violation the files stay for diagnosis.
     if (violations.length === 0)
       await this.#containerClients(containers)[0]
@@ -78,8 +78,7 @@ export class FileWorkload implements Workload {
       did:
         `${acknowledged} file changes (${changes.length - acknowledged} more interrupted), ` +
         `${reads} checked reads, ${increments} locked updates`,
-      broken:
-        broken.length > maxReported ? [...broken.slice(0, maxReported), `${broken.length - maxReported} more file violations`] : broken,
+      violations: all.length > maxReported ? [...all.slice(0, maxReported), `${all.length - maxReported} more file violations`] : all,
     };
   }
 

@@ -48,13 +48,13 @@ export function violatedGuarantees({ clusterName, effect, before, after, leaders
   const expected = expectedNames(clusterName, effect, before, leaders);
   if (expected === null)
     return [...violations, `${title}: etcd elected ${leaders.join(', then ')}, and the first of them had no name before`];
-  for (const [name, wanted] of Object.entries(expected)) {
+  for (const [name, expectedHolder] of Object.entries(expected)) {
     const holder = after[name] ?? 'no container';
     // The replacement's task id is unknown, so accept any task that did not exist before.
-    const isRight = wanted === replacement ? !Object.values(before).includes(holder) : holder === wanted;
-    if (isRight) continue;
-    const right = wanted === replacement ? `the replacement of ${'taskId' in effect ? effect.taskId : ''}` : wanted;
-    violations.push(`${title}: ${name} is ${holder}, not ${right}`);
+    const isExpected = expectedHolder === replacement ? !Object.values(before).includes(holder) : holder === expectedHolder;
+    if (isExpected) continue;
+    const description = expectedHolder === replacement ? `the replacement of ${'taskId' in effect ? effect.taskId : ''}` : expectedHolder;
+    violations.push(`${title}: ${name} is ${holder}, not ${description}`);
   }
   return violations;
 }
@@ -66,7 +66,7 @@ export function unaskedElections(effect: FaultEffect, leaders: readonly string[]
   return Math.max(0, lasting.length - required);
 }
 
-const replacement = Symbol('the replacement of the dead one');
+const replacement = Symbol('the replacement of the dead container');
 
 /**
  * Computes the expected hostnames: each new leader swaps names with the previous one, and a replacement takes the dead container's name at

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isSameLeadership, settledLeader, type Leader } from '../../domain/leadership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
 import type { ChaosCluster } from './cluster.ts';
+import { etcdEndpoints } from '../cluster-view.ts';
 
 export interface ObservedLeader extends Leader {
   /** Start of the poll that first saw this leader, on the `performance.now()` clock. */
@@ -43,8 +44,7 @@ export function watchLeaders(
   let stopped = false;
   const list = async (): Promise<void> => {
     listedMs = performance.now();
-    const tasks = await cluster.tasks();
-    const running = tasks.flatMap(({ taskId, address }) => (address === null ? [] : [{ taskId, address }]));
+    const running = etcdEndpoints(await cluster.tasks());
     if (running.length > 0) endpoints = running;
   };
   const poll = async (): Promise<void> => {

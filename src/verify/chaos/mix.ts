@@ -91,7 +91,7 @@ export async function runMix(
     const repairedMs = Math.round(performance.now() - lastMs);
     containers = await refreshContainers(cluster, containers);
     const results = await Promise.all(workloads.map((workload) => workload.stop(containers)));
-    const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.broken)];
+    const violations = [...failed, ...(isRepaired ? [] : last), ...results.flatMap((result) => result.violations)];
     return {
       faults: injected,
       used: results.map(({ did }) => did),

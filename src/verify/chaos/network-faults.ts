@@ -2,7 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import { wholeMachine, type Cut } from './cluster.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { execIn, type ObservedContainer } from '../cluster-view.ts';
+import { etcdEndpoints, execIn, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault, FaultContext } from './faults.ts';
 
@@ -34,7 +34,7 @@ async function receivesLargeResponse(cluster: ChaosCluster, { address }: Observe
 
 interface WaitResult {
   /** One message per violated guarantee. */
-  readonly broken: readonly string[];
+  readonly violations: readonly string[];
   /** A measurement for the report, or `null` if there is none. */
   readonly seen: string | null;
 }
@@ -68,10 +68,10 @@ async function cutOffLeader({ cluster, leader, followers }: FaultContext, { cut,
       async finish() {
         const awaited = await until?.(cluster, taskId, agent);
         seen = awaited?.seen ?? null;
-        const broken = [...(await checkFenced(cluster, leader)), ...(awaited?.broken ?? [])];
+        const violations = [...(await checkFenced(cluster, leader)), ...(awaited?.violations ?? [])];
         await restoreNetwork();
         const isBack = await waitUntil(async () => (await isRegistered(cluster, agent)) === true, reregisterTimeoutMs);
-        return isBack ? broken : [...broken, `the Mesos agent ${agent} did not come back within ${reregisterTimeoutMs / 1_000} s`];
+        return isBack ? violations : [...violations, `the Mesos agent ${agent} did not come back within ${reregisterTimeoutMs / 1_000} s`];
       },
     },
   };
@@ -91,23 +91,22 @@ function isRegistered(cluster: ChaosCluster, agent: string): Promise<boolean | n
   );
 }
 
-const skipWait = (): Promise<WaitResult> => Promise.resolve({ broken: [], seen: null });
+const skipWait = (): Promise<WaitResult> => Promise.resolve({ violations: [], seen: null });
 
 async function awaitUnreachable(cluster: ChaosCluster, _: string, agent: string): Promise<WaitResult> {
   const isDone = await waitUntil(async () => (await isRegistered(cluster, agent)) === false, unreachableTimeoutMs);
-  return { broken: isDone ? [] : [`F4: Mesos did not mark ${agent} unreachable within ${unreachableTimeoutMs / 1_000} s`], seen: null };
+  return { violations: isDone ? [] : [`F4: Mesos did not mark ${agent} unreachable within ${unreachableTimeoutMs / 1_000} s`], seen: null };
 }
 
 async function awaitReplacement(cluster: ChaosCluster, taskId: string, agent: string): Promise<WaitResult> {
   const sinceMs = performance.now();
   const isDone = await waitUntil(async () => {
     const running = (await cluster.tasks().catch(() => [])).filter((task) => task.state === 'TASK_RUNNING' && task.taskId !== taskId);
-    const endpoints = running.flatMap((task) => (task.address === null ? [] : [{ taskId: task.taskId, address: task.address }]));
-    const statuses = await cluster.etcd.statuses(endpoints, statusTimeoutMs);
+    const statuses = await cluster.etcd.statuses(etcdEndpoints(running), statusTimeoutMs);
     return statuses.filter(({ isLearner, leaderId }) => !isLearner && leaderId !== '0').length === cluster.size;
   }, replacementTimeoutMs);
   if (!isDone)
-    return { broken: [`F4: ${taskId} was not replaced within ${replacementTimeoutMs / 1_000} s after the failover`], seen: null };
+    return { violations: [`F4: ${taskId} was not replaced within ${replacementTimeoutMs / 1_000} s after the failover`], seen: null };
   const seen = `recovered without ${agent} ${Math.round(performance.now() - sinceMs)} ms after the failover`;
   return { ...(await awaitUnreachable(cluster, taskId, agent)), seen };
 }

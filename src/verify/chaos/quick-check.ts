@@ -2,6 +2,7 @@
 import { settledLeader } from '../../domain/leadership.ts';
 import type { ConditionResult } from '../conditions.ts';
 import type { ChaosCluster } from './cluster.ts';
+import { etcdEndpoints } from '../cluster-view.ts';
 
 /** The fast conditions. The others need logins, writes or a kernel. */
 export const quickConditions = ['C1', 'C3', 'C4'];
@@ -25,10 +26,7 @@ export async function passesQuickCheck(
 async function seemsHealthy(cluster: ChaosCluster): Promise<boolean> {
   const running = (await cluster.tasks()).filter(({ state }) => state === 'TASK_RUNNING');
   if (running.length !== cluster.size) return false;
-  const statuses = await cluster.etcd.statuses(
-    running.flatMap(({ taskId, address }) => (address === null ? [] : [{ taskId, address }])),
-    statusTimeoutMs,
-  );
+  const statuses = await cluster.etcd.statuses(etcdEndpoints(running), statusTimeoutMs);
   const leader = settledLeader(statuses, cluster.size);
   if (leader === null || statuses.length !== cluster.size || statuses.some(({ isLearner }) => isLearner)) return false;
   return (await cluster.exposure()).container === leader.taskId;

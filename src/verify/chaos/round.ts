@@ -114,7 +114,7 @@ export async function runRound(
     const tookEffect = await waitUntil(hasTakenEffect, options.effectTimeoutMs);
     const succeeds = successor !== undefined && tookEffect && (await waitUntil(successor.isDone, options.repairTimeoutMs));
     const afterMs = succeeds ? Math.round(performance.now() - startMs) : null;
-    const broken = (await successor?.finish()) ?? [];
+    const recoveryViolations = (await successor?.finish()) ?? [];
     const { conditions, gapMs, repairedMs, heldLast, failed } = await awaitRepair(cluster, watch, options, baseline, startMs);
     const { failures } = watch.stop();
     const after = await readHostnames(cluster);
@@ -128,7 +128,7 @@ export async function runRound(
       ...(successor !== undefined && tookEffect && !succeeds
         ? [`timed out after ${options.repairTimeoutMs / 1000} s waiting for: ${successor.what}`]
         : []),
-      ...broken,
+      ...recoveryViolations,
       ...failed,
       ...(tookEffect ? violatedGuarantees({ clusterName: cluster.name, effect, before, after, leaders, failures }) : []),
     ];

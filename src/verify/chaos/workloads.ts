@@ -4,14 +4,13 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
-import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
-import { execIn, type ObservedContainer } from '../cluster-view.ts';
+import { etcdEndpoints, execIn, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 
 /** A workload's summary, and one message per violated guarantee. */
 export interface WorkloadResult {
   readonly did: string;
-  readonly broken: readonly string[];
+  readonly violations: readonly string[];
 }
 
 export interface Workload {
@@ -36,13 +35,11 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
   const prefix = `regent-chaos/${randomUUID()}/`;
   const histories = new RegisterHistories();
   let isStopped = false;
-  const endpoints = (): readonly EtcdEndpoint[] =>
-    containers().flatMap(({ taskId, address }) => (taskId === null || address === null ? [] : [{ taskId, address }]));
 
   async function client(number: number): Promise<void> {
     let last: Value = null;
     for (let count = 0; !isStopped; count += 1) {
-      const present = endpoints();
+      const present = etcdEndpoints(containers());
       const endpoint = present[Math.floor(random() * present.length)];
       const register = histories.current();
       const key = `${prefix}${register}`;
@@ -75,12 +72,12 @@ export function etcdWorkload({ cluster, containers, random }: WorkloadContext): 
     async stop() {
       isStopped = true;
       await clients;
-      const [endpoint] = endpoints();
+      const [endpoint] = etcdEndpoints(containers());
       if (endpoint !== undefined) await cluster.registers.clear(endpoint, prefix).catch(() => undefined);
       const { operations, registers } = histories.size;
       return {
         did: `${operations} operations on ${registers} keys of etcd`,
-        broken: histories.impossible().map((register) => `the history of the key ${prefix}${register} is not linearizable`),
+        violations: histories.impossible().map((register) => `the history of the key ${prefix}${register} is not linearizable`),
       };
     },
   };
@@ -123,7 +120,7 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
       await request('DELETE').catch(() => undefined);
       return {
         did: `${saves} saves through Jupyter`,
-        broken: read.flatMap(({ stdout }, k) =>
+        violations: read.flatMap(({ stdout }, k) =>
           Number(stdout) >= acknowledged
             ? []
             : [`${containers[k]?.taskId} reads save ${stdout.trim() || 'none'} of a file whose save ${acknowledged} was acknowledged`],
@@ -162,7 +159,7 @@ export function shareWorkload({ cluster, containers, random }: WorkloadContext):
       if (first !== undefined) await execIn(cluster, first.id, `rm -rf ${folder}`);
       return {
         did: `${acknowledged.length} files written in the shared storage`,
-        broken: listed.flatMap(({ stdout }, k) => {
+        violations: listed.flatMap(({ stdout }, k) => {
           const present = new Set(stdout.split('\n').map(Number));
           const lost = acknowledged.filter((number) => !present.has(number));
           return lost.length === 0

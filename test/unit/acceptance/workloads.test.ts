@@ -37,17 +37,17 @@ test('the etcd workload reports a violation only if a write was lost', async () 
   const { world } = new FakeCluster();
   const good = await runWorkload(etcdWorkload, { ...world, registers: fakeRegisters(() => false) });
   assert.match(good.did, /^\d\d+ operations on 1 keys of etcd$/);
-  assert.deepEqual(good.broken, []);
+  assert.deepEqual(good.violations, []);
   const bad = await runWorkload(etcdWorkload, { ...world, registers: fakeRegisters(() => Math.random() < 0.5) });
-  assert.match(bad.broken.join(), /is not linearizable/);
+  assert.match(bad.violations.join(), /is not linearizable/);
 });
 
 test('the share workload reports acknowledged files that are missing', async () => {
   const cluster = new FakeCluster();
-  const { did, broken } = await runWorkload(shareWorkload, cluster.world);
+  const { did, violations } = await runWorkload(shareWorkload, cluster.world);
   assert.match(did, /^1 files/);
   assert.deepEqual(
-    broken,
+    violations,
     containers.map(({ taskId }) => `${taskId} does not see 1 files that were written: 1`),
   );
 });
