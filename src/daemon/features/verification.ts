@@ -8,7 +8,7 @@ export const verification: Feature = (daemon) => {
   daemon.api.handle(verifyCluster, (_, { signal }) =>
     queues.add('verify', async () => {
       signal.throwIfAborted();
-      return (await import('../verify.ts')).verifyFromDaemon(daemon);
+      return (await import('../../targets/external/verify.ts')).verifyFromDaemon(daemon);
     }),
   );
 };

@@ -1,7 +1,6 @@
 /** Workloads that use etcd, Jupyter and the share during faults. Every acknowledged write must survive. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import { etcdEndpoints, execIn, type ObservedContainer } from '../cluster-view.ts';

@@ -20,7 +20,6 @@ import { runningVersion } from '../versions/running.ts';
 import { freeMibAt } from '../../../util/files.ts';
 import { minFreeMib } from '../../../domain/host-health.ts';
 
-
 export async function localStatus(name: string): Promise<StatusReport> {
   const { rig, settings } = readCluster(name);
   const services = servicesFolder(rig);

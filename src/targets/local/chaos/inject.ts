@@ -1,5 +1,6 @@
 /** Injects faults into a local cluster. A lock admits one run at a time, because two would mistake each other's faults for their own. */
 import type { FaultName } from '../../../domain/fault-names.ts';
+import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 import { runMix } from '../../../verify/chaos/mix.ts';
 import type { Round } from '../../../verify/chaos/round.ts';
 import { withLock } from '../../../util/lock.ts';
@@ -19,9 +20,9 @@ interface Reporter {
 
 const locked = <T>(cluster: string, work: () => Promise<T>): Promise<T> => withLock(`the faults of ${cluster}`, 0, work);
 
-export function withFaultLock<T>(cluster: string, work: (cluster: Awaited<ReturnType<typeof openChaosCluster>>) => Promise<T>): Promise<T> {
-  return locked(cluster, async () => {
-    const cluster = await openChaosCluster(cluster);
+export function withFaultLock<T>(name: string, work: (cluster: ChaosCluster) => Promise<T>): Promise<T> {
+  return locked(name, async () => {
+    const cluster = await openChaosCluster(name);
     try {
       return await work(cluster);
     } finally {
@@ -31,7 +32,7 @@ export function withFaultLock<T>(cluster: string, work: (cluster: Awaited<Return
 }
 
 export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof runMix> =>
-  withFaultLock(cluster, (cluster) => runMix(cluster, count, generator(seed), onFault));
+  withFaultLock(cluster, (opened) => runMix(opened, count, generator(seed), onFault));
 
 /** Stops after the first failed round, because further rounds on a broken cluster would be meaningless. */
 export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultName, reporter: Reporter): Promise<readonly Round[]> {

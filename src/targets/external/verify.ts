@@ -1,11 +1,11 @@
 /** `verify` for `run`: probes the conditions without access to the agents. */
-import { readPools } from '../adapters/calico/inventory.ts';
-import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { Verification } from '../api/routes/diagnostics.ts';
-import { wordsOf } from '../domain/errors.ts';
-import { openSshView } from '../verify/ssh-view.ts';
-import { runVerification } from '../verify/verification.ts';
-import type { DaemonContext } from './context.ts';
+import { readPools } from '../../adapters/calico/inventory.ts';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import type { Verification } from '../../api/routes/diagnostics.ts';
+import { wordsOf } from '../../domain/errors.ts';
+import { openSshView } from '../ssh/view.ts';
+import { runVerification } from '../../verify/verification.ts';
+import type { DaemonContext } from '../../daemon/context.ts';
 
 export async function verifyFromDaemon(daemon: DaemonContext): Promise<Verification> {
   const { settings, authority, etcd } = daemon;

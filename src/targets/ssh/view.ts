@@ -1,15 +1,15 @@
 /** Finds the containers through Mesos and enters them over SSH, which works with either containerizer. */
-import { shellQuote } from '../util/shell.ts';
-import { readEndpoints } from '../adapters/calico/inventory.ts';
-import { readMesosAccess } from '../adapters/mesos/access.ts';
-import { frameworkTasks } from '../adapters/mesos/operator.ts';
-import { ConnectionPool } from '../adapters/ssh/pool.ts';
-import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
-import type { ExecResult } from '../ports/container-engine.ts';
-import { controlPlaneOf, type ControlPlaneSettings } from '../provision/control-plane.ts';
-import { Outside } from '../adapters/outside.ts';
-import { rootCommandTimeoutMs, type ClusterView } from './cluster-view.ts';
-import type { Authority } from '../adapters/ssh/authority.ts';
+import { shellQuote } from '../../util/shell.ts';
+import { readEndpoints } from '../../adapters/calico/inventory.ts';
+import { readMesosAccess } from '../../adapters/mesos/access.ts';
+import { frameworkTasks } from '../../adapters/mesos/operator.ts';
+import { ConnectionPool } from '../../adapters/ssh/pool.ts';
+import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
+import type { ExecResult } from '../../ports/container-engine.ts';
+import { controlPlaneOf, type ControlPlaneSettings } from '../../provision/control-plane.ts';
+import { Outside } from '../../adapters/outside.ts';
+import { rootCommandTimeoutMs, type ClusterView } from '../../verify/cluster-view.ts';
+import type { Authority } from '../../adapters/ssh/authority.ts';
 
 interface Access extends Pick<ClusterView, 'size' | 'token' | 'etcd'> {
   readonly authority: Authority;
