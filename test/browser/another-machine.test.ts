@@ -1,4 +1,4 @@
-/** The page over plain http from another machine: what browsers give to https and loopback only is not there. */
+/** The page over plain HTTP from another machine, where the browser offers neither Brotli nor the APIs of a secure context. */
 import assert from 'node:assert/strict';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -16,7 +16,7 @@ let url: string;
 
 before(async () => {
   [browser, inspector] = await Promise.all([openBrowser(`--host-resolver-rules=MAP ${name} 127.0.0.1`), SimInspector.open()]);
-  // In the browser it is a name of another machine, at the inspector its own address.
+  // The browser sees a remote hostname, and the inspector its own address.
   const target = new URL(inspector.url).origin;
   const proxy = createProxyServer({ target, changeOrigin: true, headers: { origin: target } });
   proxy.on('error', () => {});
@@ -32,7 +32,7 @@ after(async () => {
   await inspector?.[Symbol.asyncDispose]();
 });
 
-test('it is all there, compressed as the browser can read it, and a link to a moment can be copied', async () => {
+test('the page loads with gzip, and a link to a moment can be copied', async () => {
   const encodings = new Map<string, string>();
   const context = await browser.newContext();
   const probe = await context.newPage();

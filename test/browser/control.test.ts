@@ -1,4 +1,4 @@
-/** Acting from the page: not offered unless it is allowed; confirmed before it is done; told in the story. */
+/** Sending events from the page needs permission and a confirmation, and is logged. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
@@ -11,7 +11,7 @@ before(async () => {
 });
 after(() => browser?.close());
 
-test('without leave there is no way to send anything', async () => {
+test('without permission, the page offers no way to send an event', async () => {
   await using inspector = await SimInspector.open({ seed: 51 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -20,7 +20,7 @@ test('without leave there is no way to send anything', async () => {
   assert.equal(await visitor.page.getByRole('button', { name: /Send an event/ }).count(), 0);
 });
 
-test('with leave an event is chosen from those allowed, confirmed, sent, and told', async () => {
+test('with permission, an allowed event is chosen, confirmed, sent and logged', async () => {
   await using inspector = await SimInspector.open({ seed: 52, control: true });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();

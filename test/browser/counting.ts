@@ -4,7 +4,7 @@ import type { Locator, Page } from 'playwright-core';
 import { until } from '../patience.ts';
 
 const last = 600;
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 export interface Fault {
   readonly name: string;
@@ -42,7 +42,7 @@ export async function countThrough(page: Page, url: string, name: string, faults
   await api('PUT', `contents/${name}.ipynb`, { type: 'notebook', content: { cells, metadata, nbformat: 4, nbformat_minor: 5 } });
   const session = (await api('POST', 'sessions', { path: `${name}.ipynb`, name: `${name}.ipynb`, type: 'notebook' })) as { id: string };
 
-  page.setDefaultTimeout(patienceMs);
+  page.setDefaultTimeout(timeoutMs);
   await page.goto(url, { waitUntil: 'commit' });
   await page.goto(`${origin}/lab/workspaces/${name}/tree/${name}.ipynb`, { waitUntil: 'commit' });
   // JupyterLab asks for a kernel if a cell runs before it is connected.
@@ -57,7 +57,7 @@ export async function countThrough(page: Page, url: string, name: string, faults
     (await cell(1).locator('.jp-OutputArea-output').allTextContents()).join('').split('\n').filter(Boolean).map(Number);
   const countsOn = async (what: string): Promise<void> => {
     const { length } = await numbers();
-    await until(`the cell counts on ${what}`, async () => (await numbers()).length > length + 1, patienceMs, 200);
+    await until(`the cell counts on ${what}`, async () => (await numbers()).length > length + 1, timeoutMs, 200);
   };
 
   await run(0);

@@ -1,4 +1,4 @@
-/** `regent demo` in a real browser: the leader is killed by the page's button, and the page shows how it is mended. */
+/** `regent demo` in a browser: its fault buttons, and what the page shows during an outage. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
@@ -61,15 +61,15 @@ test('the button kills the leader, the page shows the new one, and a paused worl
   }
 });
 
-test('nothing is shown as true that is not known any more: without a daemon, without a connection, without being let in', async () => {
+test('the page shows no stale state without a daemon, without a connection, or with an expired token', async () => {
   const demo = await startDemo({ speed: 10, size: 3, seed: 22, port: 0 });
   await using visitor = await Visitor.open(browser, demo.url);
   const { page } = visitor;
   const port = Number(new URL(demo.url).port);
-  const wholeAgain = page.locator('.headline', { hasText: 'Healthy' });
+  const healthy = page.locator('.headline', { hasText: 'Healthy' });
   try {
     await visitor.ready();
-    await wholeAgain.waitFor();
+    await healthy.waitFor();
     // At this speed the outage lasts under a second, which a busy browser can miss.
     demo.world.speed = 0;
     assert.notEqual(demo.world.strike('kill-daemon'), null);
@@ -77,15 +77,15 @@ test('nothing is shown as true that is not known any more: without a daemon, wit
     await page.getByText('No daemon is active').waitFor();
     assert.equal(await page.locator('[data-container]').count(), 3, 'the containers run on');
     demo.world.speed = 10;
-    await wholeAgain.waitFor();
-    assert.ok((await page.locator('.lane').last().locator('.block').count()) > 1, 'what was before the restart is still seen');
+    await healthy.waitFor();
+    assert.ok((await page.locator('.lane').last().locator('.block').count()) > 1, 'the history from before the restart is still shown');
     visitor.assertClean();
   } finally {
     await demo.close();
   }
   await page.getByText('The daemon is not responding').waitFor();
-  assert.equal(await wholeAgain.count(), 0);
-  // Another one at the same address, with another token.
+  assert.equal(await healthy.count(), 0);
+  // A new demo at the same address has another token.
   const other = await startDemo({ speed: 1, size: 3, seed: 22, port });
   try {
     await page.locator('.headline', { hasText: 'Access to this page has expired' }).waitFor();

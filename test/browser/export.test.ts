@@ -1,4 +1,4 @@
-/** What is exported is opened again without a cluster, and shows the same. */
+/** Exported recordings, and those of earlier releases, open without a cluster. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,7 +21,7 @@ after(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** `regent inspect FILE` until it is disposed of. */
+/** Runs `regent inspect FILE` until `end` is called. */
 async function inspectFile(file: string): Promise<{ readonly url: string; readonly end: () => Promise<void> }> {
   const child = spawn(process.execPath, [join(root, 'src/cli/main.ts'), 'inspect', file, '--json'], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -33,7 +33,7 @@ async function inspectFile(file: string): Promise<{ readonly url: string; readon
       text += chunk.toString();
       if (text.includes('\n')) resolve(text);
     });
-    child.once('close', () => reject(new Error(`it ended: ${text}`)));
+    child.once('close', () => reject(new Error(`it exited: ${text}`)));
   });
   return {
     url: (JSON.parse(line) as { url: string }).url,
@@ -55,7 +55,7 @@ async function exported(visitor: Visitor, what: RegExp): Promise<string> {
   return file;
 }
 
-test('the whole ring, exported and opened again: the same story, and every moment can be gone back to', async () => {
+test('an export of the full history has the same event log, and its moments can be visited', async () => {
   await using inspector = await SimInspector.open({ seed: 31 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -64,7 +64,7 @@ test('the whole ring, exported and opened again: the same story, and every momen
   await visitor.show('Event log');
   await visitor.page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
   const file = await exported(visitor, /Full history/);
-  const told = await visitor.page.locator('.story-line strong').allInnerTexts();
+  const original = await visitor.page.locator('.story-line strong').allInnerTexts();
   visitor.assertClean();
 
   const opened = await inspectFile(file);
@@ -77,7 +77,7 @@ test('the whole ring, exported and opened again: the same story, and every momen
     await reader.show('Event log');
     await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
     const again = await page.locator('.story-line strong').allInnerTexts();
-    for (const sentence of again) assert.ok(told.includes(sentence), sentence);
+    for (const sentence of again) assert.ok(original.includes(sentence), sentence);
     assert.ok(again.length > 5);
     await page
       .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })

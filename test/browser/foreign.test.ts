@@ -6,6 +6,7 @@ import type { Browser } from 'playwright-core';
 import { assign, createActor, createMachine, enqueueActions, fromPromise, setup } from 'xstate';
 import { installFixture } from '../fixtures/install.ts';
 import { startXState4 } from '../fixtures/xstate4.ts';
+import { until } from '../patience.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
@@ -33,7 +34,7 @@ const kettle = setup({
   },
 });
 
-test('an XState 5 program appears as a root of its own: statechart, sequence, time', async () => {
+test('an XState 5 program appears as its own root, with statechart, sequence and history', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -113,8 +114,9 @@ test('two thousand actors that are spawned at once are all listed', async () => 
     }),
   });
   const actor = createActor(crowd, { id: 'crowd', inspect: connection.inspect }).start();
-  // Only rows in sight exist: the list is as long as all of them.
-  while (!(await page.evaluate('document.querySelector(".tree-rows ul").clientHeight > 2_000 * 26'))) await page.waitForTimeout(20);
+  // Only visible rows are rendered, but the list has the height of all.
+  const isListed = (): Promise<boolean> => page.evaluate('document.querySelector(".tree-rows ul").clientHeight > 2_000 * 26');
+  await until('all actors are listed', isListed, 120_000, 50);
   await page.getByLabel('Search actors').fill('worker-1999');
   await page.locator('[data-actor="worker-1999"]').waitFor();
   connection.stop();

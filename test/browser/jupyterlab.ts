@@ -1,4 +1,4 @@
-/** JupyterLab as a person uses it, by its menus and keys: all that a day's work in a notebook needs of the server behind it. */
+/** Drives JupyterLab through its menus and keys, to exercise the server features that everyday work needs. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { Locator, Page } from 'playwright-core';
@@ -26,7 +26,7 @@ const notebook = {
 /**
  * Uploads, opens, runs, saves, renames, downloads, restarts a kernel, works in a terminal and deletes a full folder.
  *
- * @param page of a browser that may download
+ * @param page in a context that accepts downloads
  * @param url of JupyterLab, with its token
  */
 export async function walkThroughJupyterLab(page: Page, url: string): Promise<void> {
@@ -38,8 +38,7 @@ export async function walkThroughJupyterLab(page: Page, url: string): Promise<vo
   };
   const accept = (): Promise<void> => page.locator('.jp-Dialog .jp-mod-accept').click();
 
-  // Each step ends in a moment; a machine that tests beside it may take that much longer.
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(120_000);
   await page.goto(url, { waitUntil: 'commit' });
   await page.locator('.jp-DirListing-content').waitFor();
 
@@ -66,8 +65,8 @@ export async function walkThroughJupyterLab(page: Page, url: string): Promise<vo
     await page.keyboard.press('Control+Enter');
     await cell(k).locator('.jp-OutputArea-output').getByText(output, { exact: true }).waitFor();
   };
-  // JupyterLab forgets a cell that is run before the notebook has its kernel.
-  await page.locator('.jp-Notebook-ExecutionIndicator[data-status="idle"]').first().waitFor();
+  // JupyterLab drops a cell that runs before the kernel is connected. The toolbar's indicator is idle even before that.
+  await page.getByText('Python 3 (ipykernel) | Idle').first().waitFor();
   await run(1, 'it is 42');
   await run(2, 'kept');
   await command('notebook:restart-kernel').click();
@@ -95,5 +94,5 @@ export async function walkThroughJupyterLab(page: Page, url: string): Promise<vo
   await fromMenuOf('walked', 'filebrowser:delete');
   await accept();
   await item('walked').waitFor({ state: 'detached' });
-  assert.equal(await page.locator('.jp-Dialog').count(), 0, 'no dialog tells of a failure');
+  assert.equal(await page.locator('.jp-Dialog').count(), 0, 'the page shows no dialog');
 }

@@ -1,4 +1,4 @@
-/** Without a mouse, without eyes, without colours; by touch alone, in Chromium's own emulation of a phone. */
+/** Accessibility: keyboard, screen readers, contrast, reduced motion and touch. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import axe from 'axe-core';
@@ -54,7 +54,7 @@ test('every view, time and the help are reached by keys, and the help names them
   visitor.assertClean();
 });
 
-test('one search leads to everything, time is zoomed into, and Back leads to where one was', async () => {
+test('the search finds log entries and actors, a key zooms the time range, and Back restores the previous place', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -81,7 +81,7 @@ test('one search leads to everything, time is zoomed into, and Back leads to whe
   await page.keyboard.press('5');
   await page.getByText('No incident').waitFor();
 
-  // From one moment of the past to another, and back.
+  // Back also returns from one past moment to another.
   await page.keyboard.press('4');
   const decisions = page.locator('.story-line').getByTitle('go to this moment');
   await decisions.nth(0).click();
@@ -95,8 +95,8 @@ test('one search leads to everything, time is zoomed into, and Back leads to whe
 });
 
 /**
- * Lines that say something and are fainter than 3:1 (WCAG 2.2, 1.4.11), which axe does not look at: arrows, lifelines, the edges of what lasted
- * in the strip of time. Each is compared with the ground of what it is drawn in.
+ * A script that lists arrows, lifelines and timeline block edges whose contrast with their background is below 3:1 (WCAG 2.2, 1.4.11).
+ * axe does not check graphics.
  */
 const faintLines = `(() => {
   const canvas = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true });
@@ -125,7 +125,7 @@ const faintLines = `(() => {
   return [...new Set(faint)];
 })()`;
 
-test('axe finds no fault in names, roles, landmarks and contrasts: at a desk, on a phone, now and in the past', async () => {
+test('axe finds no violation on a desktop or a phone, live or in the past', async () => {
   const desk = {
     colorScheme: 'light',
     viewport: { width: 1440, height: 900 },
@@ -133,7 +133,7 @@ test('axe finds no fault in names, roles, landmarks and contrasts: at a desk, on
   } as const;
   const phone = { colorScheme: 'dark', viewport: { width: 390, height: 844 }, views: ['Cluster', 'Statechart', 'Sequence'] } as const;
   for (const { views, ...options } of [desk, phone]) {
-    // What fades in has no contrast yet.
+    // An element that is fading in has too little contrast.
     await using visitor = await Visitor.open(browser, inspector.url, { ...options, reducedMotion: 'reduce' });
     await visitor.ready();
     const { page } = visitor;
@@ -142,10 +142,10 @@ test('axe finds no fault in names, roles, landmarks and contrasts: at a desk, on
       await visitor.show(view);
       if (view === 'Statechart') await page.locator('.sc-state').first().waitFor();
       await page.keyboard.press(view === 'Sequence' ? 'ArrowLeft' : 'l');
-      const wrong = (await page.evaluate(
+      const violations = (await page.evaluate(
         'axe.run({ resultTypes: ["violations"], rules: { "target-size": { enabled: true } } }).then(({ violations }) => violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`))',
       )) as string[];
-      assert.deepEqual(wrong, [], `${view} at ${options.viewport.width}`);
+      assert.deepEqual(violations, [], `${view} at ${options.viewport.width}`);
       assert.deepEqual(await page.evaluate(faintLines), [], `${view} at ${options.viewport.width}`);
     }
     await page.keyboard.press('l');
@@ -156,7 +156,7 @@ test('axe finds no fault in names, roles, landmarks and contrasts: at a desk, on
   }
 });
 
-test('light and dark follow the system until the user chooses, and the page is explained until it is known', async () => {
+test('the theme follows the system until the user chooses one, and the introduction stays dismissed', async () => {
   for (const colorScheme of ['light', 'dark'] as const) {
     await using visitor = await Visitor.open(browser, inspector.url, { colorScheme });
     await visitor.ready();
@@ -177,7 +177,7 @@ test('light and dark follow the system until the user chooses, and the page is e
   }
 });
 
-test('nothing moves by itself for people who asked for that, and where colours are forced a pressed button is told from others', async () => {
+test('reduced motion stops all animations, and a pressed button is distinguishable in forced colours', async () => {
   await using visitor = await Visitor.open(browser, inspector.url, { reducedMotion: 'reduce', forcedColors: 'active' });
   await visitor.ready();
   const moving = await visitor.page.evaluate(
@@ -186,18 +186,19 @@ test('nothing moves by itself for people who asked for that, and where colours a
   );
   assert.equal(moving, 0);
   const live = visitor.page.getByRole('button', { name: 'Live', exact: true });
-  const look = (): Promise<string> => visitor.page.evaluate('getComputedStyle(document.querySelector(".button.live")).backgroundColor');
-  const pressed = await look();
+  const background = (): Promise<string> =>
+    visitor.page.evaluate('getComputedStyle(document.querySelector(".button.live")).backgroundColor');
+  const pressed = await background();
   await live.click();
   await visitor.page.getByRole('button', { name: 'Live', exact: true, pressed: false }).waitFor();
-  // Away from the pointer.
+  // Avoid the hover style.
   await visitor.page.mouse.move(0, 0);
-  assert.notEqual(await look(), pressed);
+  assert.notEqual(await background(), pressed);
 });
 
 type Point = readonly [x: number, y: number];
 
-test('views are tapped, a statechart is moved by one finger and zoomed by two, and the past is tapped in the strip of time', async () => {
+test('touch selects views and moments, and pans and zooms a statechart', async () => {
   await using visitor = await Visitor.open(browser, inspector.url, {
     viewport: { width: 390, height: 844 },
     hasTouch: true,
@@ -206,7 +207,7 @@ test('views are tapped, a statechart is moved by one finger and zoomed by two, a
   await visitor.ready();
   const { page } = visitor;
   const device = await page.context().newCDPSession(page);
-  /** Each finger goes straight from one place to the other. */
+  /** Moves each finger in a straight line. */
   const move = async (...fingers: readonly { readonly from: Point; readonly to: Point }[]): Promise<void> => {
     const at = (part: number): { x: number; y: number; id: number }[] =>
       fingers.map(({ from, to }, id) => ({ x: from[0] + part * (to[0] - from[0]), y: from[1] + part * (to[1] - from[1]), id }));
@@ -240,7 +241,7 @@ test('views are tapped, a statechart is moved by one finger and zoomed by two, a
   const under = (view: typeof zoomed): number => Math.round((middle - x - view.x) / view.scale);
   assert.equal(under(zoomed), under(moved), 'what is between the fingers stays there');
 
-  const strip = (await page.locator('.time-over').boundingBox()) ?? assert.fail('there is no strip of time');
+  const strip = (await page.locator('.time-over').boundingBox()) ?? assert.fail('there is no timeline');
   await page.touchscreen.tap(strip.x + strip.width / 3, strip.y + strip.height - 8);
   await page.getByText('All views show').waitFor();
   await page.getByRole('button', { name: 'Live', exact: true }).tap();

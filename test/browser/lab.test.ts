@@ -1,4 +1,4 @@
-/** `regent lab raft --inspect` in a real browser: the steps by the page's button, a node crashed and a message lost by hand. */
+/** `regent lab raft --inspect` in a browser: stepping through a scenario, and manual faults. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
@@ -18,7 +18,7 @@ function scenarioOf(protocol: string, name: string) {
   return found;
 }
 
-test('the election is played by the button, a leader is crashed and a message lost by hand, and the page shows it', async () => {
+test('the page steps through an election, and shows a manually crashed leader and a dropped message', async () => {
   const lab = await startLab(scenarioOf('raft', 'election'), 0);
   try {
     await using visitor = await Visitor.open(browser, lab.url);
@@ -46,7 +46,7 @@ test('the election is played by the button, a leader is crashed and a message lo
       .getByText(/C crashes and loses its volatile state/)
       .first()
       .waitFor();
-    // The scenario was left: no step of it is offered any more.
+    // A manual move leaves the scenario, so its next step is no longer offered.
     assert.equal(await next.count(), 0);
     await page.getByRole('button', { name: 'electionTimeout of A expires' }).click();
     await page
@@ -67,7 +67,7 @@ test('the election is played by the button, a leader is crashed and a message lo
   }
 });
 
-test('the statechart of an acceptor is seen, in the state that the scenario brought it to', async () => {
+test("an acceptor's statechart shows the state at the end of the scenario", async () => {
   const lab = await startLab(scenarioOf('paxos', 'bribes'), 0);
   try {
     await using visitor = await Visitor.open(browser, lab.url);
@@ -75,7 +75,7 @@ test('the statechart of an acceptor is seen, in the state that the scenario brou
     const { page } = visitor;
     for (let step = 2; step <= 12; step += 1) assert.notEqual(lab.press('next'), null);
     assert.equal(lab.press('next'), null);
-    // It has no cluster: neither a key nor a link leads to one.
+    // A lab has no cluster view, so neither a key nor a link may open one.
     await page.keyboard.press('3');
     await page.getByRole('tab', { name: 'Sequence', selected: true }).waitFor();
     await page.goto(`${page.url().replace(/#.*/, '')}#view=cluster`);

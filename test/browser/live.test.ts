@@ -1,4 +1,4 @@
-/** What happens is seen as it happens, and can be gone back to. */
+/** Live updates of the inspector, and navigation in its history. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
@@ -32,7 +32,7 @@ test('a container that was killed is shown as lost, and then as it is replaced',
   visitor.assertClean();
 });
 
-test('the containers are seen before the past has been read', async () => {
+test('the containers are shown before the history has loaded', async () => {
   await using inspector = await SimInspector.open({ seed: 14 });
   const { promise: isSeen, resolve: seen } = Promise.withResolvers<void>();
   await using visitor = await Visitor.open(browser, inspector.url, {}, (page) =>
@@ -45,7 +45,7 @@ test('the containers are seen before the past has been read', async () => {
   visitor.assertClean();
 });
 
-test('every view goes back to a chosen moment, a link leads there, and one key leads back to now', async () => {
+test('every view shows a chosen moment, a link restores it, and one key returns to live', async () => {
   await using inspector = await SimInspector.open({ seed: 12 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -54,7 +54,6 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   await inspector.whole();
   await page.getByText('Healthy', { exact: true }).waitFor();
 
-  // The last failure before now that is the loss itself.
   await visitor.show('Event log');
   await page
     .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
@@ -62,7 +61,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
     .click();
   assert.match(page.url(), /at=\d+/);
   const moment = await visitor.text('.time-now strong');
-  assert.equal((await page.locator('.story-line.later').count()) > 0, true, 'what was decided later is marked');
+  assert.equal((await page.locator('.story-line.later').count()) > 0, true, 'later entries are marked');
 
   await visitor.show('Cluster');
   const card = page.locator('.container', { hasText: victim });
@@ -83,7 +82,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
     .first()
     .waitFor();
 
-  // The link, opened in another browser.
+  // The link also works in another browser context.
   await using other = await Visitor.open(browser, inspector.url);
   await other.page.goto(page.url());
   await other.page.reload();
@@ -95,7 +94,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
     .waitFor();
   other.assertClean();
 
-  // Event by event.
+  // The arrow keys step by one event.
   const seqOf = (): number => Number(/at=(\d+)/.exec(page.url())?.[1]);
   const here = seqOf();
   await page.keyboard.press('ArrowLeft');
@@ -111,7 +110,7 @@ test('every view goes back to a chosen moment, a link leads there, and one key l
   visitor.assertClean();
 });
 
-test('with failures only, steps lead from failure to failure; the slider leads anywhere', async () => {
+test('with "Failures only" the arrow keys step between failures, and the slider reaches any moment', async () => {
   await using inspector = await SimInspector.open({ seed: 13 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -121,18 +120,18 @@ test('with failures only, steps lead from failure to failure; the slider leads a
   await page.getByText('Healthy', { exact: true }).waitFor();
   await page.keyboard.press('f');
   await page.getByRole('button', { name: 'Failures only', pressed: true }).waitFor();
-  const told: string[] = [];
-  for (let k = 0; k < 200 && !(told.at(-1) ?? '').includes(`${handleOf(victim)} is lost`); k += 1) {
+  const shown: string[] = [];
+  for (let k = 0; k < 200 && !(shown.at(-1) ?? '').includes(`${handleOf(victim)} is lost`); k += 1) {
     await page.keyboard.press('ArrowLeft');
-    told.push(await visitor.text('.this-event'));
+    shown.push(await visitor.text('.this-event'));
   }
   assert.ok(
-    told.some((text) => text.includes(`${handleOf(victim)} is lost`)),
-    told.join('\n'),
+    shown.some((text) => text.includes(`${handleOf(victim)} is lost`)),
+    shown.join('\n'),
   );
   assert.ok(
-    told.every((text) => /lost|gone|changed|failed|not|error|stopped|died|waiting|cannot|away/i.test(text)),
-    told.join('\n'),
+    shown.every((text) => /lost|gone|changed|failed|not|error|stopped|died|waiting|cannot|away/i.test(text)),
+    shown.join('\n'),
   );
   const slider = page.getByRole('slider', { name: 'Moment' });
   await slider.focus();
@@ -144,7 +143,7 @@ test('with failures only, steps lead from failure to failure; the slider leads a
   visitor.assertClean();
 });
 
-test('a page whose connection broke goes on where it was', async () => {
+test('a page resumes without a gap after its connection was lost', async () => {
   await using inspector = await SimInspector.open({ seed: 14 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -159,7 +158,7 @@ test('a page whose connection broke goes on where it was', async () => {
   assert.equal(await page.getByText('left out').count(), 0, 'nothing is missing');
 });
 
-/** Name of the actor that has this task, as the page's tree has it. */
+/** The name of this task's actor in the page's tree. */
 async function inspectorSlot(page: Visitor['page'], taskId: string): Promise<string> {
   return `container-${(await page.locator('.container', { hasText: taskId }).getAttribute('data-container')) ?? '?'}`;
 }

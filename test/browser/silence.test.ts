@@ -1,7 +1,8 @@
-/** What a page shows must be so: it notices a program that stopped without a word, and links whose moment is gone. */
+/** The page notices an unresponsive program and stale links, and keeps its scroll and navigation state consistent. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
+import { until } from '../patience.ts';
 import { SimInspector } from './sim-inspector.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
@@ -15,40 +16,40 @@ after(async () => {
   await inspector?.[Symbol.asyncDispose]();
 });
 
-test('a program that says nothing any more, though its socket stays open, is told as silent until it is heard again', async () => {
+test('a program that stops sending on an open socket is shown as unresponsive until it sends again', async () => {
   const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
   const page = await context.newPage();
-  /** What is said on connections up to this one is lost. */
-  let silent = 0;
+  /** Messages are dropped on the connections up to this number. */
+  let lastMuted = 0;
   let connections = 0;
   await page.routeWebSocket(/\/feed/, (ours) => {
     const mine = (connections += 1);
     ours.connectToServer().onMessage((message) => {
-      if (mine > silent) ours.send(message);
+      if (mine > lastMuted) ours.send(message);
     });
   });
   await page.clock.install();
   await page.goto(inspector.url);
   await page.locator('.headline', { hasText: 'Healthy' }).waitFor();
-  // This one, and the first with which it tries again.
-  silent = 2;
+  // Mute the current connection and the first reconnection.
+  lastMuted = 2;
   await page.clock.fastForward(8_000);
   await page.locator('.headline', { hasText: 'The daemon is not responding' }).waitFor();
   await page.getByText('Connection lost').waitFor();
-  while (connections < 2) await page.waitForTimeout(50);
+  await until('the page reconnects', () => connections >= 2, 120_000);
   await page.clock.fastForward(8_000);
   await page.locator('.headline', { hasText: 'Healthy' }).waitFor();
   await context.close();
 });
 
-/** @returns the address of the moment before the latest event; the page writes it a moment after the step */
+/** @returns the URL of the previous event, which the page writes shortly after the step */
 async function stepBack(page: Page): Promise<string> {
   await page.keyboard.press('ArrowLeft');
   await page.waitForURL(/at=\d+&run=/);
   return page.url();
 }
 
-test('a link to a moment of another run, or to one that has not come yet, leads to now, and says so', async () => {
+test('a link to a moment of another run or of the future shows the live state, with a notice', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -64,11 +65,11 @@ test('a link to a moment of another run, or to one that has not come yet, leads 
   await page.goBack();
   await page.goBack();
   await page.getByRole('button', { name: 'Live', exact: true, pressed: false }).waitFor();
-  assert.equal(page.url(), link, 'Back leads past it');
+  assert.equal(page.url(), link, 'Back skips the stale links');
   visitor.assertClean();
 });
 
-test('a list that was empty for a while scrolls like any other; words of a long arrow are where they can be read', async () => {
+test('a list still scrolls after it was empty, and the labels of long arrows stay visible', async () => {
   await using visitor = await Visitor.open(browser, inspector.url, { viewport: { width: 390, height: 844 } });
   await visitor.ready();
   const { page } = visitor;
@@ -82,7 +83,8 @@ test('a list that was empty for a while scrolls like any other; words of a long 
     await page.locator('.sequence').evaluate((element, at) => {
       element.scrollTop = at * (element.scrollHeight - element.clientHeight);
     }, share);
-    await page.waitForTimeout(100);
+    // The list renders its rows in the frame after the scroll event.
+    await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(resolve))))');
     const frame = (await page.locator('.sequence').boundingBox()) ?? assert.fail();
     const words = (
       await page
@@ -96,7 +98,7 @@ test('a list that was empty for a while scrolls like any other; words of a long 
   visitor.assertClean();
 });
 
-test('a link that is followed while the page writes its own place is not lost', async () => {
+test('a link that is followed while the page updates its URL is not lost', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;

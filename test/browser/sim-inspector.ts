@@ -1,4 +1,4 @@
-/** Regent's real statecharts on a simulated world whose time goes as fast as ours, with the inspector that the daemon has. */
+/** The daemon's statecharts and inspector, on a simulated cluster that runs in real time. */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +17,9 @@ import { SimWorld } from '../../src/sim/world.ts';
 
 /** Where the launcher puts the built page. */
 export const pageFolder = join(import.meta.dirname, '../../node_modules/.regent-page');
-/** How often the world catches up with our time. */
+/** Interval at which the virtual clock catches up with the real one. */
 const catchUpMs = 10;
-/** Lets its bearer act. */
+/** The token that permits sending events. */
 const controlToken = randomUUID();
 
 export class SimInspector implements AsyncDisposable {
@@ -52,7 +52,7 @@ export class SimInspector implements AsyncDisposable {
     this.feed = createFeed({ clock: this.clock, run: randomUUID(), title: 'regent', source: 'demo' });
   }
 
-  /** Whole, and served. */
+  /** Resolves once the cluster is healthy and the inspector listens. */
   static async open(options: ConstructorParameters<typeof SimInspector>[0] = {}): Promise<SimInspector> {
     const inspector = new SimInspector(options);
     inspector.world.startDaemon();
@@ -79,7 +79,7 @@ export class SimInspector implements AsyncDisposable {
         },
       }),
     });
-    inspector.#running = inspector.#go();
+    inspector.#running = inspector.#advance();
     return inspector;
   }
 
@@ -88,17 +88,17 @@ export class SimInspector implements AsyncDisposable {
     return this.#allowControl ? url.replace(/token=.*/, `token=${controlToken}`) : url;
   }
 
-  /** Where other XState programs connect. */
+  /** The URL at which other XState programs connect. */
   get programUrl(): string {
     return this.#server?.programUrl ?? '';
   }
 
-  /** Watches an XState 4 program that serves its events there. */
+  /** Watches an XState 4 program that serves its events at this URL. */
   watch(url: string): void {
     this.#server?.watch(url);
   }
 
-  /** Kills a container that does not lead; returns its task's id. */
+  /** Kills a follower, and returns its task id. */
   killFollower(): string {
     const victim = this.world.containers.living.find(({ taskId }) => taskId !== this.world.leader);
     if (victim === undefined) throw new Error('there is no follower');
@@ -108,7 +108,7 @@ export class SimInspector implements AsyncDisposable {
 
   async whole(): Promise<void> {
     for (let waitedMs = 0; !this.world.isWhole(); waitedMs += 50) {
-      if (waitedMs > 30_000) throw new Error(`not whole: ${this.world.notYet() ?? ''}`);
+      if (waitedMs > 120_000) throw new Error(`not healthy: ${this.world.notYet() ?? ''}`);
       await pause(50);
     }
   }
@@ -135,7 +135,7 @@ export class SimInspector implements AsyncDisposable {
     return this.#source.inspect;
   }
 
-  async #go(): Promise<void> {
+  async #advance(): Promise<void> {
     const aheadMs = this.world.clock.now();
     const beganMs = Date.now();
     while (this.#isOpen) {

@@ -1,4 +1,4 @@
-/** The strip of time: dragged over, clicked, by keys, with a finger's room, and in a link. */
+/** The timeline: zooming with mouse and keys, links, and its size on a phone. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import axe from 'axe-core';
@@ -18,7 +18,7 @@ after(async () => {
   await inspector?.[Symbol.asyncDispose]();
 });
 
-/** Where this share of the strip is, on its lowest lane. */
+/** The point at this fraction of the timeline's width, on its lowest lane. */
 async function pointAt(page: Page, share: number): Promise<readonly [x: number, y: number]> {
   const { x, y, width, height } = (await page.locator('.time-over').boundingBox()) ?? assert.fail();
   return [x + share * width, y + height - 10];
@@ -36,7 +36,7 @@ async function spanOf(page: Page): Promise<number> {
   return Number(words.get('to')) - Number(words.get('from'));
 }
 
-test('dragging over the strip zooms into that part of time, a link has it, and a double click leads back', async () => {
+test('dragging over the timeline zooms into that range, a link keeps it, and a double click resets it', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -71,7 +71,7 @@ test('dragging over the strip zooms into that part of time, a link has it, and a
   other.assertClean();
 });
 
-test('keys zoom as well, and what is zoomed into goes along with the steps', async () => {
+test('keys zoom too, and the range follows the selected moment', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -109,7 +109,7 @@ test('on a phone the controls take at most 15 % of the height, now, zoomed and i
   visitor.assertClean();
 });
 
-test('axe finds no fault in the strip, light and dark', async () => {
+test('axe finds no violation in the timeline, in both themes', async () => {
   for (const colorScheme of ['light', 'dark'] as const) {
     await using visitor = await Visitor.open(browser, inspector.url, { colorScheme, reducedMotion: 'reduce' });
     await visitor.ready();
@@ -118,10 +118,10 @@ test('axe finds no fault in the strip, light and dark', async () => {
     await brush(page, 0.2, 0.9);
     await page.mouse.click(...(await pointAt(page, 0.5)));
     await page.getByText('All views show').waitFor();
-    const wrong = await page.evaluate(
+    const violations = await page.evaluate(
       'axe.run(".time", { resultTypes: ["violations"] }).then(({ violations }) => ' +
         'violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)))',
     );
-    assert.deepEqual(wrong, [], colorScheme);
+    assert.deepEqual(violations, [], colorScheme);
   }
 });

@@ -1,4 +1,4 @@
-/** Each view in real Chromium shows what it must, from the real statecharts on a simulated world. */
+/** The inspector's views in Chromium, on a simulated cluster. */
 import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ after(async () => {
   await inspector?.[Symbol.asyncDispose]();
 });
 
-test('the cluster: agents with their containers, the leader, where Jupyter is, and the control plane', async () => {
+test('the cluster view shows agents with their containers, the leader, Jupyter and the control plane', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -53,7 +53,7 @@ test('the cluster: agents with their containers, the leader, where Jupyter is, a
   visitor.assertClean();
 });
 
-test('a statechart: nested states, the active ones lit, the last transition, and possible next ones with guard and delay', async () => {
+test('the statechart view shows nested and active states, the last transition, and the next ones with guard and delay', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -93,7 +93,7 @@ test('a statechart: nested states, the active ones lit, the last transition, and
   visitor.assertClean();
 });
 
-test('a statechart stays where it is while its machine runs, zooms, finds and folds', async () => {
+test('a statechart keeps its layout while its machine runs, and supports zoom, search and collapsing', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -133,11 +133,11 @@ test('a statechart stays where it is while its machine runs, zooms, finds and fo
   await page.locator('.sc-state[data-state="settled"]').focus();
   await page.keyboard.press('c');
   await page.locator('.sc-state.collapsed').waitFor();
-  assert.ok((await page.locator('.sc-state').count()) < states, 'what is inside is hidden');
+  assert.ok((await page.locator('.sc-state').count()) < states, 'the child states are hidden');
   visitor.assertClean();
 });
 
-test('a state that is searched is chosen and in sight, with the events of its arrows; a link shows it, a click leaves it', async () => {
+test('a search selects a state and shows its transitions; a link restores the selection, and a click toggles it', async () => {
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
   const { page } = visitor;
@@ -165,8 +165,8 @@ test('a state that is searched is chosen and in sight, with the events of its ar
   visitor.assertClean();
 });
 
-test('the sequence: messages from actor to actor, in order, with idle time folded', async () => {
-  // Its first events are still kept, however long the tests before took.
+test('the sequence view shows the messages between actors in order, with idle time folded', async () => {
+  // A new inspector still has its first events, however long the earlier tests took.
   await using inspector = await SimInspector.open();
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -181,8 +181,8 @@ test('the sequence: messages from actor to actor, in order, with idle time folde
       name,
     );
   const first = page.getByRole('listitem', { name: /mesosSession to cluster: session\.subscribed/ });
-  await until('the first messages are in sight', async () => {
-    // An event that comes at this moment leads back to the end.
+  await until('the first messages are visible', async () => {
+    // A new event scrolls the list back to its end, so scroll on every attempt.
     await page.locator('.sequence').evaluate((element) => {
       element.scrollTop = 0;
     });
@@ -192,15 +192,15 @@ test('the sequence: messages from actor to actor, in order, with idle time folde
     .getByRole('listitem', { name: /cluster to .*\(s\d-i1\): offer\.assigned/ })
     .first()
     .waitFor();
-  assert.ok((await page.locator('.sequence .row').count()) < 80, 'only rows in sight exist');
+  assert.ok((await page.locator('.sequence .row').count()) < 80, 'only visible rows are rendered');
   await page.getByLabel('Filter by actor').selectOption('gateway');
   const rows = await page.getByRole('listitem').evaluateAll((all) => all.map((one) => one.getAttribute('aria-label') ?? ''));
   assert.ok(rows.length > 0 && rows.every((row) => /gateway|idle|Jupyter/.test(row)), rows.join('\n'));
   visitor.assertClean();
 });
 
-test('the story: each decision in a sentence, linked to the event that caused it', async () => {
-  // Its first events are still kept, however long the tests before took.
+test('the event log links each entry to the event that caused it', async () => {
+  // A new inspector still has its first events, however long the earlier tests took.
   await using inspector = await SimInspector.open();
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();
@@ -218,7 +218,7 @@ test('the story: each decision in a sentence, linked to the event that caused it
   visitor.assertClean();
 });
 
-test('on a desk and on a phone nothing is wider than the screen, and no words lie on others', async () => {
+test('on a desktop and on a phone, nothing is wider than the screen and no labels overlap', async () => {
   for (const viewport of [
     { width: 1280, height: 800 },
     { width: 390, height: 844 },
@@ -259,7 +259,7 @@ test('on a desk and on a phone nothing is wider than the screen, and no words li
   }
 });
 
-test('a view whose file cannot be had, or which fails, leaves the rest of the page as it is, and comes as soon as it can', async () => {
+test('a view that fails to load or render leaves the rest of the page working, and loads once it can', async () => {
   await using visitor = await Visitor.open(browser, inspector.url, {}, async (page) => {
     await page.route('**/sequence-*.js', (route) => route.abort());
     await page.route('**/chart-*.js', (route) =>
@@ -290,7 +290,7 @@ test("only our own origin's files may run or be loaded, and the page has no inli
   visitor.assertClean();
 });
 
-test('the page takes at most 400 kB before the layout engine, which is not asked for until a statechart needs it', async (context) => {
+test('the page takes at most 400 kB before the layout engine, which is not loaded until a statechart needs it', async (context) => {
   const compressed = readdirSync(pageFolder, { recursive: true })
     .map(String)
     .filter((file) => file.endsWith('.br') && !file.includes('elk-worker'));
@@ -298,14 +298,14 @@ test('the page takes at most 400 kB before the layout engine, which is not asked
   context.diagnostic(`${(bytes / 1000).toFixed(0)} kB (brotli)`);
   assert.ok(bytes > 50_000 && bytes <= 400_000, `${bytes} bytes`);
   await using visitor = await Visitor.open(browser, inspector.url);
-  const asked: string[] = [];
-  visitor.page.on('request', (request) => asked.push(request.url()));
+  const requested: string[] = [];
+  visitor.page.on('request', (request) => requested.push(request.url()));
   await visitor.ready();
   await visitor.show('Event log');
-  await until('the other views are there before they are looked at', () =>
-    Promise.resolve(['chart-', 'sequence-'].every((name) => asked.some((url) => url.includes(name)))),
+  await until('the other views are preloaded', () =>
+    Promise.resolve(['chart-', 'sequence-'].every((name) => requested.some((url) => url.includes(name)))),
   );
-  assert.ok(!asked.some((url) => url.includes('elk')), asked.join('\n'));
+  assert.ok(!requested.some((url) => url.includes('elk')), requested.join('\n'));
   const engine = visitor.page.waitForRequest(/elk-worker/);
   await visitor.show('Statechart');
   await visitor.page.getByRole('button', { name: 'All states' }).click();

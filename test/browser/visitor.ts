@@ -1,12 +1,12 @@
-/** A real Chromium that looks at the page, and notes whatever a page of ours must never do. */
+/** Opens the inspector in Chromium, and records console errors and cross-origin requests. */
 import assert from 'node:assert/strict';
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
 
-/** Longer than a page needs on a busy machine: what is never there costs a failing test so much. */
-const patientMs = 120_000;
+/** Playwright's timeout. It is generous for busy machines, and delays only a failing test. */
+const timeoutMs = 120_000;
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 
-/** @param args beside the usual ones */
+/** @param args additional Chromium arguments */
 export function openBrowser(...args: readonly string[]): Promise<Browser> {
   return chromium.launch({
     executablePath,
@@ -24,7 +24,7 @@ export function openBrowser(...args: readonly string[]): Promise<Browser> {
   });
 }
 
-/** How the page calls a task after the name that its container had: `(s2-i1)`. */
+/** The suffix with which the page identifies a task after its hostname: `(s2-i1)`. */
 export function handleOf(taskId: string): string {
   return taskId.replace(/^.*-s(\d+)-g\w+-i(\d+)$/, '(s$1-i$2)');
 }
@@ -32,10 +32,10 @@ export function handleOf(taskId: string): string {
 export class Visitor implements AsyncDisposable {
   readonly page: Page;
   readonly #origin: string;
-  /** What was said on the console, and thrown. */
+  /** Console errors and warnings, and uncaught exceptions. */
   readonly complaints: string[] = [];
-  /** Requests to others than the inspector. */
-  readonly strangers: string[] = [];
+  /** The URLs of requests to other origins. */
+  readonly foreignRequests: string[] = [];
 
   private constructor(page: Page, origin: string) {
     this.page = page;
@@ -46,14 +46,14 @@ export class Visitor implements AsyncDisposable {
     page.on('pageerror', (error) => this.complaints.push(String(error)));
     page.on('request', (request) => {
       const { host, protocol } = new URL(request.url());
-      if (host !== this.#origin && protocol !== 'data:') this.strangers.push(request.url());
+      if (host !== this.#origin && protocol !== 'data:') this.foreignRequests.push(request.url());
     });
     page.on('websocket', (socket) => {
-      if (new URL(socket.url()).host !== this.#origin) this.strangers.push(socket.url());
+      if (new URL(socket.url()).host !== this.#origin) this.foreignRequests.push(socket.url());
     });
   }
 
-  /** @param prepare before the page is asked for */
+  /** @param prepare runs before the page is loaded */
   static async open(
     browser: Browser,
     url: string,
@@ -61,14 +61,14 @@ export class Visitor implements AsyncDisposable {
     prepare?: (page: Page) => Promise<unknown>,
   ): Promise<Visitor> {
     const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
-    context.setDefaultTimeout(patientMs);
+    context.setDefaultTimeout(timeoutMs);
     const visitor = new Visitor(await context.newPage(), new URL(url).host);
     await prepare?.(visitor.page);
     await visitor.page.goto(url);
     return visitor;
   }
 
-  /** Everything is there: the first frame, and what happened before the page was opened. */
+  /** Waits until the first frame and the earlier history have loaded. */
   async ready(): Promise<void> {
     await this.page.locator('.view > *').first().waitFor();
     await this.page.locator('.time-now', { hasNotText: 'loading' }).waitFor();
@@ -84,7 +84,7 @@ export class Visitor implements AsyncDisposable {
 
   assertClean(): void {
     assert.deepEqual(this.complaints, [], 'the console is silent');
-    assert.deepEqual(this.strangers, [], 'nothing is asked of any other origin');
+    assert.deepEqual(this.foreignRequests, [], 'there is no cross-origin request');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

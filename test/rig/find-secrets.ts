@@ -1,6 +1,6 @@
 /**
- * Looks for a cluster's secrets wherever they must not stand in clear: logs, the rig's files, command lines and environments of all
- * processes, the node image, what Docker and Mesos tell of containers, the infra etcd, and the inspector's recording.
+ * Searches for a cluster's secrets wherever they must not be in plain text: logs, runtime files, command lines and environments of all
+ * processes, the node image, Docker's and Mesos' container metadata, the infra etcd, and the inspector's recording.
  *
  *     node test/rig/find-secrets.ts NAME
  */
@@ -31,9 +31,7 @@ async function secretsOf(name: string, rig: RigDescription): Promise<Readonly<Re
   return secrets;
 }
 
-/**
- * What gives a secret away: itself, a line of a private key in it, or the base64 of either, whose last characters depend on what follows.
- */
+/** The strings that reveal a secret: itself, the lines of its private keys, and their base64 without the context-dependent end. */
 function tracesOf(secret: string): readonly string[] {
   const keys = secret.replaceAll(String.raw`\n`, '\n').match(/-----BEGIN (?:OPENSSH )?PRIVATE KEY-----\n[^-]+/g) ?? [];
   // The first line of every such key is the same.
@@ -60,23 +58,23 @@ async function textsOf(name: string, rig: RigDescription): Promise<Readonly<Reco
     }),
   ]);
   if (!recording.ok) throw new Error(`the inspector gives no recording: ${recording.status}`);
-  const tellingOfTasks = {
+  const taskDescriptions = {
     'the infra etcd': datastore.keys.map(({ key, value }) => `${key} ${value}`).join('\n'),
-    'what Mesos tells': mesos,
+    "Mesos' state": mesos,
     "the inspector's recording": await recording.text(),
     "the daemon's status": JSON.stringify(await readStatus(socketPath(name))),
-    'what Docker tells of the containers': docker('inspect', ...containers),
+    "Docker's container metadata": docker('inspect', ...containers),
   };
-  for (const [place, text] of Object.entries(tellingOfTasks))
-    if (!text.includes(`${name}-s0-g`)) throw new Error(`${place} says nothing of the cluster: ${text.slice(0, 200)}`);
+  for (const [place, text] of Object.entries(taskDescriptions))
+    if (!text.includes(`${name}-s0-g`)) throw new Error(`${place} does not mention the cluster: ${text.slice(0, 200)}`);
   return {
-    ...tellingOfTasks,
+    ...taskDescriptions,
     ...Object.fromEntries(containers.map((id) => [`the output of container ${id}`, docker('logs', id)])),
     ...processes(),
   };
 }
 
-/** Command lines and environments, those inside containers included; a process may end while it is read. */
+/** Command lines and environments, those inside containers included; a process may exit while it is read. */
 function processes(): Readonly<Record<string, string>> {
   const texts: Record<string, string> = {};
   for (const pid of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry) && Number(entry) !== process.pid)) {
@@ -92,22 +90,22 @@ function processes(): Readonly<Record<string, string>> {
   return texts;
 }
 
-/** Files that hold one of the texts; those are handed over on standard input, where no other process sees them. */
+/** The files that contain one of the texts. grep reads the texts from standard input, so that no other process sees them. */
 function filesWith(texts: readonly string[], places: readonly string[]): readonly string[] {
-  // Without a place grep would take the current folder.
+  // Without a path, grep would search the current folder.
   if (places.length === 0) return [];
   const lines = texts.filter((text) => !text.includes('\n')).join('\n');
   const { stdout } = spawnSync('grep', ['-rlaF', '-D', 'skip', '-f', '-', ...places], { input: lines, encoding: 'utf8' });
   return stdout.split('\n').filter(Boolean);
 }
 
-/** A sentence for each secret and place where it stands in clear, among texts by their places and files in folders. */
+/** Returns a message for each secret that occurs in one of the named texts, or in a file under the folders. */
 export function tracesIn(
   secrets: Readonly<Record<string, string>>,
   texts: Readonly<Record<string, string>>,
   folders: readonly string[],
 ): readonly string[] {
-  // All at once, because the folders are big.
+  // One pass for all secrets narrows down the files, because the folders are large.
   const suspects = filesWith(Object.values(secrets).flatMap(tracesOf), folders);
   return Object.entries(secrets).flatMap(([secret, value]) => {
     const traces = tracesOf(value);
@@ -116,7 +114,7 @@ export function tracesIn(
   });
 }
 
-/** Looks everywhere, and says in how many places. */
+/** Returns the findings, and the number of places searched. */
 export async function findSecrets(name: string): Promise<{ readonly found: readonly string[]; readonly places: number }> {
   const { rig } = readCluster(name);
   const folders = [rig.logDir, rig.runDir, nodeImage().path];

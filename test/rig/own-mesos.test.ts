@@ -1,4 +1,4 @@
-/** A rig for a Mesos of one's own: made, left to that Mesos, taken away with all that was started in it. */
+/** The infrastructure that `rig up` creates for an external Mesos, and its removal. */
 import assert from 'node:assert/strict';
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -11,29 +11,33 @@ import { imageConfig } from '../../src/provision/image/image.ts';
 import { leftovers } from '../../src/targets/local/down.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
+import { freePort } from './free-ports.ts';
 
 const root = join(import.meta.dirname, '../..');
 const name = `m${process.pid.toString(36)}`;
+const listen = `127.0.0.1:${await freePort()}`;
+/** The argument of `sleep`. It is unique, so that `pgrep` finds only this test's process. */
+const seconds = `600.${process.pid}`;
 
-interface Ran {
+interface Result {
   readonly status: number;
   readonly out: string;
   readonly err: string;
 }
 
-function run(program: string, args: readonly string[], options: { env?: NodeJS.ProcessEnv; input?: string } = {}): Promise<Ran> {
+function run(program: string, args: readonly string[], options: { env?: NodeJS.ProcessEnv; input?: string } = {}): Promise<Result> {
   return new Promise((resolve) => {
     const child = execFile(
       program,
       args,
-      { cwd: root, timeout: 120_000, ...(options.env === undefined ? {} : { env: options.env }) },
+      { cwd: root, timeout: 900_000, ...(options.env === undefined ? {} : { env: options.env }) },
       (error, out, err) => resolve({ status: error === null ? 0 : typeof error.code === 'number' ? error.code : -1, out, err }),
     );
     child.stdin?.end(options.input);
   });
 }
 
-const regent = (...args: string[]): Promise<Ran> => run(process.execPath, [join(root, 'src/cli/main.ts'), ...args]);
+const regent = (...args: string[]): Promise<Result> => run(process.execPath, [join(root, 'src/cli/main.ts'), ...args]);
 
 interface RigAnswer {
   readonly network: string;
@@ -51,19 +55,19 @@ interface RigAnswer {
 const flagOf = (command: readonly string[], flag: string): string =>
   command.find((word) => word.startsWith(`--${flag}=`))?.slice(flag.length + 3) ?? '';
 
-describe("a rig for a Mesos of one's own", () => {
+describe('local infrastructure for an external Mesos', () => {
   let rig: RigAnswer;
   let master: Server;
   let agents: object[] = [];
-  let left: ChildProcess;
+  let straggler: ChildProcess;
 
-  /** Enters like agent `k`, with another program in the place of mesos-agent. */
-  const asAgent = (k: number, ...command: string[]): Promise<Ran> => run(rig.agents[k]?.command[0] ?? '', command);
+  /** Runs a program in the namespaces of agent `k`, in place of mesos-agent. */
+  const asAgent = (k: number, ...command: string[]): Promise<Result> => run(rig.agents[k]?.command[0] ?? '', command);
 
   before(async () => {
-    const ran = await regent('rig', 'up', '--name', name, '--json', '--quiet');
-    assert.equal(ran.status, 0, ran.err);
-    rig = JSON.parse(ran.out) as RigAnswer;
+    const result = await regent('rig', 'up', '--name', name, '--json', '--quiet');
+    assert.equal(result.status, 0, result.err);
+    rig = JSON.parse(result.out) as RigAnswer;
     master = createServer((_, response) =>
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ type: 'GET_AGENTS', get_agents: { agents } })),
     );
@@ -71,12 +75,12 @@ describe("a rig for a Mesos of one's own", () => {
   });
 
   after(async () => {
-    master.close();
-    left.kill('SIGKILL');
+    master?.close();
+    straggler?.kill('SIGKILL');
     await regent('down', '--name', name, '--purge', '--quiet');
   });
 
-  test("brings no Mesos, and each agent's line enters its network and mounts that are its own", async () => {
+  test("no Mesos is started, and each agent's command enters its own network and mounts", async () => {
     assert.equal((await run('pgrep', ['-f', `embedded/mesos.*${name}`])).out, '');
     for (const [k, agent] of rig.agents.entries()) {
       const { out } = await asAgent(
@@ -91,10 +95,10 @@ describe("a rig for a Mesos of one's own", () => {
       assert.match(out, new RegExp(`^tmp .*/${agent.name}/mesos-tmp$`, 'm'));
       assert.ok(out.includes(` ${agent.storageDir}/share fuse.glusterfs `), 'the share is not seen');
     }
-    assert.ok(!existsSync('/run/mesos/seen'), "the agents have the machine's own folder");
+    assert.ok(!existsSync('/run/mesos/seen'), "the agents use the host's folder");
   });
 
-  test("the image is where Mesos' puller of archives looks, layer by layer, and says how it starts", async () => {
+  test("the image is in the layout of Mesos' archive puller, with its entrypoint", async () => {
     const archive = join(flagOf(rig.agents[0]?.command ?? [], 'docker_registry'), `${rig.image}.tar`);
     const textOf = async (path: string): Promise<Record<string, unknown>> =>
       JSON.parse((await run('tar', ['--extract', '--to-stdout', '--occurrence=1', '--file', archive, path])).out) as Record<
@@ -116,7 +120,7 @@ describe("a rig for a Mesos of one's own", () => {
     assert.deepEqual(top?.config?.Entrypoint, imageConfig.Entrypoint);
   });
 
-  test("a container is wired when Mesos' isolator asks for it, and its endpoint goes with it", async () => {
+  test("the calls of Mesos' CNI isolator wire a container, and remove its endpoint", async () => {
     const [agent] = rig.agents;
     assert.ok(agent !== undefined);
     const plugins = flagOf(agent.command, 'network_cni_plugins_dir');
@@ -126,7 +130,7 @@ describe("a rig for a Mesos of one's own", () => {
       ...config,
       args: { 'org.apache.mesos': { network_info: { name: rig.network, labels: { labels: [{ key: 'regent-task', value: 'x' }] } } } },
     });
-    // As the isolator does: a handle of the namespace under /run/mesos, a nested container's id, CNI's variables and PATH alone.
+    // Like the isolator, use a namespace handle under /run/mesos, a nested container's id, and only PATH and the CNI variables.
     const id = `${randomUUID()}.${randomUUID()}`;
     const ns = `/var/run/mesos/isolators/network/cni/${id}/ns`;
     const call = (command: string): string =>
@@ -155,36 +159,27 @@ describe("a rig for a Mesos of one's own", () => {
     assert.deepEqual(await datastore.endpoints(), []);
   });
 
-  slowTest('up --mesos ends with status 3 where that Mesos has no agent in the rig, and says what to do', async () => {
+  slowTest('up --mesos exits with 3 if that Mesos has no agent in the namespaces, and names the next step', async () => {
     const { port } = master.address() as { port: number };
     agents = [{ active: true, pid: 'slave(1)@192.0.2.7:5051', agent_info: { hostname: 'big' } }];
-    const ran = await regent(
-      'up',
-      '--name',
-      name,
-      '--mesos',
-      `http://127.0.0.1:${port}`,
-      '--listen',
-      '127.0.0.1:0'.replace(':0', ':18099'),
-      '--quiet',
-    );
-    assert.equal(ran.status, 3, ran.err);
-    assert.match(ran.err, /no agent of the Mesos at .* is in the namespaces of the cluster .*: it has big \(192\.0\.2\.7\)/);
-    assert.match(ran.err, /rig up --name .* --mesos .* prints the command for each agent/);
+    const result = await regent('up', '--name', name, '--mesos', `http://127.0.0.1:${port}`, '--listen', listen, '--quiet');
+    assert.equal(result.status, 3, result.err);
+    assert.match(result.err, /no agent of the Mesos at .* is in the namespaces of the cluster .*: it has big \(192\.0\.2\.7\)/);
+    assert.match(result.err, /rig up --name .* --mesos .* prints the command for each agent/);
   });
 
-  test('the rig stays what it is: another kind of Mesos is refused', async () => {
-    const ran = await regent('up', '--name', name, '--quiet', '--listen', '127.0.0.1:18099');
-    assert.equal(ran.status, 2, ran.err);
-    assert.match(ran.err, /was created for an external Mesos/);
+  test('up with the embedded Mesos is refused', async () => {
+    const result = await regent('up', '--name', name, '--quiet', '--listen', listen);
+    assert.equal(result.status, 2, result.err);
+    assert.match(result.err, /was created for an external Mesos/);
   });
 
-  test("down ends what was started in an agent's place, in whatever session, and leaves nothing", async () => {
-    left = spawn(rig.agents[1]?.command[0] ?? '', ['setsid', 'sleep', '600'], { stdio: 'ignore' });
-    await until('it runs', async () => (await run('pgrep', ['-f', '^sleep 600$'])).out !== '');
-    const ran = await regent('rig', 'down', '--name', name, '--purge', '--quiet');
-    assert.equal(ran.status, 0, ran.err);
+  test("down kills processes in an agent's namespaces, also those of another session, and leaves nothing", async () => {
+    straggler = spawn(rig.agents[1]?.command[0] ?? '', ['setsid', 'sleep', seconds], { stdio: 'ignore' });
+    await until('it runs', async () => (await run('pgrep', ['-f', `^sleep ${seconds}$`])).out !== '');
+    const result = await regent('rig', 'down', '--name', name, '--purge', '--quiet');
+    assert.equal(result.status, 0, result.err);
     assert.deepEqual(await leftovers(name), []);
-    assert.equal((await run('pgrep', ['-f', '^sleep 600$'])).out, '');
+    assert.equal((await run('pgrep', ['-f', `^sleep ${seconds}$`])).out, '');
   });
 });

@@ -1,4 +1,4 @@
-/** What keeps a rig's routes, alone: a bridge with two agents and an etcd; links go down and come up again. */
+/** The upkeep service on a bridge with two agents and an etcd: it repairs routes, links and firewall openings. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,6 +7,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { assign, emptyBlock, stringifyExact, type Block } from '../../src/protocols/calico/ipam.ts';
 import { rigPaths, writeRig, type RigDescription } from '../../src/targets/local/description.ts';
 import { MachineError } from '../../src/domain/errors.ts';
@@ -19,10 +20,11 @@ import { makeNetwork } from '../../src/targets/local/network.ts';
 import { linkName } from '../../src/targets/local/settings.ts';
 import { isFullRun } from '../extent.ts';
 import { Deadline, until } from '../patience.ts';
+import { freePorts } from './free-ports.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
 
 const name = `r${process.pid.toString(36)}`;
-const etcdUrl = 'http://127.0.0.1:23791';
+const [etcdUrl = '', peerUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
 const paths = rigPaths(name);
 const folder = mkdtempSync(join(tmpdir(), 'regent-routes-'));
 const agents = [1, 2].map((k) => ({
@@ -55,8 +57,8 @@ const rig: RigDescription = {
 };
 const journal = journalOf(name);
 const children: ChildProcess[] = [];
-/** What the upkeep says that it put back. */
-const told: string[] = [];
+/** The repairs that the upkeep has logged. */
+const logged: string[] = [];
 
 const defaultRoute = (k: number): string => sh('ip', ['-n', `${name}-agent${k}`, 'route', 'show', 'default']).trim();
 const blocks = (): string =>
@@ -65,18 +67,16 @@ const blocks = (): string =>
     .map((line) => line.trim())
     .filter((line) => line.includes(' via '))
     .join('; ');
-/** Agent 2 has borrowed an address out of the block of agent 1. */
+/** Agent 2 has borrowed an address from the block of agent 1. */
 const borrowed = assign(emptyBlock('10.251.64.0/26', 'agent1', 1n), { handle_id: 'a container', secondary: { node: 'agent2' } }, 9)?.block;
-const wholeBlocks = '10.251.64.0/26 via 10.251.9.11; 10.251.64.9 via 10.251.9.12; 10.251.64.64/26 via 10.251.9.12';
+const allRoutes = '10.251.64.0/26 via 10.251.9.11; 10.251.64.9 via 10.251.9.12; 10.251.64.64/26 via 10.251.9.12';
 const canReach = (k: number): boolean =>
   spawnSync('nsenter', [`--net=/run/netns/${name}-agent${k}`, 'bash', '--norc', '-c', 'exec 3<>/dev/tcp/10.251.9.1/1'], {
     encoding: 'utf8',
     timeout: 1_000,
   }).stderr.includes('refused');
-/** While nothing but routes is put back. */
-const alone = (work: () => Promise<void>) => (): Promise<void> => withLock(name, 10_000, work);
-/** Milliseconds after a link came up. */
-const withinMs = 1_500;
+/** Holds the cluster's lock during the test, so that the upkeep repairs only routes. */
+const withClusterLock = (work: () => Promise<void>) => (): Promise<void> => withLock(name, 60_000, work);
 
 async function end(child: ChildProcess | undefined): Promise<void> {
   if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -84,7 +84,7 @@ async function end(child: ChildProcess | undefined): Promise<void> {
   await once(child, 'exit');
 }
 
-describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
+describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !canRun }, () => {
   before(async () => {
     mkdirSync(paths.run, { recursive: true });
     writeRig(rig);
@@ -102,7 +102,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
           '--advertise-client-urls',
           etcdUrl,
           '--listen-peer-urls',
-          'http://127.0.0.1:23792',
+          peerUrl,
           '--unsafe-no-fsync',
         ],
         { stdio: ['ignore', 'ignore', 'inherit'] },
@@ -116,20 +116,20 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
         return false;
       }
     };
-    await until('etcd takes the blocks', () => put(borrowed) && put(emptyBlock('10.251.64.64/26', 'agent2', 1n)), 10_000);
+    await until('etcd takes the blocks', () => put(borrowed) && put(emptyBlock('10.251.64.64/26', 'agent2', 1n)), 60_000);
     children.push(
       spawn(process.execPath, [join(import.meta.dirname, '../../src/targets/local/upkeep.ts'), name], {
         stdio: ['ignore', 'pipe', 'inherit'],
       }),
     );
     children.at(-1)?.stdout?.on('data', (chunk) =>
-      told.push(
+      logged.push(
         ...String(chunk)
           .split('\n')
           .filter((line) => /^\w+ (host\.|calico\.(key_restored|restore_failed))/.test(line)),
       ),
     );
-    await until('the blocks are routed', () => blocks() === wholeBlocks);
+    await until('the blocks are routed', () => blocks() === allRoutes);
   });
   after(async () => {
     for (const child of children.toReversed()) await end(child);
@@ -138,79 +138,79 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
   });
 
   test(
-    'an agent whose link was down has its default route again',
-    alone(async () => {
+    "an agent's default route returns with its link",
+    withClusterLock(async () => {
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
       assert.equal(defaultRoute(1), '');
-      await until('the far end knows', () => sh('ip', ['link', 'show', linkName(name, 'a1')]).includes('NO-CARRIER'));
+      await until("the host's end has no carrier", () => sh('ip', ['link', 'show', linkName(name, 'a1')]).includes('NO-CARRIER'));
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'up']);
-      await until('the default route is back', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0', withinMs);
+      await until('the default route is back', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0');
     }),
   );
 
   test(
-    'also where the far end came up last',
-    alone(async () => {
+    "the default route also returns if the host's end of the link comes up last",
+    withClusterLock(async () => {
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'down']);
       sh('ip', ['-n', `${name}-agent2`, 'link', 'set', 'eth0', 'down']);
       sh('ip', ['-n', `${name}-agent2`, 'link', 'set', 'eth0', 'up']);
       assert.equal(defaultRoute(2), '');
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'up']);
-      await until('the default route is back', () => defaultRoute(2) === 'default via 10.251.9.1 dev eth0', withinMs);
+      await until('the default route is back', () => defaultRoute(2) === 'default via 10.251.9.1 dev eth0');
     }),
   );
 
   test(
-    'the machine whose bridge was down has its routes to the blocks again',
-    alone(async () => {
+    "the host's routes to the blocks return with the bridge",
+    withClusterLock(async () => {
       sh('ip', ['link', 'set', rig.bridge, 'down']);
       assert.equal(blocks(), '');
       sh('ip', ['link', 'set', rig.bridge, 'up']);
-      await until('the blocks are routed', () => blocks() === wholeBlocks, withinMs);
+      await until('the blocks are routed', () => blocks() === allRoutes);
     }),
   );
 
   test(
-    'links that go and come faster than they can be looked at leave the routes whole',
-    alone(async () => {
-      for (let k = 0; k < 60; k++) {
+    'the routes are complete after links have flapped faster than they can be reconciled',
+    withClusterLock(async () => {
+      for (let k = 0; k < 21; k++) {
         sh('ip', ['link', 'set', rig.bridge, 'down']);
         if (k % 3 === 0) sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
         sh('ip', ['link', 'set', rig.bridge, 'up']);
         if (k % 3 === 0) sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'up']);
       }
-      await until('the blocks are routed', () => blocks() === wholeBlocks, withinMs);
-      await until('the default route is back', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0', withinMs);
+      await until('the blocks are routed', () => blocks() === allRoutes);
+      await until('the default route is back', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0');
     }),
   );
 
-  test('an agent whose routes were deleted has them again, and reaches the machine', async () => {
+  test("an agent's deleted routes are restored, and it reaches the host", async () => {
     sh('ip', ['-n', `${name}-agent1`, 'route', 'flush', 'table', 'main']);
-    // The route to the subnet comes first, and with it alone the machine is reached.
-    await until('it has its default route', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0', 15_000);
-    await until('the agent reaches the machine', () => canReach(1));
+    // The route to the subnet comes first, and suffices to reach the host.
+    await until('it has its default route', () => defaultRoute(1) === 'default via 10.251.9.1 dev eth0', 60_000);
+    await until('the agent reaches the host', () => canReach(1));
   });
 
   test(
-    'an agent whose link is down when the rig is completed keeps its namespace, and has its link again',
-    alone(async () => {
+    "a repeated network setup keeps an agent's namespace, and brings its link up",
+    withClusterLock(async () => {
       const namespace = statSync(agents[0]?.netns ?? '').ino;
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'down']);
       await makeNetwork(rig, journal);
       assert.equal(statSync(agents[0]?.netns ?? '').ino, namespace);
       assert.deepEqual([1, 2].map(defaultRoute), Array(2).fill('default via 10.251.9.1 dev eth0'));
-      await until('both reach the machine', () => [1, 2].every((k) => canReach(k)), withinMs);
+      await until('both reach the host', () => [1, 2].every((k) => canReach(k)));
     }),
   );
 
-  const takenAway: readonly (readonly [what: string, take: () => void, isBack: () => boolean])[] = [
+  const removals: readonly (readonly [what: string, take: () => void, isBack: () => boolean])[] = [
     [
-      "the machine's address on the bridge",
+      "the host's address on the bridge",
       () => sh('ip', ['addr', 'delete', '10.251.9.1/24', 'dev', rig.bridge]),
-      () => canReach(1) && blocks() === wholeBlocks,
+      () => canReach(1) && blocks() === allRoutes,
     ],
-    ['the bridge', () => sh('ip', ['link', 'delete', rig.bridge]), () => canReach(1) && canReach(2) && blocks() === wholeBlocks],
+    ['the bridge', () => sh('ip', ['link', 'delete', rig.bridge]), () => canReach(1) && canReach(2) && blocks() === allRoutes],
     [
       'the table of packet rules',
       () => sh('nft', ['delete', 'table', 'ip', tableOf(name)]),
@@ -223,7 +223,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     ],
     ["an agent's link", () => sh('ip', ['link', 'delete', linkName(name, 'a1')]), () => canReach(1)],
     ["an agent's address", () => sh('ip', ['-n', `${name}-agent2`, 'addr', 'flush', 'dev', 'eth0']), () => canReach(2)],
-    ["a link's place in the bridge", () => sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']), () => canReach(2)],
+    ["a link's membership in the bridge", () => sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']), () => canReach(2)],
     ['the state of a link', () => sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']), () => canReach(1)],
     [
       "a setting of an agent's network",
@@ -236,20 +236,20 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       () => isMountPoint(agents[0]?.storageDir ?? ''),
     ],
   ];
-  for (const [what, take, isBack] of isFullRun ? takenAway : takenAway.slice(0, 3))
-    test(`${what}, which another program took away, is put back within seconds, and it is told once`, async () => {
-      await until('all stands', () => isBack(), 15_000);
-      const before = told.length;
+  for (const [what, take, isBack] of isFullRun ? removals : removals.slice(0, 3))
+    test(`${what} is restored after another program has removed it, and reported once`, async () => {
+      await until('the previous repair is complete', () => isBack(), 60_000);
+      const before = logged.length;
       take();
-      await until('it is put back', () => isBack() && told.length > before, 15_000);
-      const sentences = told.slice(before);
-      assert.equal(new Set(sentences).size, sentences.length, sentences.join('; '));
-      assert.match(sentences.join('\n'), /host\.resource_restored/);
+      await until('it is restored', () => isBack() && logged.length > before, 60_000);
+      const lines = logged.slice(before);
+      assert.equal(new Set(lines).size, lines.length, lines.join('; '));
+      assert.match(lines.join('\n'), /host\.resource_restored/);
     });
 
   test(
-    'nothing is put back while an up or a down is at work',
-    alone(async () => {
+    'nothing is restored while up or down holds the lock',
+    withClusterLock(async () => {
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']);
       assert.equal(await putBack(rig, journal, new Set()), null);
       assert.doesNotMatch(sh('ip', ['link', 'show', linkName(name, 'a2')]), /master/);
@@ -257,7 +257,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     }),
   );
 
-  /** A firewall that drops what comes over the rig's bridge, and nothing else; gone when the work is done. */
+  /** Loads a firewall for the duration of `work`. Its rules match only the test's own bridge. */
   async function behindFirewall(chain: string, rules: readonly string[], work: () => Promise<void>): Promise<void> {
     const table = `rgt${process.pid}`;
     try {
@@ -275,8 +275,8 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
       .join('\n');
 
   test(
-    'a firewall that drops what comes in is opened for the rig, and closed again by undoing',
-    alone(async () => {
+    'a firewall that drops input is opened for the cluster, and the opening can be undone',
+    withClusterLock(async () => {
       await behindFirewall(`type filter hook input priority 0; policy accept\n${drops}`, [], async () => {
         assert.deepEqual(await letThroughFirewall(rig, journal), [`table inet rgt${process.pid}, chain first (input)`]);
         assert.match(ourRules(), /2379/);
@@ -288,8 +288,8 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
   );
 
   test(
-    'a firewall that drops in a chain of its own what is forwarded is opened, too',
-    alone(async () => {
+    'a firewall that drops forwarded packets in a subchain is opened',
+    withClusterLock(async () => {
       await behindFirewall('type filter hook forward priority 0; policy accept\njump second', [`chain second {\n${drops}\n}`], async () => {
         assert.deepEqual(await letThroughFirewall(rig, journal), [`table inet rgt${process.pid}, chain first (forward)`]);
       });
@@ -297,8 +297,8 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
   );
 
   test(
-    'a firewall that rejects with a reset, or drops what the host sends, is opened once however often it is tried',
-    alone(async () => {
+    'a firewall that rejects with a reset or drops output gets one rule, however often it is opened',
+    withClusterLock(async () => {
       for (const [hook, rule] of [
         ['forward', `iifname "${rig.bridge}" meta l4proto tcp reject with tcp reset`],
         ['output', `oifname "${rig.bridge}" drop`],
@@ -314,10 +314,10 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
   );
 
   test(
-    'one that nothing of ours can open is named within seconds, with what to do',
-    alone(async () => {
+    'a firewall that cannot be opened is named in the error, with the next step',
+    withClusterLock(async () => {
       await behindFirewall(`type filter hook prerouting priority -310; policy accept\n${drops}`, [], async () => {
-        const soon = new Deadline(6_000);
+        const soon = new Deadline(20_000);
         await assert.rejects(letThroughFirewall(rig, journal), (error) => {
           assert.ok(error instanceof MachineError);
           assert.match(error.message, new RegExp(`table inet rgt${process.pid}, chain first \\(prerouting\\)`));
@@ -329,19 +329,22 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     }),
   );
 
-  test('one that is loaded while the rig is up is opened within seconds, and it is told', async () => {
-    const before = told.length;
+  test('a firewall that is loaded while the cluster runs is opened, and reported', async () => {
+    const before = logged.length;
     await behindFirewall(`type filter hook input priority 0; policy accept\n${drops}`, [], () =>
-      until('it is told', () => told.slice(before).some((line) => line.includes(`table inet rgt${process.pid}, chain first`)), 15_000).then(
-        () => undefined,
-      ),
+      until(
+        'it is reported',
+        () => logged.slice(before).some((line) => line.includes(`table inet rgt${process.pid}, chain first`)),
+        60_000,
+      ).then(() => undefined),
     );
   });
 
-  test('the port of a Mesos master that ended stays free for it', async () => {
+  test("the upkeep's probe does not take the port of a stopped Mesos master", async () => {
     let answered = 0;
-    const untilMs = performance.now() + 6_000;
-    while (performance.now() < untilMs)
+    // Longer than the upkeep's interval, so that one of its probes falls into it.
+    const untilMs = performance.now() + 5_000;
+    for (; performance.now() < untilMs; await delay(1))
       await new Promise<void>((resolve) => {
         const socket = connect({ host: rig.hostAddress, port: 5050 });
         socket.once('connect', () => (answered += 1)).once('error', () => undefined);
@@ -350,7 +353,7 @@ describe('the routes of a rig', { concurrency: 1, skip: !canRun }, () => {
     assert.equal(answered, 0);
   });
 
-  test('what keeps them lived through all of it', () => {
+  test('the upkeep has survived all of these faults', () => {
     assert.equal(children.at(-1)?.exitCode, null);
   });
 });

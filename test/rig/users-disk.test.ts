@@ -1,4 +1,4 @@
-/** A disk that its user mounted for a rig's state: emptied by a purge, never taken off. */
+/** A disk that the user has mounted for a cluster's state: a purge empties it, but never unmounts it. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ const name = `d${process.pid.toString(36)}`;
 const { state } = rigPaths(name);
 
 describe("a user's disk", () => {
-  test('is none where a folder is bound onto itself, as the Docker engine does with its own: that is taken off', async () => {
+  test('is not assumed for a folder that Docker has bound onto itself, which is unmounted', async () => {
     const folder = join(state, 'docker');
     mkdirSync(folder, { recursive: true });
     await command('mount', ['--bind', folder, folder]);
@@ -23,8 +23,8 @@ describe("a user's disk", () => {
   });
 
   for (const [where, disk] of [
-    ['at the state', state],
-    ['at a part of it', join(state, 'docker')],
+    ['mounted at the state folder', state],
+    ['mounted at a subfolder', join(state, 'docker')],
   ] as const) {
     describe(where, () => {
       const written = join(disk, 'deep/kept.txt');
@@ -34,7 +34,7 @@ describe("a user's disk", () => {
         journalOf(name).note({ kind: 'folder', path: state, keep: true });
         mkdirSync(join(disk, 'deep'));
         writeFileSync(written, 'kept');
-        // As the engine mounts its layers: ours, and taken off.
+        // This stands for a layer that Docker has mounted, which `down` must unmount.
         mkdirSync(join(state, 'docker/overlay2/layer'), { recursive: true });
         await command('mount', ['-t', 'tmpfs', 'regent-test', join(state, 'docker/overlay2/layer')]);
       });
@@ -43,7 +43,7 @@ describe("a user's disk", () => {
         for (const folder of [disk, state]) if (existsSync(folder)) rmdirSync(folder);
       });
 
-      test('stays with all that is on it, and a purge empties it', async () => {
+      test('stays mounted with its files, and a purge empties it', async () => {
         await downRig(name, { purge: false });
         assert.ok(existsSync(written) && isMountPoint(disk));
         assert.ok(!isMountPoint(join(state, 'docker/overlay2/layer')));

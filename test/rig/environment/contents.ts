@@ -17,7 +17,7 @@ print(json.dumps(asyncio.run(AsyncFileContentsManager(root_dir="/mnt/regent/shar
 export function contentsTests(world: GetWorld): void {
   const inNotebooks = (script: string): Promise<string> => login(world(), 1, `set -e; cd /shared/notebooks; ${script}`);
 
-  test("a folder's listing and each entry's model equal those of Jupyter's own manager, also after a change in another container", async () => {
+  test("listings and file models equal those of Jupyter's own manager, also after a change in another container", async () => {
     const sorted = ({ content }: Listing): unknown => content.toSorted((a, b) => a.name.localeCompare(b.name));
     await inNotebooks(`mkdir -p listed/{sub,closed,__pycache__}; cd listed; chmod 0 closed; mkfifo pipe
       touch a.ipynb .hidden x.pyc 'sp ace#é.csv' data.tar.gz fixed; chmod 444 fixed
