@@ -6,7 +6,7 @@
  */
 import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeLargeFolder } from '../src/targets/local/mounts.ts';
 import { contractTarget, OptionError } from './contract/options.ts';
@@ -19,56 +19,58 @@ const root = join(import.meta.dirname, '..');
 
 interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly folders: readonly string[];
-  /** Number of test files that run at once. */
+  /** The number of files that run in parallel. */
   readonly concurrency: number;
-  /** Longest time for one test file, so that nothing hangs in silence. */
+  /** A file that needs all CPUs. It runs before the others, in a step of its own. */
+  readonly exclusiveFile?: string;
+  /** The timeout of one test. */
   readonly timeoutMs: number;
-  /** A program that goes on after the test files, with the options that are its own. */
+  /** A program that runs after the test files, and gets the options of `sim`. */
   readonly program?: string;
   /** Consecutive suites of one pool run as one step, because the longest file of each would leave the other CPUs idle. */
-  readonly pool?: 'pure' | 'clusters';
+  readonly pool?: 'installations' | 'computation' | 'clusters';
 }
 
-/** Half of their time they wait for timers and for other programs. */
+/** These tests spend half of their time waiting for timers and other programs. */
 const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
-const patient = { concurrency: availableParallelism(), timeoutMs: 30 * 60_000, mode: 'background' } as const;
-const pure = { ...patient, pool: 'pure' } as const;
-const onTheMachine = { concurrency: 1, timeoutMs: 20 * 60_000, mode: 'shared' } as const;
+/** Not in the background, where their downloads would time out and their disk writes would stall a cluster. */
+const installing = { concurrency: availableParallelism() + 1, timeoutMs: 30 * 60_000, mode: 'alone', pool: 'installations' } as const;
+/** A background test may get no CPU time for as long as the clusters run. */
+const cpuBound = { concurrency: availableParallelism(), timeoutMs: 3 * 3_600_000, mode: 'background', pool: 'computation' } as const;
 /** Each file has a cluster of its own, and waits for much of its time. A third cluster would starve the others. */
 const withClusters = { concurrency: 2, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
 
 /** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
-const prepareHosts: ScheduledStep = { name: 'host images', args: ['test/runner/prepare-hosts.ts'], mode: 'alone' };
+const buildImages: ScheduledStep = { name: 'images', args: ['test/runner/build-images.ts'], mode: 'alone' };
 
 /** In the order in which they run: the quick ones first. */
 const suites = new Map<string, Suite>([
   ['unit', { ...quick, folders: ['unit', 'machines'] }],
-  ['scripts', { ...patient, folders: ['scripts'] }],
+  ['scripts', { ...installing, folders: ['scripts'] }],
+  ['package', { ...installing, folders: ['package'] }],
   // More containers at once would starve their kernels.
   ['contract', { ...quick, folders: ['contract'], concurrency: availableParallelism() + 1, timeoutMs: 600_000 }],
   ['mutants', { ...quick, folders: ['mutants'], timeoutMs: 900_000 }],
-  ['model', { ...pure, folders: ['models'] }],
-  ['lab', { ...pure, folders: ['labs'] }],
-  ['sim', { ...pure, folders: ['sim'], program: 'sim/run-histories.ts' }],
-  ['package', { ...patient, folders: ['package'] }],
+  ['model', { ...cpuBound, folders: ['models'] }],
+  ['lab', { ...cpuBound, folders: ['labs'] }],
+  ['sim', { ...cpuBound, folders: ['sim'], program: 'sim/run-histories.ts' }],
   ['rig', { ...withClusters, folders: ['rig'], pool: 'clusters' }],
   ['attacks', { ...withClusters, folders: ['attacks'], pool: 'clusters' }],
-  ['hosts', { ...onTheMachine, folders: ['hosts'] }],
+  ['hosts', { ...withClusters, folders: ['hosts'], exclusiveFile: 'test/hosts/deploy.test.ts' }],
   ['browser', { ...withClusters, folders: ['browser'], mode: 'alone' }],
-  ['soak', { ...onTheMachine, folders: ['soak'], mode: 'alone' }],
+  ['soak', { ...withClusters, folders: ['soak'], concurrency: 1, mode: 'alone' }],
   // Each guest occupies one CPU.
   ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
 ]);
 
-const isSelected = (name: string): boolean => (asked.length === 0 ? !['soak', 'vm'].includes(name) : asked.includes(name));
+const isSelected = (name: string): boolean => (requested.length === 0 ? !['soak', 'vm'].includes(name) : requested.includes(name));
 
-function refuse(sentence: string, exitCode = 2): never {
-  process.stderr.write(`regent test: ${sentence}\n`);
+function refuse(message: string, exitCode = 2): never {
+  process.stderr.write(`regent test: ${message}\n`);
   process.exit(exitCode);
 }
 
-/** Says what is wrong with the arguments, and ends with it. */
-function refusal(error: unknown): never {
+function refuseOption(error: unknown): never {
   if (!(error instanceof OptionError)) throw error;
   return refuse(error.message, error.exitCode);
 }
@@ -105,20 +107,20 @@ const checks = Object.entries({
   format: 'oxfmt --check',
 }).map(([name, line]): ScheduledStep => ({ name, args: `node_modules/.bin/${line}`.split(' '), mode: 'background' }));
 
-/** The suites that are asked for, those that run together as one. */
-function joined(): Map<string, Suite> {
-  const turns: { name: string; suite: Suite }[] = [];
+/** The selected suites, with those of one pool merged. */
+function selectedSuites(): Map<string, Suite> {
+  const selected: { name: string; suite: Suite }[] = [];
   for (const [name, suite] of suites) {
     if (!isSelected(name)) continue;
-    const before = turns.at(-1);
-    if (suite.pool !== undefined && before?.suite.pool === suite.pool)
-      turns.splice(-1, 1, {
-        name: `${before.name}+${name}`,
-        suite: { ...before.suite, ...suite, folders: [...before.suite.folders, ...suite.folders] },
+    const previous = selected.at(-1);
+    if (suite.pool !== undefined && previous?.suite.pool === suite.pool)
+      selected.splice(-1, 1, {
+        name: `${previous.name}+${name}`,
+        suite: { ...previous.suite, ...suite, folders: [...previous.suite.folders, ...suite.folders] },
       });
-    else turns.push({ name, suite });
+    else selected.push({ name, suite });
   }
-  return new Map(turns.map(({ name, suite }) => [name, suite]));
+  return new Map(selected.map(({ name, suite }) => [name, suite]));
 }
 
 function stepsOf(name: string, suite: Suite): ScheduledStep[] {
@@ -127,47 +129,48 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
     { cwd: root },
   ).toSorted();
   const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : all;
+  const [exclusive, others] = [files.filter((file) => file === suite.exclusiveFile), files.filter((file) => file !== suite.exclusiveFile)];
   const steps: ScheduledStep[] = [];
-  // One history is asked for in order to be read.
-  if (files.length > 0 && options.seed === undefined) {
-    const report = join(reports, `${name}.jsonl`);
-    steps.push({
-      ...suite,
-      name,
-      report,
-      args: [
-        // XState's development build says what its production build swallows.
-        '--conditions=development',
-        '--test',
-        ...reporterOptions(report),
-        `--test-concurrency=${suite.concurrency}`,
-        `--test-timeout=${suite.timeoutMs}`,
-        // A test that failed may leave a server that would keep its file's process for ever.
-        '--test-force-exit',
-        ...files,
-      ],
-      // For `unit` alone, the launcher installs no tools.
-      env:
-        name === 'contract'
-          ? { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch }
-          : name === 'unit' && asked.length > 0
-            ? { REGENT_TEST_SKIP_MISSING: '1' }
-            : {},
-    });
+  // `--seed` replays one simulation run, and skips the test files.
+  if (options.seed === undefined) {
+    for (const file of exclusive) steps.push(testStep(`${name}: ${basename(file, '.test.ts')}`, suite, [file]));
+    if (others.length > 0) steps.push(testStep(name, suite, others));
   }
   if (suite.program !== undefined)
-    steps.push({ name: 'histories', args: [join('test', suite.program), ...forHistories()], mode: suite.mode });
+    steps.push({ name: 'simulation runs', args: [join('test', suite.program), ...simArguments()], mode: suite.mode });
   return steps;
 }
 
+function testStep(name: string, suite: Suite, files: readonly string[]): ScheduledStep {
+  const report = join(reports, `${name.replace(/\W+/g, '-')}.jsonl`);
+  const args = [
+    // XState's development build reports errors that its production build ignores.
+    '--conditions=development',
+    '--test',
+    ...reporterOptions(report),
+    `--test-concurrency=${suite.concurrency}`,
+    `--test-timeout=${suite.timeoutMs}`,
+    // A failed test may leave a server that keeps its process alive.
+    '--test-force-exit',
+    ...files,
+  ];
+  return { name, mode: suite.mode, report, args, env: environmentOf(name) };
+}
+
+function environmentOf(suite: string): Readonly<Record<string, string>> {
+  if (suite === 'contract') return { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch };
+  // For `unit` alone, the launcher installs no tools.
+  return suite === 'unit' && requested.length > 0 ? { REGENT_TEST_SKIP_MISSING: '1' } : {};
+}
+
 /** The options of sim, as they were given. */
-function forHistories(): string[] {
+function simArguments(): string[] {
   return Object.entries({ seeds, from, seed, faults, strikes, size })
     .flatMap(([key, value]) => (value === undefined ? [] : [`--${key}`, value]))
     .concat(trace === true ? ['--trace'] : []);
 }
 
-const { values: options, positionals: asked } = parse();
+const { values: options, positionals: requested } = parse();
 if (options.help === true) {
   process.stdout.write(`Usage: regent test [suite …]
 
@@ -205,24 +208,24 @@ Examples:
 }
 if (options.full === true) process.env['REGENT_TEST_FULL'] = '1';
 if (options.kvm === true) {
-  if (!asked.includes('vm')) refuse('--kvm is an option of vm: regent test vm --kvm.');
+  if (!requested.includes('vm')) refuse('--kvm is an option of vm: regent test vm --kvm.');
   if (!existsSync('/dev/kvm')) refuse('--kvm: this machine has no /dev/kvm.', 3);
   process.env['REGENT_TEST_KVM'] = '1';
 }
-const unknown = asked.find((name) => !suites.has(name));
+const unknown = requested.find((name) => !suites.has(name));
 if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or nothing for all.`);
 
 const { seeds, from, seed, faults, strikes, size, trace } = options;
-if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && asked.length > 0 && !asked.includes('sim'))
+if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && requested.length > 0 && !requested.includes('sim'))
   refuse('--seeds, --from, --seed, --faults, --strikes, --size and --trace are options of sim: regent test sim --seeds 1000.');
 try {
   simOptions(options, process.env);
 } catch (error) {
-  refusal(error);
+  refuseOption(error);
 }
-if ((options.mesos ?? options['calico-bin']) !== undefined && !asked.includes('contract'))
+if ((options.mesos ?? options['calico-bin']) !== undefined && !requested.includes('contract'))
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
-const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refusal);
+const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refuseOption);
 
 const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.
@@ -232,9 +235,9 @@ const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
 writeFileSync(totals, '');
 const outcomes = await runSteps(
   [
-    ...(isSelected('hosts') ? [prepareHosts] : []),
+    ...(isSelected('hosts') ? [buildImages] : []),
     ...(isSelected('unit') ? checks : []),
-    ...[...joined()].flatMap(([name, suite]) => stepsOf(name, suite)),
+    ...[...selectedSuites()].flatMap(([name, suite]) => stepsOf(name, suite)),
   ],
   (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
 );

@@ -27,7 +27,7 @@ const lines = async (script: string): Promise<readonly string[]> => (await host.
 const user = (action: string): Promise<readonly string[]> => lines(`'${join(import.meta.dirname, 'user-services.sh')}' ${action}`);
 const missingFrom = (actual: readonly string[], expected: readonly string[]): readonly string[] =>
   expected.filter((line) => !actual.includes(line));
-const readRig = (): RigDescription => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
+const readDescription = (): RigDescription => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
 
 async function assertReachable(): Promise<void> {
   assert.deepEqual(await user('reach'), ['published port: ok', 'container to LAN: ok', 'volume: ok']);
@@ -48,9 +48,7 @@ test("up changes none of the host's network settings and writes nothing to /etc/
 
 test("verify connects only to the cluster's own ports and its canary", async () => {
   await user('start');
-  // A starting Docker drops forwarded packets, which partitions the agents until the upkeep has opened the firewall.
-  await until('the cluster has recovered', async () => (await launcher(['verify', '--name', name])).exitCode === 0, 90_000);
-  const { agents, pool, hostAddress } = readRig();
+  const { agents, pool, hostAddress } = readDescription();
   const nft = `nsenter --net=${agents[0]?.netns} nft`;
   // Records the container's connection attempts before Calico drops them.
   const input = `table ip recorder {
@@ -61,7 +59,12 @@ test("verify connects only to the cluster's own ports and its canary", async () 
     }
   }\n`;
   await host.sh(`${nft} -f -`, { input });
-  await regent('verify');
+  // A starting Docker drops forwarded packets, which partitions the agents until the upkeep service has opened the firewall.
+  const isVerified = async (): Promise<boolean> => {
+    await host.sh(`${nft} flush set ip recorder targets`);
+    return (await launcher(['verify', '--name', name])).exitCode === 0;
+  };
+  await until('verify passes', isVerified, 180_000);
   const recorded = await host.sh(`${nft} list set ip recorder targets`);
   const onHost = [...recorded.matchAll(/([\d.]+) \. (\d+)/g)].filter(([, address]) => agents.every((agent) => agent.address !== address));
   assert.deepEqual([...new Set(onHost.map(([, address]) => address))], [hostAddress]);
@@ -73,7 +76,7 @@ test("verify connects only to the cluster's own ports and its canary", async () 
 });
 
 test("regent docker runs containers on the host's network on request, and without access to it by default", async () => {
-  const { image } = readRig();
+  const { image } = readDescription();
   const connect = ['--rm', '--entrypoint=timeout', image, '3', 'bash', '-c', ': >/dev/tcp/192.168.77.1/24007'];
   await regent('docker', 'run', '--network=host', ...connect);
   const { exitCode, stderr } = await launcher(['docker', '--name', name, 'run', ...connect]);

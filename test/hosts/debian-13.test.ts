@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import type { Finding } from '../../src/provision/checks/result.ts';
 import type { RigDescription } from '../../src/targets/local/description.ts';
 import { type CommandResult } from '../../src/util/process.ts';
+import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { JupyterClient } from './site/jupyter-client.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
@@ -58,20 +59,22 @@ test('the host has a noexec /run, translated messages and a strict umask', async
 describe('up and doctor report the same cause', () => {
   const faults = [
     {
+      define: slowTest,
       fault: 'a program cannot be executed',
       inject: "mv /usr/sbin/glusterd{,.kept}; echo '#!/missing/interpreter' | install /dev/stdin /usr/sbin/glusterd",
       repair: 'mv /usr/sbin/glusterd{.kept,}',
       report: /glusterd-agent\d cannot be executed[^]*glusterd: not found/,
     },
     {
+      define: test,
       fault: 'the state disk is noexec',
       inject: 'mkdir -p /var/lib/regent; mount -o bind,noexec /var/lib/regent /var/lib/regent',
       repair: 'umount /var/lib/regent; rmdir /var/lib/regent',
       report: /cannot run programs from \/var\/lib\/regent: Permission denied/,
     },
   ];
-  for (const { fault, inject, repair, report } of faults)
-    test(fault, async (t) => {
+  for (const { define, fault, inject, repair, report } of faults)
+    define(fault, async (t) => {
       await host.sh(inject);
       t.after(async () => {
         await regent('down', '--purge');
@@ -94,7 +97,8 @@ describe('with firewalld', () => {
   const usersRules = 'firewall-cmd --add-port=8080/tcp; firewall-cmd --zone=block --add-interface=guests';
   let original: string;
   let jupyterUrl: string;
-  const readRig = (): RigDescription => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
+  const readDescription = (): RigDescription =>
+    JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
   const agentReaches = async (address: string, port: number): Promise<boolean> =>
     (await host.run(['ip', 'netns', 'exec', `${name}-agent1`, 'timeout', '3', 'bash', '-c', `: >/dev/tcp/${address}/${port}`])).exitCode ===
     0;
@@ -124,7 +128,7 @@ describe('with firewalld', () => {
   });
 
   test("agents reach the control plane, but not the host's other ports", async () => {
-    const { hostAddress } = readRig();
+    const { hostAddress } = readDescription();
     await host.sh(`: >/dev/tcp/${hostAddress}/8081`);
     assert.deepEqual([await agentReaches(hostAddress, 5050), await agentReaches(hostAddress, 8081)], [true, false]);
   });
@@ -138,13 +142,13 @@ describe('with firewalld', () => {
   test('after a reload, the agents are admitted again and verify passes', async () => {
     await host.sh(`firewall-cmd --reload; ${usersRules}`);
     // In this order, because the bridge gets its zone before that zone gets the rules for the host's ports.
-    await until('agents reach each other', () => agentReaches(String(readRig().agents[1]?.address), 24007), 30_000, 200);
-    await until('agents reach the host', () => agentReaches(readRig().hostAddress, 5050), 30_000, 200);
+    await until('agents reach each other', () => agentReaches(String(readDescription().agents[1]?.address), 24007), 120_000, 200);
+    await until('agents reach the host', () => agentReaches(readDescription().hostAddress, 5050), 120_000, 200);
     await regent('verify');
   });
 
   test('down restores the firewall, and the next up migrates the images that release 0.3.0 kept outside docker', async () => {
-    await regent('docker', 'tag', readRig().image, 'users-image');
+    await regent('docker', 'tag', readDescription().image, 'users-image');
     await regent('down');
     assert.doesNotMatch(await host.sh('firewall-cmd --list-all-zones'), /rule family|interfaces: rg/);
     await host.sh(`mv /srv/disk/containerd-root ${state}/containerd`);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { type CommandResult } from '../../src/util/process.ts';
 import { shellQuote } from '../../src/util/shell.ts';
+import { until } from '../patience.ts';
 import type { TestHost } from './test-host.ts';
 
 export interface LocalStatus extends ClusterStatus {
@@ -39,6 +40,15 @@ export class HostedCluster {
 
   async status(): Promise<LocalStatus> {
     return JSON.parse(await this.run('status', '--json')) as LocalStatus;
+  }
+
+  /** Waits for a healthy status that `accept` also accepts. */
+  healthy(accept: (status: LocalStatus) => boolean = () => true): Promise<LocalStatus> {
+    const poll = async (): Promise<LocalStatus | null> => {
+      const status = await this.status().catch(() => null);
+      return status?.whole === true && accept(status) ? status : null;
+    };
+    return until('the cluster is healthy', poll, 180_000, 1_000);
   }
 
   /** Runs a script as root in the container NAME-k. */

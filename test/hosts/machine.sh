@@ -69,7 +69,7 @@ boot() {
   folder=$1 name=${1##*/}
   local nspawn init parent keep=true
   mapfile -t parents < <(cgroups_of $$)
-  # A host is a sibling of the cgroup from site/share-cpu.sh.
+  # A host is a sibling of the cgroup from share-cpu.sh.
   parents=("${parents[@]%/test-client-*}")
   # Version 2 delegates no controllers below a cgroup that has processes, except the root.
   if [ -e /sys/fs/cgroup/cgroup.controllers ]; then parents=(/sys/fs/cgroup); fi

@@ -2,15 +2,20 @@
  * Checkouts of earlier releases with their modules and node images. Start their clusters only on a test host: 0.1.0 deletes the machine's
  * docker0 and probes its listeners.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, linkSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { cacheDirectory, nodeImage, type NodeImage } from '../../src/provision/image/image.ts';
 import { command } from '../../src/util/process.ts';
 import { programEnvironment } from '../../src/util/program-environment.ts';
-import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** Returns the path of the checkout, which stays in the cache. Needs a clone with that commit. */
-export async function prepareRelease(commit: string): Promise<string> {
+/** The first two both have the version 0.1.0. The third is 0.3.0. */
+export const releaseCommits = ['8e28db5', 'ebfde5d', '27ab5502'] as const;
+
+let history: Promise<unknown> | undefined;
+
+/** Returns the path of the checkout, which stays in the cache. Needs this checkout's node image. */
+export async function prepareRelease(commit: (typeof releaseCommits)[number]): Promise<string> {
   const checkout = join(cacheDirectory(), 'releases', commit);
   const cache = join(checkout, '.cache');
   const stamp = join(cache, 'image/stamp');
@@ -20,33 +25,35 @@ export async function prepareRelease(commit: string): Promise<string> {
   mkdirSync(join(cache, 'image'), { recursive: true });
   const archive = join(cache, 'source.tar');
   if (existsSync(join(thisCheckout, '.git/shallow')))
-    await command('git', ['-C', thisCheckout, 'fetch', '--unshallow'], { timeoutMs: 300_000 });
+    await (history ??= command('git', ['-C', thisCheckout, 'fetch', '--unshallow'], { timeoutMs: 300_000 }));
   await command('git', ['-C', thisCheckout, '-c', 'tar.umask=022', 'archive', '--output', archive, commit]);
   await command('tar', ['--extract', '--file', archive, '--directory', checkout]);
-  shareDownloads(cache);
+  const isBefore030 = existsSync(join(checkout, 'src/rig/image/base.sh'));
+  const builder = join(checkout, isBefore030 ? 'src/rig/image' : 'src/provision/image');
+  await shareCache(builder, cache);
   const options = { timeoutMs: 900_000, env: { ...programEnvironment(), REGENT_CACHE: cache } };
-  if (!existsSync(join(checkout, 'src/rig/image/base.sh'))) {
-    // From 0.3.0 on, the launcher builds the image without starting anything. That release's etcd may have left Debian.
-    const { etcdPath } = ((await import(join(checkout, 'src/provision/image/image.ts'))) as { nodeImage: typeof nodeImage }).nodeImage(
-      cache,
-    );
-    linkSync(nodeImage().etcdPath, etcdPath);
+  if (!isBefore030) {
     await command(join(checkout, 'regent'), ['image'], options);
     return checkout;
   }
-  // For this command the launcher installs only the modules.
+  // These launchers have no `image` command. For `--version` they install only the modules.
   await command(join(checkout, 'regent'), ['--version'], options);
-  const image = join(checkout, 'src/rig/image');
-  await command(join(checkout, 'node_modules/.bin/node'), [join(image, 'build.ts')], options);
+  await command(join(checkout, 'node_modules/.bin/node'), [join(builder, 'build.ts')], options);
   // The launcher compares this list to decide that the image is current.
-  writeFileSync(stamp, await command('env', ['--chdir', image, 'LC_ALL=C', 'sh', '-c', 'find . -type f -exec sha256sum {} + | sort']));
+  writeFileSync(stamp, await command('env', ['--chdir', builder, 'LC_ALL=C', 'sh', '-c', 'find . -type f -exec sha256sum {} + | sort']));
   return checkout;
 }
 
-/** Base layers are named after the hash of their inputs, so a release reuses only what it would build itself. */
-function shareDownloads(cache: string): void {
+/**
+ * Gives a release this checkout's downloads and lower image layers, so that it builds only the layer with its own files. The base layer has
+ * the packages of every release, including Debian 13's etcd for those without an etcd layer.
+ */
+async function shareCache(builder: string, cache: string): Promise<void> {
   const own = cacheDirectory();
   for (const entry of readdirSync(own)) if (/^(npm|python|node-wheel)$/.test(entry)) symlinkSync(join(own, entry), join(cache, entry));
-  for (const entry of readdirSync(join(own, 'image')))
-    if (entry.startsWith('base-')) linkSync(join(own, 'image', entry), join(cache, 'image', entry));
+  const release = (await import(join(builder, 'image.ts'))) as { nodeImage(cache: string): Partial<NodeImage> };
+  for (const layer of ['basePath', 'etcdPath'] as const) {
+    const target = release.nodeImage(cache)[layer];
+    if (target !== undefined) linkSync(nodeImage()[layer], target);
+  }
 }

@@ -34,7 +34,7 @@ export async function assertNoRequestFails({ host, jupyterUrl }: HostedCluster, 
 }
 
 /** Every service runs that version, and no other version or image is left. */
-async function assertRuns(cluster: HostedCluster, expected: string | undefined): Promise<void> {
+export async function assertRuns(cluster: HostedCluster, expected: string | undefined): Promise<void> {
   const { version, processes } = await cluster.status();
   assert.equal(version, expected);
   const services = processes.filter(({ role }) => /^(daemon|gateway|upkeep|felix|mesos)/.test(role));

@@ -6,6 +6,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
@@ -54,6 +55,7 @@ export class TestHost {
   /** Creates and boots a host. Its host name is `name` with a unique suffix. */
   static async start(name: string, options: HostOptions = {}): Promise<TestHost> {
     const base = await baseArchive(options.debian);
+    await shareCpu();
     // /tmp may be a tmpfs, and Docker and GlusterFS need a disk.
     const host = new TestHost(mkdtempSync(`/var/tmp/test-host-${name}-`), options);
     try {
@@ -89,13 +91,13 @@ export class TestHost {
     if (this.#supervisor !== null) throw new Error('the test host is already running');
     // Detached, so that it survives Ctrl-C and cleans up.
     this.#supervisor = spawn(machine, ['boot', this.#folder], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
-    const nspawn = Number(String(await within('systemd-nspawn starts', once(this.#supervisor.stdout, 'data'))));
+    const nspawn = Number(String(await within('systemd-nspawn starts', once(this.#supervisor.stdout, 'data'), 60_000)));
     try {
-      this.#pid = await until('systemd starts', () => initOf(nspawn), 30_000, 100);
+      this.#pid = await until('systemd starts', () => initOf(nspawn), 120_000, 100);
       await this.#options.connect?.(this.#pid);
       const isBooted = async (): Promise<boolean> =>
         /^(running|degraded)/.test((await this.run(['systemctl', 'is-system-running', '--wait'])).stdout);
-      await until('the boot completes', isBooted, 60_000, 200);
+      await until('the boot completes', isBooted, 180_000, 200);
     } catch (cause) {
       throw new Error(`the test host did not boot:\n${readFileSync(join(this.#folder, 'console.log'), 'utf8')}`, { cause });
     }
@@ -153,6 +155,20 @@ export class TestHost {
     await this.powerOff();
     await rm(this.#folder, { recursive: true, force: true });
   }
+}
+
+let cpuShare: Promise<void> | undefined;
+
+/** Gives this process and its future children the CPU weight of a test host, until it exits. */
+export function shareCpu(): Promise<void> {
+  return (cpuShare ??= startCpuShare());
+}
+
+async function startCpuShare(): Promise<void> {
+  const script = join(import.meta.dirname, 'share-cpu.sh');
+  const helper = spawn(script, [String(process.pid)], { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+  await within('this process has its CPU weight', once(helper.stdout, 'data'), 60_000);
+  for (const handle of [helper, helper.stdin as Socket, helper.stdout as Socket]) handle.unref();
 }
 
 async function initOf(nspawn: number): Promise<number | null> {

@@ -1,11 +1,16 @@
-/** This checkout against a running cluster of release 0.3.0, and against the data that it wrote. The tests run in order. */
+/**
+ * A cluster of release 0.3.0 through a rolling upgrade, the deletion of the checkout, a reboot, a power cut, a purge and a restore. The tests
+ * run in order.
+ */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
-import { HostedCluster } from './hosted-cluster.ts';
+import { shellQuote } from '../../src/util/shell.ts';
+import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
-import { assertNoRequestFails } from './rolling-upgrade.ts';
+import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 
 const name = `rolling${process.pid.toString(36)}`;
@@ -28,30 +33,82 @@ before(async () => {
 });
 after(() => host.destroy());
 
+const journal = (): Promise<string> => host.sh(`journalctl --unit regent-${name}`);
+const savedKey = (): Promise<string> => cluster.inContainer(1, 'etcdctl get --print-value-only boot/key');
+
 /** Uses the URL and token that the release printed. */
 async function assertDataKept(): Promise<void> {
+  const { version, commandVersion, applied } = await cluster.healthy();
   assert.equal(await cluster.download('data.txt'), 'content\n');
   assert.equal(await cluster.inContainer(1, 'etcdctl get --print-value-only app/key'), 'value\n');
-  const { version, commandVersion, applied, whole } = await cluster.status();
-  assert.deepEqual([version, applied?.memMib, whole], [commandVersion, 700, true]);
+  assert.deepEqual([version, applied?.memMib], [commandVersion, 700]);
 }
 
 test('a cluster of 0.3.0 is upgraded without a failed request', async () => {
   const plan = JSON.parse(await cluster.run('upgrade', '--dry-run', '--json')) as UpgradePlan;
   assert.equal(plan.strategy, 'rolling');
   assert.match(String(plan.from), /^0\.3\.0-/);
+  const oldTasks = tasksOf(await cluster.status());
   await assertNoRequestFails(cluster, () => cluster.run('upgrade'));
   await assertDataKept();
+  await assertRuns(cluster, plan.to);
+  assert.deepEqual(
+    tasksOf(await cluster.status()).filter((task) => oldTasks.includes(task)),
+    [],
+  );
 });
 
-test('its state folder opens after a restart', async () => {
-  await cluster.run('down');
-  await cluster.run('up');
+test('it keeps running when its systemd unit is installed and removed', async () => {
+  const before = await cluster.status();
+  assert.match(await cluster.run('service', 'install', '--json'), /"enabled":true,"state":"active"/);
+  await cluster.run('service', 'uninstall');
+  assert.equal((await cluster.attempt('service', 'status')).exitCode, 1);
+  await cluster.run('service', 'install');
+  assert.deepEqual((await cluster.status()).processes, before.processes);
+});
+
+test('it restarts its services and replaces a killed leader after the checkout is deleted', async () => {
+  await host.sh(`rm -r ${shellQuote(thisCheckout)}`);
+  cluster.launcher = `/var/lib/regent/${name}/current/regent`;
+  const { containers, leader } = await cluster.status();
+  await host.sh(`sv kill /run/regent/${name}/service/{daemon,gateway,upkeep,felix-*,mesos-agent-*}`);
+  await cluster.run('docker', 'kill', containers.find(({ taskId }) => taskId === leader)?.containerId ?? '');
+  await cluster.healthy((status) => !tasksOf(status).includes(leader ?? ''));
+  const inspector = (await cluster.run('inspect')).trim();
+  assert.match(await host.sh(`curl --fail --silent --location --cookie '' ${shellQuote(inspector)}`), /<script/);
+});
+
+test('it saves its newest etcd keys at shutdown, and returns at boot with no command typed', async () => {
+  await cluster.inContainer(1, 'echo before shutdown > /shared/notebooks/boot.txt; etcdctl put boot/key newest');
+  await host.shutDown();
+  await host.boot();
+  assert.equal(await cluster.download('boot.txt').catch(journal), 'before shutdown\n');
+  assert.equal(await savedKey(), 'newest\n', await journal());
+  assert.doesNotMatch(await journal(), /token=/);
   await assertDataKept();
 });
 
-test('its backup is restored', async () => {
+test('it returns after a power cut after which Docker no longer finds its image', async () => {
+  await cluster.inContainer(1, 'echo before the power cut > /shared/notebooks/boot.txt');
+  await host.powerOff();
+  rmSync(host.path(`/var/lib/regent/${name}/docker/image/overlay2/repositories.json`));
+  await host.boot();
+  assert.equal(await cluster.download('boot.txt').catch(journal), 'before the power cut\n');
+  assert.equal(await savedKey(), 'newest\n');
+});
+
+test('down stops its unit, and a purge leaves no unit and no versioned copy', async () => {
+  assert.match(await cluster.run('down'), /starts again at the next boot/);
+  assert.match(await cluster.run('service', 'status', '--json'), /"enabled":true,"state":"inactive"/);
   await cluster.run('down', '--purge');
+  const leftovers =
+    'find /etc/systemd/system /var/lib /var/log /run -maxdepth 2 -name "regent*"; systemctl --all --no-legend list-units "regent*"';
+  assert.equal(await host.sh(leftovers), '');
+});
+
+test('the backup that 0.3.0 wrote is restored', async () => {
+  await host.install();
+  cluster.launcher = join(thisCheckout, 'regent');
   await cluster.run('restore', ...repository);
   await assertDataKept();
 });

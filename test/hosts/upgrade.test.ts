@@ -1,4 +1,4 @@
-/** This checkout against running clusters of the earlier releases, and against the data that they wrote. */
+/** This checkout against running clusters of the two oldest releases, and against the data that they wrote. Each has its own host. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -9,12 +9,10 @@ import type { RigDescription } from '../../src/targets/local/description.ts';
 import { etcdctlOptions } from '../../src/targets/local/infra-etcd-copy.ts';
 import { certifiedInfraEtcdOf } from '../../src/targets/local/infra-etcd.ts';
 import { shellQuote } from '../../src/util/shell.ts';
-import { until } from '../patience.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
 import { rollingUpgradeTests } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
-import { withoutCheckoutTests } from './without-checkout.ts';
 
 const releases = [
   { commit: '8e28db5', format: 1 },
@@ -41,21 +39,13 @@ for cell in ("%load_ext regent", sys.stdin.read()):
 manager.shutdown_kernel(now=True)
 `;
 
-let host: TestHost;
-let current: Launcher;
-
-before(async () => {
-  await Promise.all(releases.map(({ commit }) => prepareRelease(commit)));
-  host = await TestHost.start('compat', { runsEarlierReleases: true });
-  current = await host.install();
-});
-after(() => host.destroy());
-
 for (const { commit, format } of releases) {
   describe(`a cluster of release ${commit}`, () => {
     const name = `compat${format}${process.pid.toString(36)}`;
     const state = `/var/lib/regent/${name}`;
     const fileContent = randomBytes(100_000).toString('base64');
+    let host: TestHost;
+    let current: Launcher;
     let started: Started;
     let cluster: HostedCluster;
     let storedBefore: readonly string[];
@@ -76,8 +66,8 @@ for (const { commit, format } of releases) {
     /** The key file, the description, the secrets and the store's version key. */
     async function stored(): Promise<readonly string[]> {
       const description = readFileSync(host.path(`${state}/rig.json`), 'utf8');
-      const rig = JSON.parse(description) as RigDescription;
-      const access = etcdctlOptions(format === 1 ? rig.infraEtcd : certifiedInfraEtcdOf(rig, 'root'));
+      const parsed = JSON.parse(description) as RigDescription;
+      const access = etcdctlOptions(format === 1 ? parsed.infraEtcd : certifiedInfraEtcdOf(parsed, 'root'));
       const get = [`${thisCheckout}/.cache/bin/etcdctl`, ...access, 'get', '--prefix'].map(shellQuote).join(' ');
       const keys = await host.sh(`${get} /regent/${name}/secrets/; ${get} /regent/${name}/format`);
       assert.match(keys, /jupyter-token/);
@@ -85,7 +75,10 @@ for (const { commit, format } of releases) {
     }
 
     before(async () => {
-      const earlier = await host.install(await prepareRelease(commit));
+      const checkout = await prepareRelease(commit);
+      host = await TestHost.start('compat', { runsEarlierReleases: true });
+      current = await host.install();
+      const earlier = await host.install(checkout);
       started = await json(earlier, 'up', '--mem', '700');
       cluster = new HostedCluster(host, name, started.jupyterUrl, `${thisCheckout}/regent`);
       storedBefore = await stored();
@@ -93,7 +86,7 @@ for (const { commit, format } of releases) {
       await asRoot('etcdctl put app/early 1');
       if (format > 1) await inKernel('rates = {"a": 41}');
     });
-    if (format === 1) after(() => run(current, ['down', '--purge']));
+    after(() => host.destroy());
 
     test('is shown by status, inspect, logs and docker', async () => {
       const text = await run(current, ['status']);
@@ -112,8 +105,8 @@ for (const { commit, format } of releases) {
 
     if (format === 1) {
       test('refuses the commands that it does not support, and names the fix', async () => {
-        const orders = ['pause', 'resume', 'drain agent1', 'undrain agent1', 'scale 5', 'rebalance', 'rotate', 'recover --yes'];
-        for (const line of ['up', 'verify', 'chaos kill-leader', ...orders]) {
+        const commands = ['pause', 'resume', 'drain agent1', 'undrain agent1', 'scale 5', 'rebalance', 'rotate', 'recover --yes'];
+        for (const line of ['up', 'verify', 'chaos kill-leader', ...commands]) {
           const { exitCode, stdout, stderr } = await current([...line.split(' '), '--name', name, '--json']);
           assert.equal(exitCode, 1, `${line}: ${stderr}`);
           assert.match(stdout, /REGENT_OLDER_CONTAINERS/, line);
@@ -145,11 +138,7 @@ for (const { commit, format } of releases) {
         const earlier = await json<ClusterStatus>(current, 'status');
         await run(current, ['up']);
         await host.sh(`sv kill /run/regent/${name}/service/daemon`);
-        const healthyAgain = async (): Promise<ClusterStatus | null> => {
-          const status = await json<ClusterStatus>(current, 'status').catch(() => null);
-          return status?.whole === true && status.pid !== earlier.pid ? status : null;
-        };
-        assert.deepEqual(tasksOf(await until('the new daemon reports health', healthyAgain, 60_000, 500)), tasksOf(earlier));
+        assert.deepEqual(tasksOf(await cluster.healthy(({ pid }) => pid !== earlier.pid)), tasksOf(earlier));
       });
     }
 
@@ -184,9 +173,6 @@ for (const { commit, format } of releases) {
       assert.equal(await userKeys(), 'app/early\n1\n');
     });
 
-    if (format > 1) {
-      rollingUpgradeTests(() => cluster);
-      withoutCheckoutTests(() => cluster);
-    }
+    if (format > 1) rollingUpgradeTests(() => cluster);
   });
 }

@@ -1,11 +1,7 @@
 /** Servers that share only a network, and a workstation that logs in to them as a sudo user. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { within } from '../../patience.ts';
-import { TestHost, type HostOptions } from '../test-host.ts';
-import { closeInput } from './namespace.ts';
+import { shareCpu, TestHost, type HostOptions } from '../test-host.ts';
 import { Network, routerAddress, siteAddress } from './network.ts';
 import { Workstation } from './workstation.ts';
 
@@ -28,10 +24,6 @@ export class Site {
   readonly workstation: Workstation;
   readonly #options: ServerOptions;
   readonly #servers = new Map<number, Server>();
-  readonly #cpuShare = spawn(join(import.meta.dirname, 'share-cpu.sh'), [String(process.pid)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-    detached: true,
-  });
 
   private constructor(network: Network, workstation: Workstation, options: ServerOptions) {
     this.network = network;
@@ -40,10 +32,10 @@ export class Site {
   }
 
   static async start(size = 3, options: ServerOptions = {}): Promise<Site> {
+    await shareCpu();
     const network = await Network.create();
     const site = new Site(network, new Workstation(await network.addClient(2)), options);
     try {
-      await within('this process has its CPU weight', once(site.#cpuShare.stdout, 'data'));
       await site.workstation.start();
       const added = Array.from({ length: size }, (_, index) => site.add(index + 1));
       await Promise.allSettled(added);
@@ -100,6 +92,5 @@ export class Site {
     await Promise.all(this.servers.map(({ host }) => host.destroy()));
     await this.workstation.destroy();
     await this.network.destroy();
-    await closeInput(this.#cpuShare);
   }
 }

@@ -314,9 +314,11 @@ test('the usual node image is built before up; another one is left to up, which 
     [['up', '--config', 'regent.yaml'], {}, false],
     [['up'], { REGENT_NOTEBOOK: 'minimal' }, false],
     [['test', 'attacks'], { REGENT_NOTEBOOK: 'minimal' }, true],
+    [['test', 'hosts'], {}, false],
   ] as const) {
     using checkout = new FakeCheckout();
     checkout.provideClusterTools();
+    for (const program of ['systemd-nspawn', 'mkfs.ext4']) checkout.program(program, '');
     const { code, stdout, stderr } = await checkout.run([...args], { environment });
     assert.equal(code, 0, stderr);
     assert.match(stdout, /^node: /m);

@@ -1,6 +1,6 @@
 #!/bin/sh
 # share-cpu.sh PID: until the end of input, gives a process and its future children the CPU weight of a test host. Busy hosts would otherwise
-# starve the workstation and the client. Has no effect with cgroup v2.
+# starve the test and its clients. Has no effect with cgroup v2.
 set -eu
 
 mount=$(findmnt --noheadings --first-only --output TARGET --types cgroup --options cpu) || { echo && exec cat; }
