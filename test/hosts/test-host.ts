@@ -54,8 +54,8 @@ export class TestHost {
 
   /** Creates and boots a host. Its host name is `name` with a unique suffix. */
   static async start(name: string, options: HostOptions = {}): Promise<TestHost> {
-    const base = await baseArchive(options.debian);
     await shareCpu();
+    const base = await baseArchive(options.debian);
     // /tmp may be a tmpfs, and Docker and GlusterFS need a disk.
     const host = new TestHost(mkdtempSync(`/var/tmp/test-host-${name}-`), options);
     try {

@@ -43,7 +43,8 @@ export class DeployedCluster {
   url = '';
   #settings: ClusterSettings = {};
 
-  constructor(site: Site, name = 'site') {
+  /** The workstation sees this machine's own clusters, so the name must differ from theirs. */
+  constructor(site: Site, name = `site${process.pid.toString(36)}`) {
     this.site = site;
     this.name = name;
     this.configFile = join(site.workstation.home, 'cluster.yaml');
