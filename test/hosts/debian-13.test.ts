@@ -147,7 +147,7 @@ describe('with firewalld', () => {
     await regent('verify');
   });
 
-  test('down restores the firewall, and the next up migrates the images that release 0.3.0 kept outside docker', async () => {
+  slowTest('down restores the firewall, and the next up migrates the images that release 0.3.0 kept outside docker', async () => {
     await regent('docker', 'tag', readDescription().image, 'users-image');
     await regent('down');
     assert.doesNotMatch(await host.sh('firewall-cmd --list-all-zones'), /rule family|interfaces: rg/);
