@@ -17,7 +17,7 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 }
 
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
-  const { verification } = await import('../daemon/features/verification.ts');
+  const { verification } = await import('./verify/feature.ts');
   const { savedSize } = await import('./local/saved-size.ts');
   return { settings, features: [reportsLocal(true), verification, egressProxy(), savedSize] };
 }
@@ -31,7 +31,7 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
 }
 
 async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Promise<DaemonMode> {
-  const { verification } = await import('../daemon/features/verification.ts');
+  const { verification } = await import('./verify/feature.ts');
   return {
     // Egress defaults to direct, because proxy variables would override the access that the operator's own Calico policy grants.
     settings: isEgressGiven ? settings : { ...settings, egress: ['direct'] },

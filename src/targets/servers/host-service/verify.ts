@@ -19,7 +19,7 @@ import { wordsOf } from '../../../domain/errors.ts';
 import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../provision/mesos.ts';
-import { openSshView } from '../../ssh/view.ts';
+import { openSshView } from '../../verify/ssh-view.ts';
 import { readToken, withStore } from './stored.ts';
 import { runVerification } from '../../../verify/verification.ts';
 

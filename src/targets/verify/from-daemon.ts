@@ -1,9 +1,9 @@
-/** `verify` for `run`: probes the conditions without access to the agents. */
+/** Probes the conditions from the daemon, without access to the agents. */
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { Verification } from '../../api/routes/diagnostics.ts';
 import { wordsOf } from '../../domain/errors.ts';
-import { openSshView } from '../ssh/view.ts';
+import { openSshView } from './ssh-view.ts';
 import { runVerification } from '../../verify/verification.ts';
 import type { DaemonContext } from '../../daemon/context.ts';
 

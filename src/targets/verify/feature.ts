@@ -1,5 +1,5 @@
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
-import type { Feature } from '../context.ts';
+import type { Feature } from '../../daemon/context.ts';
 import { Queues } from '../../domain/queues.ts';
 
 /** Serves `verify`. The probes are loaded on first use. Runs are serialized, because each puts load on the containers. */
@@ -8,7 +8,7 @@ export const verification: Feature = (daemon) => {
   daemon.api.handle(verifyCluster, (_, { signal }) =>
     queues.add('verify', async () => {
       signal.throwIfAborted();
-      return (await import('../../targets/external/verify.ts')).verifyFromDaemon(daemon);
+      return (await import('./from-daemon.ts')).verifyFromDaemon(daemon);
     }),
   );
 };
