@@ -71,10 +71,10 @@ export class EarlyFence {
     return this.#revocation?.route.container === taskId;
   }
 
-  /** Resolves to true once the container's revoked lease has expired, and to false if no revocation applies. */
-  async awaitExpiry(taskId: string): Promise<boolean> {
+  /** Resolves to true once the container's revoked lease has expired, and to false if no revocation applies or there is no container. */
+  async awaitExpiry(node: ReachableNode | null): Promise<boolean> {
     await this.#revocation?.expired;
-    return this.isRevoked(taskId);
+    return node !== null && this.isRevoked(node.taskId);
   }
 
   /** Runs until the signal aborts it. A later call continues from the same state. */
@@ -142,5 +142,5 @@ export function defineGuardRouteActor(fence: EarlyFence) {
 }
 
 export function defineAwaitEarlyFenceActor(fence: EarlyFence) {
-  return effect<boolean, { node: ReachableNode }>(({ node }) => fence.awaitExpiry(node.taskId));
+  return effect<boolean, { node: ReachableNode | null }>(({ node }) => fence.awaitExpiry(node));
 }

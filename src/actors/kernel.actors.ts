@@ -31,8 +31,7 @@ export class RosterVersions {
 }
 
 export function defineSendRosterActor(shell: NodeShell, versions: RosterVersions) {
-  return effect<void, { node: ReachableNode | null; roster: Roster | null }>(async ({ node, roster }, signal) => {
-    if (node === null || roster === null) return;
+  return effect<void, { node: ReachableNode; roster: Roster }>(async ({ node, roster }, signal) => {
     if ((await shell.sendRoster(node, versions.stamp(roster), signal)) === 'accepted') return;
     // The Jupyter of an older image cannot reattach to kernels and would start duplicates, so stop those in the other containers.
     signal.throwIfAborted();

@@ -25,9 +25,9 @@ export function defineSubscriptionActor(mesos: MesosScheduler) {
 }
 
 export function defineLaunchActor(mesos: MesosScheduler, template: TaskTemplate) {
-  return effect<void, { intent: LaunchIntent; offer: PlacementOffer | null }>(async ({ intent, offer }) => {
-    const storagePath = offer?.attributes['storage'] ?? template.storagePath;
-    if (offer === null || storagePath === undefined) {
+  return effect<void, { intent: LaunchIntent; offer: PlacementOffer }>(async ({ intent, offer }) => {
+    const storagePath = offer.attributes['storage'] ?? template.storagePath;
+    if (storagePath === undefined) {
       throw new RegentError('REGENT_NO_STORAGE', `the agent ${intent.hostname} has no shared storage path`, {
         next: 'Give the agent the attribute storage:PATH, or set `storage`.',
       });

@@ -155,16 +155,25 @@ async function orUnseen<T>(command: Promise<void>, succeeded: T): Promise<T | 'u
   }
 }
 
+function snapshotSource(node: ReachableNode | null): ReachableNode {
+  if (node === null) throw new RegentError('REGENT_ETCD_UNREACHABLE', 'no container is running');
+  return node;
+}
+
 export function defineListSnapshotsActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode }>(({ node }, signal) => shell.listSnapshots(node, signal));
+  return effect<readonly Snapshot[], { node: ReachableNode | null }>(async ({ node }, signal) =>
+    shell.listSnapshots(snapshotSource(node), signal),
+  );
 }
 
 export function defineSaveSnapshotActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode; isUndo: boolean }>(({ node, isUndo }, signal) =>
-    shell.saveSnapshot(node, { isUndo }, signal),
+  return effect<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean }>(async ({ node, isUndo }, signal) =>
+    shell.saveSnapshot(snapshotSource(node), { isUndo }, signal),
   );
 }
 
 export function defineRestoreSnapshotActor(shell: NodeShell) {
-  return effect<void, { node: ReachableNode; file: string }>(({ node, file }, signal) => shell.restoreSnapshot(node, file, signal));
+  return effect<void, { node: ReachableNode | null; file: string }>(async ({ node, file }, signal) =>
+    shell.restoreSnapshot(snapshotSource(node), file, signal),
+  );
 }

@@ -7,9 +7,7 @@ import { effect } from './effect.ts';
 
 export function defineRolloutActors(store: ClusterStore, shell: NodeShell) {
   return {
-    saveRollout: effect<void, { rollout: Rollout | undefined }>(async ({ rollout }) => {
-      if (rollout !== undefined) await store.saveRollout(rollout);
-    }),
+    saveRollout: effect<void, { rollout: Rollout }>(({ rollout }) => store.saveRollout(rollout)),
     checkContainer: effect<void, { node: ReachableNode }>(async ({ node }, signal) => {
       await shell.probeStorage(node, signal);
       signal.throwIfAborted();

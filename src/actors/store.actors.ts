@@ -1,7 +1,7 @@
 /** Actors that read and write the daemon's state in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { closing, jupyterPort, opening, type Exposure } from '../domain/exposure.ts';
+import { closing, jupyterPort, opening, type Exposure, type OpenRoute } from '../domain/exposure.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { Orders } from '../domain/orders.ts';
 import type { ReachableNode } from '../domain/observations.ts';
@@ -65,7 +65,7 @@ export function defineCloseRouteActor(store: ClusterStore) {
 }
 
 export function defineOpenRouteActor(store: ClusterStore) {
-  return effect<Exposure, { expected: Exposure; target: ReachableNode }>(async ({ expected, target }) => {
+  return effect<OpenRoute, { expected: Exposure; target: ReachableNode }>(async ({ expected, target }) => {
     const next = opening(expected, { container: target.taskId, address: target.address, port: jupyterPort });
     await store.replaceExposure(expected, next);
     return next;

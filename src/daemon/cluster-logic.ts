@@ -10,6 +10,7 @@ import type { Adapters } from './adapters.ts';
 import type { DaemonSettings } from './settings.ts';
 
 export type ClusterActor = Actor<typeof clusterMachine>;
+export type ClusterSnapshot = ReturnType<ClusterActor['getSnapshot']>;
 
 interface Hooks {
   readonly inspect: NonNullable<ActorOptions<typeof clusterMachine>['inspect']>;

@@ -81,7 +81,7 @@ function exitStatusOf({ actor, log }: DaemonContext): Promise<number> {
         log.fatal({ err: error }, 'the statechart failed');
         resolve(1);
       },
-      complete: () => resolve(actor.getSnapshot().value === 'tornDown' ? 0 : 1),
+      complete: () => resolve(actor.getSnapshot().hasTag('tornDown') ? 0 : 1),
     });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve(0));
   });

@@ -49,7 +49,7 @@ export function hostOf(exposure: Exposure): Host | null {
 }
 
 /** Returns the route that opens to `target`. Throws if `current` is still open, because a closure must come first. */
-export function opening(current: Exposure, target: { container: string; address: string; port: number }): Exposure {
+export function opening(current: Exposure, target: { container: string; address: string; port: number }): OpenRoute {
   if (current.container !== null) throw new Error(`epoch ${current.epoch} still exposes ${current.container}: close it first`);
   return { epoch: current.epoch + 1, container: target.container, address: target.address, port: target.port };
 }

@@ -1,10 +1,10 @@
 /** Renews the containers' certificates while the cluster is paused. At other times each container's health check does it. */
 import { sendParent, setup } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { limits } from './limits.ts';
+import { delaysOf } from './delays.ts';
 import { reported } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
-import { certificatesLabels as words, type StateMeta } from './labels.ts';
+import { certificatesLabels as labels, type StateMeta } from './labels.ts';
 
 export const certificatesMachine = setup({
   types: { meta: {} as StateMeta },
@@ -12,12 +12,13 @@ export const certificatesMachine = setup({
   actions: {
     reportFailure: sendParent((_, reason: string) => reported(createEvent('certificate.renewal_failed', { reason }))),
   },
+  delays: delaysOf('renewEveryMs', 'renewMs'),
 }).createMachine({
   id: 'certificates',
   initial: 'renewing',
   states: {
     renewing: {
-      meta: words.renewing,
+      meta: labels.renewing,
       invoke: {
         id: 'renewCertificates',
         src: 'renewCertificates',
@@ -25,8 +26,8 @@ export const certificatesMachine = setup({
         onDone: 'waiting',
         onError: { target: 'waiting', actions: { type: 'reportFailure', params: ({ event }) => reasonOf(event.error) } },
       },
-      after: { [limits.renewMs]: { target: 'waiting', actions: { type: 'reportFailure', params: 'a container is unresponsive' } } },
+      after: { renewMs: { target: 'waiting', actions: { type: 'reportFailure', params: 'a container is unresponsive' } } },
     },
-    waiting: { meta: words.waiting, after: { [limits.renewEveryMs]: 'renewing' } },
+    waiting: { meta: labels.waiting, after: { renewEveryMs: 'renewing' } },
   },
 });

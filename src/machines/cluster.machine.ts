@@ -9,7 +9,7 @@ import type { Exposure } from '../domain/exposure.ts';
 import { sizes } from '../domain/orders.ts';
 import { agents } from './cluster/agents.region.ts';
 import { chart, exitOnFailure } from './cluster/chart.ts';
-import { beginning, containerId, isFormed, sizeOf, takeOver } from './cluster/context.ts';
+import { initialContext, containerId, isFormed, sizeOf, takeOver } from './cluster/context.ts';
 import { leadership } from './cluster/leadership.region.ts';
 import { canShrink } from './cluster/maintenance.actions.ts';
 import { maintenance } from './cluster/maintenance.region.ts';
@@ -21,18 +21,19 @@ import { service } from './cluster/service.region.ts';
 import { session } from './cluster/session.region.ts';
 import { storage } from './cluster/storage.region.ts';
 import { tearingDown } from './cluster/tearing-down.state.ts';
-import { limits } from './limits.ts';
+import { retryState } from './delays.ts';
+import { withEvent } from './params.ts';
 import { reportError, reportTimeout } from './report.ts';
-import { clusterLabels as words } from './labels.ts';
+import { clusterLabels as labels } from './labels.ts';
 
 export const clusterMachine = chart.createMachine({
   id: 'cluster',
-  context: ({ input }) => beginning(input),
+  context: ({ input }) => initialContext(input),
   initial: 'takingCharge',
-  on: { decision: { actions: 'passDecision' } },
+  on: { decision: { actions: withEvent('forwardReport') } },
   states: {
     takingCharge: {
-      meta: words.takingCharge,
+      meta: labels.takingCharge,
       description: 'Only one daemon is active: the previous lease must expire first. Meanwhile a standby fences a lost leader.',
       invoke: [
         {
@@ -45,9 +46,10 @@ export const clusterMachine = chart.createMachine({
         { id: 'guardRoute', src: 'guardRoute', input: {}, onError: exitOnFailure('guardRoute') },
       ],
     },
-    takingChargeAgain: { meta: words.takingCharge, after: { [limits.retryMs]: 'takingCharge' } },
+    takingChargeAgain: retryState('takingCharge', labels.takingCharge),
     loading: {
-      meta: words.loading,
+      tags: 'loading',
+      meta: labels.loading,
       invoke: {
         id: 'loadCluster',
         src: 'loadCluster',
@@ -58,7 +60,7 @@ export const clusterMachine = chart.createMachine({
               event.output.orders.size === null && sizeOf(event.output) > 0 && sizeOf(event.output) !== context.size,
             target: 'refused',
             actions: {
-              type: 'say',
+              type: 'report',
               params: ({ context, event }) =>
                 createEvent('daemon.size_mismatch', { stored: sizeOf(event.output), configured: context.size }),
             },
@@ -75,13 +77,12 @@ export const clusterMachine = chart.createMachine({
         ],
         onError: { target: 'loadingAgain', actions: reportError('store.load_failed') },
       },
-      after: {
-        [limits.storeMs]: { target: 'loadingAgain', actions: reportTimeout('store.load_failed') },
-      },
+      after: { storeMs: { target: 'loadingAgain', actions: reportTimeout('store.load_failed') } },
     },
-    loadingAgain: { meta: words.loading, after: { [limits.retryMs]: 'loading' } },
+    loadingAgain: { ...retryState('loading', labels.loading), tags: 'loading' },
 
     serving: {
+      tags: 'serving',
       type: 'parallel',
       entry: 'spawnContainers',
       exit: Array.from({ length: sizes.most }, (_, slot) => stopChild(containerId(slot))),
@@ -119,63 +120,78 @@ export const clusterMachine = chart.createMachine({
       on: {
         'cluster.pause': {
           target: 'paused',
-          actions: { type: 'say', params: createEvent('cluster.paused', {}) },
+          actions: { type: 'report', params: createEvent('cluster.paused', {}) },
         },
         'container.changed': {
           actions: [
-            'trackLaunchFailures',
-            'noteReport',
+            // First record the report. `trackLaunchFailures` compares it with the previous one, which `noteReport` overwrites.
+            withEvent('trackLaunchFailures'),
+            withEvent('noteReport'),
+            // Then update the child actors. The gateway chart must have the new roster and the loss before it learns the leader.
             'shareRoster',
             'broadcast',
+            withEvent('notifyContainerGone'),
             'sendLeaderToGateway',
+            // The remaining actions read the recorded report, and do not depend on each other.
             'grantKills',
-            'notifyRemovedMembers',
+            { type: 'notifyRemovedMembers', params: { listed: null } },
             'releaseEmptyAgents',
             'updateRollout',
             'trackSuspects',
-            'noteUnconfirmed',
+            withEvent('noteUnconfirmed'),
           ],
         },
-        'container.died': { actions: ['notifyJupyterDied', 'triggerElection'] },
+        'container.died': { actions: [withEvent('notifyJupyterDied'), withEvent('triggerElection')] },
         // Evict only if the other members form a quorum. If they are unresponsive too, the daemon itself may be partitioned.
-        'container.silent': { guard: 'hasQuorumWithout', actions: 'condemn' },
-        'container.doubtful': { actions: 'reconcileTask' },
-        'offer.unused': { actions: 'returnOffer' },
-        'offer.rescinded': { actions: 'dropOffers' },
-        'agent.failed': { actions: 'reconcileAgentTasks' },
-        'agents.leaving': { actions: ['noteLeaving', 'releaseEmptyAgents'] },
-        'agent.staying': { actions: 'noteStaying' },
-        'task.changed': { actions: ['routeTask', 'trackMarkedGone', 'settleUnconfirmed'] },
+        'container.silent': { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') },
+        'container.doubtful': { actions: withEvent('reconcileTask') },
+        'offer.unused': { actions: withEvent('returnOffer') },
+        'offer.rescinded': { actions: { type: 'dropOffers', params: ({ event }) => ({ offerId: event.offerId }) } },
+        'agent.failed': { actions: withEvent('reconcileAgentTasks') },
+        'agents.leaving': { actions: [withEvent('noteLeaving'), 'releaseEmptyAgents'] },
+        'agent.staying': { actions: withEvent('noteStaying') },
+        'task.changed': { actions: [withEvent('routeTask'), withEvent('trackMarkedGone'), withEvent('settleUnconfirmed')] },
         'tasks.unconfirmed': { actions: 'reconcileUnconfirmed' },
-        'member.unresponsive': { actions: 'evictUnresponsive' },
-        'leader.silent': { actions: 'condemnUnresponsiveLeader' },
-        'members.healthy': { actions: ['noteHealthy', 'notifyJoined', 'broadcast', 'grantKills', 'adoptResponding', 'trackSuspects'] },
-        'members.listed': { actions: ['noteListed', 'sendVoters', 'notifyJoined', 'notifyRemovedMembers', 'grantKills', 'trackSuspects'] },
-        'membership.bootstrap': { actions: 'startEtcd' },
-        'membership.formationFailed': { actions: 'condemnFormation' },
-        'member.start': { actions: 'startEtcd' },
-        'service.condemn': { actions: 'condemn' },
-        'member.replace': { actions: 'condemn' },
-        'snapshots.kept': { actions: 'noteSnapshots' },
-        'etcd.snapshot': { actions: 'forwardSnapshotCommand' },
-        'etcd.restore': { actions: 'forwardSnapshotCommand' },
-        'rollout.start': { actions: 'passRolloutCommand' },
-        'rollout.abort': { actions: 'passRolloutCommand' },
-        'rollout.saved': { actions: ['noteRollout', 'updateRollout'] },
-        'rollout.retiring': { actions: 'noteRetiring' },
+        'member.unresponsive': { actions: withEvent('evictUnresponsive') },
+        'leader.silent': { actions: withEvent('condemnUnresponsiveLeader') },
+        'members.healthy': {
+          actions: [withEvent('noteHealthy'), 'notifyJoined', 'broadcast', 'grantKills', 'adoptResponding', 'trackSuspects'],
+        },
+        'members.listed': {
+          actions: [
+            withEvent('noteListed'),
+            'sendVoters',
+            'notifyJoined',
+            withEvent('notifyRemovedMembers'),
+            'grantKills',
+            'trackSuspects',
+          ],
+        },
+        'membership.bootstrap': { actions: withEvent('startInitialMembers') },
+        'membership.formationFailed': { actions: withEvent('condemnFormation') },
+        'member.start': { actions: withEvent('startJoiningMember') },
+        'service.condemn': { actions: withEvent('condemn') },
+        'member.replace': { actions: withEvent('condemn') },
+        'snapshots.kept': { actions: withEvent('noteSnapshots') },
+        'etcd.snapshot': { actions: withEvent('forwardSnapshotCommand') },
+        'etcd.restore': { actions: withEvent('forwardSnapshotCommand') },
+        'rollout.start': { actions: withEvent('forwardRolloutCommand') },
+        'rollout.abort': { actions: withEvent('forwardRolloutCommand') },
+        'rollout.saved': { actions: [withEvent('noteRollout'), 'updateRollout'] },
+        'rollout.retiring': { actions: withEvent('noteRetiring') },
         'session.failedOver': {
           target: 'deposed',
-          actions: { type: 'say', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },
+          actions: { type: 'report', params: ({ event }) => createEvent('mesos.superseded', { reason: event.why }) },
         },
         'daemon.deposed': {
           target: 'deposed',
-          actions: { type: 'say', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
+          actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
         },
       },
       states: {
         life: {
           initial: 'running',
-          states: { running: { meta: words.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
+          states: { running: { meta: labels.running, on: { 'cluster.tearDown': '#cluster.tearingDown' } } },
         },
         session,
         placement,
@@ -195,8 +211,8 @@ export const clusterMachine = chart.createMachine({
       type: 'final',
       description: 'With a different size, the daemon would treat existing members as orphans.',
     },
-    tornDown: { type: 'final' },
+    tornDown: { type: 'final', tags: 'tornDown' },
     notTornDown: { type: 'final' },
-    deposed: { type: 'final' },
+    deposed: { type: 'final', tags: 'deposed' },
   },
 });

@@ -5,16 +5,18 @@
  */
 import { assign, sendTo } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { beginning, intentOf, nodeOf, relaunchPauseMs } from './container/context.ts';
+import { initialContext, intentOf, nodeOf, relaunchBackoffMs } from './container/context.ts';
 import { container } from './container/setup.ts';
+import { retryState } from './delays.ts';
 import { limits } from './limits.ts';
+import { required, withEvent } from './params.ts';
 import { reportTaskError, reportTaskTimeout } from './report.ts';
 import { reasonOf } from './slots.ts';
-import { containerLabels as words } from './labels.ts';
+import { containerLabels as labels } from './labels.ts';
 
 export const containerMachine = container.createMachine({
   id: 'container',
-  context: ({ input }) => beginning(input),
+  context: ({ input }) => initialContext(input),
   initial: 'deciding',
   // A container that was unreachable at takeover is provisioned when it returns. If it is routed by then, that must not stop its Jupyter.
   on: { 'jupyter.exposed': { actions: assign({ keepsJupyter: true }) } },
@@ -22,8 +24,8 @@ export const containerMachine = container.createMachine({
     deciding: { always: [{ guard: 'isAdopted', target: 'adopting' }, { target: 'wanted' }] },
 
     wanted: {
-      meta: words.wanted,
-      entry: { type: 'report', params: { phase: 'wanted' } },
+      meta: labels.wanted,
+      entry: { type: 'notifyPhase', params: { phase: 'wanted' } },
       on: {
         'offer.assigned': {
           target: 'offered',
@@ -38,9 +40,9 @@ export const containerMachine = container.createMachine({
     },
 
     offered: {
-      meta: words.offered,
+      meta: labels.offered,
       description: 'The intent is stored before the launch, so that a restart launches at most once.',
-      entry: { type: 'report', params: { phase: 'launching' } },
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
       invoke: {
         id: 'recordIntent',
         src: 'recordIntent',
@@ -52,30 +54,33 @@ export const containerMachine = container.createMachine({
         },
       },
       after: {
-        [limits.storeMs]: {
+        storeMs: {
           target: 'wantedAgain',
           actions: [reportTaskTimeout('container.record_failed'), 'returnOffer', assign({ offer: null, agentId: null, hostname: null })],
         },
       },
       on: {
-        'offer.void': { guard: 'isOfferVoid', target: 'wantedAgain', actions: assign({ offer: null, agentId: null, hostname: null }) },
+        'offer.void': {
+          guard: withEvent('isOfferVoid'),
+          target: 'wantedAgain',
+          actions: assign({ offer: null, agentId: null, hostname: null }),
+        },
       },
     },
     wantedAgain: {
-      meta: words.offered,
+      ...retryState('wanted', labels.offered),
       description: 'Limits the retry rate if the store fails immediately.',
-      entry: { type: 'report', params: { phase: 'launching' } },
-      after: { [limits.retryMs]: 'wanted' },
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
     },
 
     launching: {
-      meta: words.launching,
+      meta: labels.launching,
       entry: {
-        type: 'say',
+        type: 'report',
         params: ({ context }) =>
           createEvent('container.launching', {
             taskId: context.taskId,
-            agent: context.hostname ?? context.agentId ?? '?',
+            agent: required(context.hostname, 'a hostname'),
             replaces: context.replaces,
           }),
       },
@@ -85,7 +90,7 @@ export const containerMachine = container.createMachine({
           invoke: {
             id: 'launch',
             src: 'launch',
-            input: ({ context }) => ({ intent: intentOf(context), offer: context.offer }),
+            input: ({ context }) => ({ intent: intentOf(context), offer: required(context.offer, 'an offer') }),
             onDone: 'accepted',
             onError: { target: 'doubtful', actions: reportTaskError('container.launch_uncertain') },
           },
@@ -94,59 +99,57 @@ export const containerMachine = container.createMachine({
         // really lost.
         accepted: {},
         doubtful: {
-          meta: words.doubtful,
+          meta: labels.doubtful,
           description: "A failed ACCEPT may still have arrived. Only the task's status settles it.",
           entry: 'reconcileTask',
           on: {
             'task.changed': [
-              { guard: 'isRunning', target: '#container.alive', actions: 'noteRunning' },
-              { guard: 'isTerminalUnreachableOrUnknown', target: '#container.lost', actions: 'noteReason' },
+              { guard: withEvent('isRunning'), target: '#container.alive', actions: withEvent('noteRunning') },
+              { guard: withEvent('isTerminalUnreachableOrUnknown'), target: '#container.lost', actions: withEvent('noteTaskReason') },
             ],
           },
-          after: { [limits.adoptMs]: { target: 'doubtful', reenter: true } },
+          after: { adoptMs: { target: 'doubtful', reenter: true } },
         },
       },
       on: {
         'task.changed': [
-          { guard: 'isRunning', target: 'alive', actions: 'noteRunning' },
-          { guard: 'isTerminalOrUnreachable', target: 'lost', actions: 'noteReason' },
+          { guard: withEvent('isRunning'), target: 'alive', actions: withEvent('noteRunning') },
+          { guard: withEvent('isTerminalOrUnreachable'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: 'noteReason' },
-        condemn: { target: '#condemned', actions: 'noteReason' },
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
       },
-      after: {
-        [limits.launchMs]: { target: 'condemned', actions: assign({ why: `Mesos did not start it within ${limits.launchMs / 1_000} s` }) },
-      },
+      after: { launchMs: { target: 'condemned', actions: assign({ why: `Mesos did not start it within ${limits.launchMs / 1_000} s` }) } },
     },
 
     adopting: {
-      meta: words.adopting,
+      meta: labels.adopting,
       description: 'Found in the store after a restart, until Mesos or its own etcd member shows that it runs.',
-      entry: { type: 'report', params: { phase: 'launching' } },
+      entry: { type: 'notifyPhase', params: { phase: 'launching' } },
       on: {
         'member.responding': {
           guard: 'hasJoinedBefore',
           target: 'alive',
-          actions: { type: 'say', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
+          actions: { type: 'report', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
         },
         'task.changed': [
           {
-            guard: 'isRunning',
+            guard: withEvent('isRunning'),
             target: 'alive',
             actions: [
-              'noteRunning',
-              { type: 'say', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
+              withEvent('noteRunning'),
+              { type: 'report', params: ({ context }) => createEvent('container.adopted', { taskId: context.taskId }) },
             ],
           },
-          { guard: 'isMemberUnreachable', target: 'outOfReach', actions: 'noteReason' },
-          { guard: 'isTerminalUnreachableOrUnknown', target: 'lost', actions: 'noteReason' },
+          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: 'noteReason' },
-        condemn: { target: '#condemned', actions: 'noteReason' },
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
       },
       after: {
         // The reconciliation request or its response was lost. That says nothing about the task, so ask again.
-        [limits.adoptMs]: { target: 'adopting', reenter: true, actions: 'reconcileTask' },
+        adoptMs: { target: 'adopting', reenter: true, actions: 'reconcileTask' },
       },
     },
 
@@ -165,34 +168,34 @@ export const containerMachine = container.createMachine({
       },
       on: {
         'task.changed': [
-          { guard: 'isMemberUnreachable', target: 'outOfReach', actions: 'noteReason' },
-          { guard: 'isTerminalUnreachableOrUnknown', target: 'lost', actions: 'noteReason' },
+          { guard: withEvent('isMemberUnreachable'), target: 'outOfReach', actions: withEvent('noteTaskReason') },
+          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: 'noteReason' },
-        condemn: { target: '#condemned', actions: 'noteReason' },
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
         'node.silent': { actions: { type: 'reportUnresponsive', params: ({ event }) => ({ why: event.why }) } },
         'service.died': [
-          { guard: 'isRequestedExit' },
+          { guard: withEvent('isRequestedExit') },
           { actions: { type: 'reportDeath', params: ({ event }) => ({ service: event.service }) } },
         ],
         'cpu.short': [
           {
-            guard: 'isNewlyStarved',
+            guard: withEvent('isNewlyStarved'),
             actions: [
-              'noteWait',
+              withEvent('noteCpuWait'),
               {
-                type: 'say',
+                type: 'report',
                 params: ({ context, event }) =>
                   createEvent('container.starved', { taskId: context.taskId, waitMsPerS: event.waitMsPerS ?? 0 }),
               },
             ],
           },
-          { actions: 'noteWait' },
+          { actions: withEvent('noteCpuWait') },
         ],
         'kernels.listed': { actions: assign({ kernels: ({ event }) => event.kernels }) },
         'kernel.ended': {
           actions: {
-            type: 'say',
+            type: 'report',
             params: ({ context, event }) =>
               createEvent('kernel.killed', { taskId: context.taskId, notebook: event.notebook, outOfMemory: event.outOfMemory }),
           },
@@ -200,9 +203,9 @@ export const containerMachine = container.createMachine({
       },
       states: {
         provisioning: {
-          meta: words.provisioning,
+          meta: labels.provisioning,
           id: 'provisioning',
-          entry: ['countAttempt', { type: 'report', params: { phase: 'provisioning' } }],
+          entry: ['countAttempt', { type: 'notifyPhase', params: { phase: 'provisioning' } }],
           invoke: {
             id: 'provision',
             src: 'provision',
@@ -222,20 +225,15 @@ export const containerMachine = container.createMachine({
             },
           },
           after: {
-            [limits.provisionMs]: {
+            provisionMs: {
               target: 'provisioningAgain',
               actions: [assign({ why: 'SSH setup timed out' }), reportTaskTimeout('container.provision_failed')],
             },
           },
         },
-        provisioningAgain: {
-          meta: words.provisioning,
-          after: {
-            [limits.retryMs]: [{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }],
-          },
-        },
+        provisioningAgain: retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }], labels.provisioning),
         pinned: {
-          meta: words.pinned,
+          meta: labels.pinned,
           description: 'Address and host key are stored before the container joins etcd.',
           invoke: {
             id: 'recordPinned',
@@ -244,27 +242,24 @@ export const containerMachine = container.createMachine({
             onDone: 'joiningEtcd',
             onError: { target: 'pinnedAgain', actions: reportTaskError('container.record_failed') },
           },
-          after: {
-            [limits.storeMs]: { target: 'pinnedAgain', actions: reportTaskTimeout('container.record_failed') },
-          },
+          after: { storeMs: { target: 'pinnedAgain', actions: reportTaskTimeout('container.record_failed') } },
         },
         pinnedAgain: {
-          meta: words.pinned,
+          ...retryState('pinned', labels.pinned),
           description: 'Store failures are retried indefinitely and do not count against the container.',
-          after: { [limits.retryMs]: 'pinned' },
         },
 
         joiningEtcd: {
           initial: 'deciding',
-          entry: [assign({ attempts: 0 }), { type: 'report', params: { phase: 'joining' } }],
+          entry: [assign({ attempts: 0 }), { type: 'notifyPhase', params: { phase: 'joining' } }],
           on: { 'member.joined': 'member' },
           states: {
             deciding: { always: [{ guard: 'hasJoinedBefore', target: 'catchingUp' }, { target: 'waitingForTurn' }] },
-            waitingForTurn: { meta: words.waitingForTurn, on: { 'etcd.start': { target: 'recording', actions: 'noteStart' } } },
+            waitingForTurn: { meta: labels.waitingForTurn, on: { 'etcd.start': { target: 'recording', actions: withEvent('noteStart') } } },
             recording: {
-              meta: words.recordingStart,
+              meta: labels.recordingStart,
               // Report `etcdStarted` before starting etcd, because a member may be running here from now on.
-              entry: [assign({ etcdStarted: true }), { type: 'report', params: { phase: 'joining' } }],
+              entry: [assign({ etcdStarted: true }), { type: 'notifyPhase', params: { phase: 'joining' } }],
               invoke: {
                 id: 'recordStart',
                 src: 'recordIntent',
@@ -272,32 +267,29 @@ export const containerMachine = container.createMachine({
                 onDone: 'starting',
                 onError: { target: 'recordingAgain', actions: reportTaskError('container.record_failed') },
               },
-              after: {
-                [limits.storeMs]: { target: 'recordingAgain', actions: reportTaskTimeout('container.record_failed') },
-              },
-              on: { 'etcd.start': { actions: 'noteStart' } },
+              after: { storeMs: { target: 'recordingAgain', actions: reportTaskTimeout('container.record_failed') } },
+              on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
             recordingAgain: {
-              meta: words.recordingStart,
+              ...retryState('recording', labels.recordingStart),
               description: 'Keeps the start command, which an initial member receives only once.',
-              on: { 'etcd.start': { actions: 'noteStart' } },
-              after: { [limits.retryMs]: 'recording' },
+              on: { 'etcd.start': { actions: withEvent('noteStart') } },
             },
             starting: {
-              meta: words.startingEtcd,
+              meta: labels.startingEtcd,
               entry: 'countAttempt',
               invoke: {
                 id: 'startEtcd',
                 src: 'startEtcd',
                 input: ({ context }) => ({
                   node: nodeOf(context),
-                  initialCluster: context.initialCluster ?? '',
+                  initialCluster: required(context.initialCluster, 'the initial cluster'),
                   initialClusterState: context.initialClusterState,
                   ...(context.spec && { memMillis: context.spec.memMillis, cpusMillis: context.spec.cpusMillis }),
                 }),
                 onDone: {
                   target: 'catchingUp',
-                  actions: [assign({ attempts: 0, why: '' }), { type: 'report', params: { phase: 'joining' } }],
+                  actions: [assign({ attempts: 0, why: '' }), { type: 'notifyPhase', params: { phase: 'joining' } }],
                 },
                 onError: {
                   target: 'startingAgain',
@@ -305,24 +297,19 @@ export const containerMachine = container.createMachine({
                 },
               },
               after: {
-                [limits.startEtcdMs]: {
+                startEtcdMs: {
                   target: 'startingAgain',
                   actions: [assign({ why: 'etcd did not start in time' }), reportTaskTimeout('member.start_failed')],
                 },
               },
             },
-            startingAgain: {
-              meta: words.startingEtcd,
-              after: {
-                [limits.retryMs]: [{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }],
-              },
-            },
+            startingAgain: retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: '#condemned' }], labels.startingEtcd),
             catchingUp: {
-              meta: words.catchingUp,
+              meta: labels.catchingUp,
               // A new daemon may repeat the start command. Starting etcd is idempotent.
-              on: { 'etcd.start': { target: 'starting', actions: 'noteStart' } },
+              on: { 'etcd.start': { target: 'starting', actions: withEvent('noteStart') } },
               after: {
-                [limits.joinMs]: {
+                joinMs: {
                   target: '#condemned',
                   actions: assign({ why: `its etcd member did not become a voter within ${limits.joinMs / 1_000} s` }),
                 },
@@ -332,12 +319,12 @@ export const containerMachine = container.createMachine({
         },
 
         member: {
-          entry: [assign({ failures: 0 }), { type: 'report', params: { phase: 'member' } }],
+          entry: [assign({ failures: 0 }), { type: 'notifyPhase', params: { phase: 'member' } }],
           initial: 'follower',
           states: {
             follower: {
               id: 'follower',
-              meta: words.follower,
+              meta: labels.follower,
               entry: sendTo('nodeWatch', { type: 'jupyter.forbidden' }),
               exit: sendTo('nodeWatch', { type: 'jupyter.allowed' }),
               on: { 'leader.gained': 'leader', 'jupyter.exposed': 'leader.hostingJupyter' },
@@ -346,9 +333,9 @@ export const containerMachine = container.createMachine({
               initial: 'promoting',
               on: { 'leader.lost': '.demoting' },
               states: {
-                promoting: { meta: words.promoting, on: { 'jupyter.exposed': 'hostingJupyter', 'leader.lost': '#follower' } },
-                hostingJupyter: { meta: words.hostingJupyter, on: { 'jupyter.withdrawn': 'promoting' } },
-                demoting: { meta: words.demoting, on: { 'jupyter.withdrawn': '#follower', 'leader.gained': 'hostingJupyter' } },
+                promoting: { meta: labels.promoting, on: { 'jupyter.exposed': 'hostingJupyter', 'leader.lost': '#follower' } },
+                hostingJupyter: { meta: labels.hostingJupyter, on: { 'jupyter.withdrawn': 'promoting' } },
+                demoting: { meta: labels.demoting, on: { 'jupyter.withdrawn': '#follower', 'leader.gained': 'hostingJupyter' } },
               },
             },
           },
@@ -359,23 +346,23 @@ export const containerMachine = container.createMachine({
     condemned: {
       id: 'condemned',
       entry: {
-        type: 'say',
+        type: 'report',
         params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
       },
       initial: 'waiting',
-      on: { 'framework.removed': { target: 'ending', actions: 'noteReason' } },
+      on: { 'framework.removed': { target: 'ending', actions: withEvent('noteReason') } },
       states: {
         waiting: {
-          meta: words.condemned,
+          meta: labels.condemned,
           description: 'A member is killed only while the others form a quorum.',
-          entry: { type: 'report', params: { phase: 'condemned' } },
+          entry: { type: 'notifyPhase', params: { phase: 'condemned' } },
           always: { guard: 'hasNoMember', target: 'killing' },
-          on: { 'kill.granted': 'killing', 'task.changed': { guard: 'isTerminal', target: '#container.lost' } },
-          // It may have ended while Mesos did not reach it, or under a framework that was removed: then Mesos does not tell.
-          after: { [limits.reconcileTaskMs]: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          on: { 'kill.granted': 'killing', 'task.changed': { guard: withEvent('isTerminal'), target: '#container.lost' } },
+          // Mesos sends no update for a task that exited while it was unreachable, or after its framework was removed.
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
         },
         killing: {
-          meta: words.killing,
+          meta: labels.killing,
           invoke: {
             id: 'killTask',
             src: 'killTask',
@@ -387,53 +374,53 @@ export const containerMachine = container.createMachine({
           on: {
             'task.changed': [
               {
-                guard: 'isMemberUnreachable',
+                guard: withEvent('isMemberUnreachable'),
                 target: '#container.abandoned',
                 actions: {
-                  type: 'say',
+                  type: 'report',
                   params: ({ context, event }) => createEvent('container.abandoned', { taskId: context.taskId, reason: event.news.why }),
                 },
               },
-              { guard: 'isTerminalUnreachableOrUnknown', target: '#container.lost' },
+              { guard: withEvent('isTerminalUnreachableOrUnknown'), target: '#container.lost' },
             ],
             'kill.unconfirmed': {
               target: '#container.abandoned',
               actions: {
-                type: 'say',
+                type: 'report',
                 params: ({ context }) =>
                   createEvent('container.abandoned', { taskId: context.taskId, reason: 'Mesos has not confirmed the kill' }),
               },
             },
           },
           // Other members may have died meanwhile, so the cluster must authorize each KILL again.
-          after: { [limits.killMs]: 'waiting' },
+          after: { killMs: 'waiting' },
         },
       },
     },
 
     abandoned: {
-      meta: words.abandoned,
+      meta: labels.abandoned,
       description: 'Evicted but unreachable, so its etcd may still run. The slot stays occupied until etcd removes the member.',
-      entry: { type: 'report', params: { phase: 'abandoned' } },
+      entry: { type: 'notifyPhase', params: { phase: 'abandoned' } },
       on: {
         'task.changed': [
-          { guard: 'isRunning', target: 'condemned' },
-          { guard: 'isTerminal', target: 'lost', actions: 'noteReason' },
+          { guard: withEvent('isRunning'), target: 'condemned' },
+          { guard: withEvent('isTerminal'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: 'noteReason' },
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
       },
       initial: 'waiting',
       states: {
         waiting: {
           on: { 'member.removed': 'fencing' },
-          after: { [limits.reconcileTaskMs]: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
-          meta: words.fencing,
+          meta: labels.fencing,
           description: 'A removed member cannot renew the serving lease, but its Jupyter may serve until that expires.',
           // Mesos reports the tasks of a dead agent as running until it notices the loss.
-          on: { 'task.changed': { guard: 'isRunning' } },
-          after: { [limits.leaseExpiryMs]: 'fenced' },
+          on: { 'task.changed': { guard: withEvent('isRunning') } },
+          after: { leaseExpiryMs: 'fenced' },
         },
         fenced: { type: 'final' },
       },
@@ -441,50 +428,50 @@ export const containerMachine = container.createMachine({
     },
 
     ending: {
-      meta: words.ending,
+      meta: labels.ending,
       description:
         'Mesos removed the framework. A running task is reported as unknown until its executor shuts down, so updates are ignored.',
-      entry: { type: 'report', params: { phase: 'ending' } },
-      after: { [limits.executorShutdownMs]: { target: 'outOfReach', actions: 'reconcileTask' } },
+      entry: { type: 'notifyPhase', params: { phase: 'ending' } },
+      after: { executorShutdownMs: { target: 'outOfReach', actions: 'reconcileTask' } },
     },
 
     outOfReach: {
-      meta: words.outOfReach,
+      meta: labels.outOfReach,
       description: 'Its state is unknown to Mesos. It stays a member while its etcd responds; otherwise etcd removes it first.',
       entry: [
         // Jupyter may be started here from now on, and a later provisioning must not stop it.
         assign({ keepsJupyter: true }),
-        { type: 'report', params: { phase: 'outOfReach' } },
-        { type: 'say', params: ({ context }) => createEvent('container.unreachable', { taskId: context.taskId, reason: context.why }) },
+        { type: 'notifyPhase', params: { phase: 'outOfReach' } },
+        { type: 'report', params: ({ context }) => createEvent('container.unreachable', { taskId: context.taskId, reason: context.why }) },
       ],
       on: {
         'task.changed': [
           {
-            guard: 'isRunning',
+            guard: withEvent('isRunning'),
             target: 'alive',
             actions: [
-              'noteRunning',
-              { type: 'say', params: ({ context }) => createEvent('container.reachable', { taskId: context.taskId }) },
+              withEvent('noteRunning'),
+              { type: 'report', params: ({ context }) => createEvent('container.reachable', { taskId: context.taskId }) },
             ],
           },
-          { guard: 'isMemberUnreachable' },
-          { guard: 'isTerminalUnreachableOrUnknown', target: 'lost', actions: 'noteReason' },
+          { guard: withEvent('isMemberUnreachable') },
+          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },
         ],
-        'framework.removed': { target: 'ending', actions: 'noteReason' },
-        condemn: { target: '#condemned', actions: 'noteReason' },
+        'framework.removed': { target: 'ending', actions: withEvent('noteReason') },
+        condemn: { target: '#condemned', actions: withEvent('noteReason') },
       },
       initial: 'waiting',
       states: {
         waiting: {
           on: { 'member.removed': 'fencing' },
-          // Mesos does not repeat its news, and the latest to arrive may be older than what it knows now: it is asked again.
-          after: { [limits.reconcileTaskMs]: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
+          // Mesos does not repeat a status update, and the last one to arrive may be stale, so the task is reconciled.
+          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
         },
         fencing: {
-          meta: words.fencing,
+          meta: labels.fencing,
           description: 'Waits out its serving lease. Without a member it is evicted even if its agent returns.',
-          on: { 'task.changed': { guard: 'isRunning' }, condemn: {} },
-          after: { [limits.leaseExpiryMs]: 'fenced' },
+          on: { 'task.changed': { guard: withEvent('isRunning') }, condemn: {} },
+          after: { leaseExpiryMs: 'fenced' },
         },
         fenced: { type: 'final' },
       },
@@ -493,9 +480,9 @@ export const containerMachine = container.createMachine({
 
     lost: {
       entry: [
-        { type: 'report', params: { phase: 'lost' } },
+        { type: 'notifyPhase', params: { phase: 'lost' } },
         {
-          type: 'say',
+          type: 'report',
           params: ({ context }) => createEvent('container.lost', { taskId: context.taskId, cause: context.cause, reason: context.why }),
         },
       ],
@@ -503,7 +490,7 @@ export const containerMachine = container.createMachine({
     },
 
     replacing: {
-      meta: words.replacing,
+      meta: labels.replacing,
       description: 'Cleans up the SSH connection, endpoint and intent, then requests an offer.',
       invoke: {
         id: 'cleanUp',
@@ -515,28 +502,26 @@ export const containerMachine = container.createMachine({
         }),
         onDone: [
           { guard: 'hasFailedBefore', target: 'holdingBack' },
-          { target: 'wanted', actions: 'beginAnew' },
+          { target: 'wanted', actions: 'startNextIncarnation' },
         ],
         onError: { target: 'replacingAgain', actions: reportTaskError('container.cleanup_failed') },
       },
-      after: {
-        [limits.cleanUpMs]: { target: 'replacingAgain', actions: reportTaskTimeout('container.cleanup_failed') },
-      },
+      after: { cleanUpMs: { target: 'replacingAgain', actions: reportTaskTimeout('container.cleanup_failed') } },
     },
-    replacingAgain: { meta: words.replacing, after: { [limits.retryMs]: 'replacing' } },
+    replacingAgain: retryState('replacing', labels.replacing),
     holdingBack: {
-      meta: words.holdingBack,
+      meta: labels.holdingBack,
       description: 'Backs off after repeated launch failures.',
       entry: {
-        type: 'say',
+        type: 'report',
         params: ({ context }) =>
           createEvent('container.launch_failed', {
             taskId: context.taskId,
             reason: context.why,
-            retrySeconds: relaunchPauseMs(context) / 1_000,
+            retrySeconds: relaunchBackoffMs(context) / 1_000,
           }),
       },
-      after: { relaunchPause: { target: 'wanted', actions: 'beginAnew' } },
+      after: { relaunchBackoff: { target: 'wanted', actions: 'startNextIncarnation' } },
     },
   },
 });

@@ -3,8 +3,8 @@
  * stores nothing: after an interruption it starts again, and plans from the record on the hosts.
  */
 import { assign, setup } from 'xstate';
-import { deploymentLabels as words } from './deployment/labels.ts';
-import { limits } from './limits.ts';
+import { delaysOf } from './delays.ts';
+import { deploymentLabels as labels } from './deployment/labels.ts';
 import { promiseSlot } from './slots.ts';
 import type { StateMeta } from './labels.ts';
 
@@ -34,11 +34,11 @@ const position = ({ context: { outline, stage, pass, queue } }: { readonly conte
 
 const failed = '#deployment.failed';
 const step = { input: position, onError: failed };
-const shortDeadline = { [limits.deployStepMs]: failed };
-const longDeadline = { [limits.deployTransferMs]: failed };
+const shortDeadline = { deployStepMs: failed };
+const longDeadline = { deployTransferMs: failed };
 
 export const deploymentMachine = setup({
-  types: { context: {} as Context, meta: {} as StateMeta },
+  types: { context: {} as Context, meta: {} as StateMeta, tags: {} as 'deployed' | 'failed' },
   actors: {
     makePlan: promiseSlot<Outline, Position>('makePlan'),
     approvePlan: promiseSlot<boolean, Position>('approvePlan'),
@@ -66,13 +66,14 @@ export const deploymentMachine = setup({
     nextPass: assign(({ context }) => ({ pass: context.pass + 1 })),
     nextStage: assign(({ context }) => ({ stage: context.stage + 1, pass: 0 })),
   },
+  delays: delaysOf('deployStepMs', 'deployTransferMs'),
 }).createMachine({
   id: 'deployment',
   context: { outline: [], stage: 0, pass: 0, queue: [] },
   initial: 'planning',
   states: {
     planning: {
-      meta: words.planning,
+      meta: labels.planning,
       invoke: {
         ...step,
         id: 'makePlan',
@@ -82,7 +83,7 @@ export const deploymentMachine = setup({
       after: shortDeadline,
     },
     confirming: {
-      meta: words.confirming,
+      meta: labels.confirming,
       invoke: {
         ...step,
         id: 'approvePlan',
@@ -91,24 +92,24 @@ export const deploymentMachine = setup({
       },
       after: shortDeadline,
     },
-    locking: { meta: words.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'supplying' }, after: shortDeadline },
+    locking: { meta: labels.locking, invoke: { ...step, id: 'lockHosts', src: 'lockHosts', onDone: 'supplying' }, after: shortDeadline },
     supplying: {
-      meta: words.supplying,
+      meta: labels.supplying,
       invoke: { ...step, id: 'supplyHosts', src: 'supplyHosts', onDone: 'vacating' },
       after: longDeadline,
     },
     vacating: {
-      meta: words.vacating,
+      meta: labels.vacating,
       invoke: { ...step, id: 'vacateHosts', src: 'vacateHosts', onDone: 'recording' },
       after: longDeadline,
     },
     recording: {
-      meta: words.recording,
+      meta: labels.recording,
       invoke: { ...step, id: 'recordStage', src: 'recordStage', onDone: 'retiring' },
       after: shortDeadline,
     },
     retiring: {
-      meta: words.retiring,
+      meta: labels.retiring,
       invoke: { ...step, id: 'retireHosts', src: 'retireHosts', onDone: 'applying' },
       after: shortDeadline,
     },
@@ -118,7 +119,7 @@ export const deploymentMachine = setup({
       initial: 'starting',
       states: {
         starting: {
-          meta: words.starting,
+          meta: labels.starting,
           invoke: {
             ...step,
             id: 'startPass',
@@ -129,17 +130,17 @@ export const deploymentMachine = setup({
         },
         choosing: { always: [{ guard: 'hasHostToRestart', target: 'awaitingOthers' }, { target: 'verifying' }] },
         awaitingOthers: {
-          meta: words.awaitingOthers,
+          meta: labels.awaitingOthers,
           invoke: { ...step, id: 'awaitOthers', src: 'awaitOthers', onDone: 'restarting' },
           after: longDeadline,
         },
         restarting: {
-          meta: words.restarting,
+          meta: labels.restarting,
           invoke: { ...step, id: 'restartHost', src: 'restartHost', onDone: { target: 'choosing', actions: 'nextHost' } },
           after: longDeadline,
         },
         verifying: {
-          meta: words.verifying,
+          meta: labels.verifying,
           invoke: {
             ...step,
             id: 'finishPass',
@@ -151,7 +152,7 @@ export const deploymentMachine = setup({
       },
     },
     settling: {
-      meta: words.settling,
+      meta: labels.settling,
       invoke: {
         ...step,
         id: 'settleStage',
@@ -160,8 +161,8 @@ export const deploymentMachine = setup({
       },
       after: longDeadline,
     },
-    deployed: { meta: words.deployed, type: 'final' },
-    declined: { meta: words.declined, type: 'final' },
-    failed: { meta: words.failed, type: 'final' },
+    deployed: { tags: 'deployed', meta: labels.deployed, type: 'final' },
+    declined: { meta: labels.declined, type: 'final' },
+    failed: { tags: 'failed', meta: labels.failed, type: 'final' },
   },
 });

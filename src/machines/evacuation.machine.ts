@@ -6,11 +6,12 @@ import { assign, enqueueActions, or, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import { labelOf, type Kernel, type SavedKernels } from '../domain/kernels.ts';
 import type { ReachableNode } from '../domain/observations.ts';
+import { delaysOf } from './delays.ts';
 import type { EvacuationToCluster } from './events.ts';
 import { limits } from './limits.ts';
 import { reported, reportTaskError, reportTaskTimeout } from './report.ts';
 import { promiseSlot } from './slots.ts';
-import { evacuationLabels as words, type StateMeta } from './labels.ts';
+import { evacuationLabels as labels, type StateMeta } from './labels.ts';
 
 export interface EvacuationInput extends ReachableNode {
   readonly timeoutMs: number;
@@ -33,7 +34,7 @@ export const evacuationMachine = setup({
     saveKernels: promiseSlot<SavedKernels, { node: ReachableNode; withinMs: number }>('saveKernels'),
   },
   actions: {
-    say: sendParent((_, event: RegentEvent) => reported(event)),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
     countFailure: assign({ failures: ({ context }) => Math.min(context.failures + 1, limits.kernelPollFailures) }),
     noteKernels: enqueueActions(({ context: { taskId, timeoutMs, kernels: before, quietPolls }, enqueue }, kernels: readonly Kernel[]) => {
       const busy = busyOf(kernels);
@@ -58,15 +59,18 @@ export const evacuationMachine = setup({
     /** Failed polls never shorten the wait for a kernel that was seen busy. */
     isUnobservable: ({ context }) => context.failures >= limits.kernelPollFailures && busyOf(context.kernels).length === 0,
   },
-  // The wait lasts at least one poll interval, so that the report can name the interrupted kernels.
-  delays: { kernelWait: ({ context }) => Math.max(context.timeoutMs, limits.kernelPollEveryMs) },
+  delays: {
+    ...delaysOf('kernelPollEveryMs', 'kernelPollMs', 'kernelSaveMs'),
+    // The wait lasts at least one poll interval, so that the report can name the interrupted kernels.
+    kernelWait: ({ context }) => Math.max(context.timeoutMs, limits.kernelPollEveryMs),
+  },
 }).createMachine({
   id: 'evacuation',
   context: ({ input }) => ({ ...input, kernels: [], quietPolls: 0, failures: 0 }),
   initial: 'waiting',
   states: {
     waiting: {
-      meta: words.waiting,
+      meta: labels.waiting,
       description: 'A kernel is briefly idle between two queued cells, so several polls must agree.',
       after: { kernelWait: { target: 'saving', actions: 'reportInterrupted' } },
       initial: 'polling',
@@ -82,16 +86,16 @@ export const evacuationMachine = setup({
             ],
             onError: { target: 'pausing', actions: ['countFailure', reportTaskError('kernel.list_failed')] },
           },
-          after: { [limits.kernelPollMs]: { target: 'pausing', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
+          after: { kernelPollMs: { target: 'pausing', actions: ['countFailure', reportTaskTimeout('kernel.list_failed')] } },
         },
         pausing: {
           always: { guard: or(['isQuiet', 'isUnobservable']), target: '#evacuation.saving' },
-          after: { [limits.kernelPollEveryMs]: 'polling' },
+          after: { kernelPollEveryMs: 'polling' },
         },
       },
     },
     saving: {
-      meta: words.saving,
+      meta: labels.saving,
       description: 'A failure is reported, but does not keep the container.',
       invoke: {
         id: 'saveKernels',
@@ -100,7 +104,7 @@ export const evacuationMachine = setup({
         onDone: { target: 'done', actions: { type: 'reportSaved', params: ({ event }) => event.output } },
         onError: { target: 'done', actions: reportTaskError('kernel.save_failed') },
       },
-      after: { [limits.kernelSaveMs]: { target: 'done', actions: reportTaskTimeout('kernel.save_failed') } },
+      after: { kernelSaveMs: { target: 'done', actions: reportTaskTimeout('kernel.save_failed') } },
     },
     done: { type: 'final' },
   },

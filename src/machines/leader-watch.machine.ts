@@ -11,11 +11,13 @@ import {
   type Leader,
   type MemberStatus,
 } from '../domain/leadership.ts';
+import { delaysOf } from './delays.ts';
 import { limits } from './limits.ts';
+import { required, withEvent } from './params.ts';
 import { promiseSlot } from './slots.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { ClusterToWatch, WatchToCluster } from './events.ts';
-import { leaderWatchLabels as words, type StateMeta } from './labels.ts';
+import { leaderWatchLabels as labels, type StateMeta } from './labels.ts';
 
 interface LeaderWatchContext {
   endpoints: readonly ReachableNode[];
@@ -87,6 +89,9 @@ function leaderIn({ voters, latest }: LeaderWatchContext, statuses: readonly Mem
   return settledLeader(statuses, voters, latest);
 }
 
+/** Deadline of `polls` polls. Each may take two timeouts: one for the leader and a follower, and one for all members. */
+const readDeadlineMs = (pauseMs: number, polls: number): number => polls * (2 * limits.statusTimeoutMs + pauseMs);
+
 const machineSetup = setup({
   types: {
     context: {} as LeaderWatchContext,
@@ -113,21 +118,20 @@ const machineSetup = setup({
       return { leader, latest: leader ?? context.latest, hasCalled: leader === null && context.hasCalled };
     }),
     noteCall: assign({ hasCalled: true }),
-    notifyLeaderSettled: sendParent(({ context }): WatchToCluster =>
-      context.leader === null
-        ? { type: 'leader.vanished', why: 'it was lost as soon as it was seen' }
-        : { type: 'leader.settled', leader: context.leader },
-    ),
+    notifyLeaderSettled: sendParent(({ context }): WatchToCluster => ({
+      type: 'leader.settled',
+      leader: required(context.leader, 'a leader'),
+    })),
     notifyLeaderLost: sendParent({ type: 'leader.vanished', why: 'no majority of the voters names one' } satisfies WatchToCluster),
     notifyUnresponsive: sendParent(({ context }): WatchToCluster => ({
       type: 'leader.silent',
-      memberId: unresponsiveLeader(context.statuses, context.voters) ?? '',
+      memberId: required(unresponsiveLeader(context.statuses, context.voters), 'an unresponsive leader'),
     })),
     notifyHealthy: enqueueActions(({ context, enqueue }) => {
       const healthy = healthyIn(context.statuses);
       if (healthy.join() === context.healthy.join()) return;
       enqueue.assign({ healthy });
-      enqueue.sendTo(({ self }) => self._parent!, { type: 'members.healthy', taskIds: healthy } satisfies WatchToCluster);
+      enqueue.sendParent({ type: 'members.healthy', taskIds: healthy } satisfies WatchToCluster);
     }),
   },
   guards: {
@@ -143,13 +147,17 @@ const machineSetup = setup({
     canCallElection: ({ context, event }) => electionToTrigger(context, event.endpoints) !== null,
     hasLeader: ({ context }, { output }: PollResult) => leaderIn(context, output) !== null,
   },
+  delays: {
+    ...delaysOf('electingPollMs', 'settledPollMs', 'silentLeaderMs', 'statusTimeoutMs'),
+    electingReadMs: readDeadlineMs(limits.electingPollMs, 1),
+    settledReadMs: readDeadlineMs(limits.settledPollMs, limits.unchangedPolls),
+  },
 });
 
-const pollResult = ({ event: { output } }: { readonly event: PollResult }): PollResult => ({ output });
-const noteStatuses = { type: 'noteStatuses', params: pollResult } as const;
+const noteStatuses = withEvent('noteStatuses');
 
 /** The polling loop that `electing` and `settled` share. Each invocation polls up to `looks` times, until a status changes. */
-const polling = (pauseMs: number, looks: number) =>
+const polling = (state: 'electing' | 'settled', looks: number) =>
   machineSetup.createStateConfig({
     initial: 'asking',
     states: {
@@ -166,20 +174,20 @@ const polling = (pauseMs: number, looks: number) =>
             // A poll that returned early with a new leader left `healthy` stale. Passing no statuses makes the next poll report.
             known: healthyIn(context.statuses).join() === context.healthy.join() ? context.statuses : [],
             looks,
-            pauseMs,
+            pauseMs: limits[`${state}PollMs`],
           }),
           onDone: [
             {
-              guard: { type: 'isStillLeading', params: pollResult },
+              guard: withEvent('isStillLeading'),
               target: '#settled',
               reenter: true,
               actions: [noteStatuses, 'notifyHealthy', 'takeLeader'],
             },
-            { guard: { type: 'isPollUnchanged', params: pollResult }, target: 'pausing', actions: noteStatuses },
-            { guard: { type: 'isSameLeader', params: pollResult }, target: 'pausing', actions: [noteStatuses, 'notifyHealthy'] },
+            { guard: withEvent('isPollUnchanged'), target: 'pausing', actions: noteStatuses },
+            { guard: withEvent('isSameLeader'), target: 'pausing', actions: [noteStatuses, 'notifyHealthy'] },
             // This result may cover only a majority, so `healthy` is left to the next poll, which waits for all members.
             {
-              guard: { type: 'hasLeader', params: pollResult },
+              guard: withEvent('hasLeader'),
               target: '#settled',
               reenter: true,
               actions: [noteStatuses, 'takeLeader', 'notifyLeaderSettled'],
@@ -188,10 +196,9 @@ const polling = (pauseMs: number, looks: number) =>
           ],
           onError: { target: 'pausing' },
         },
-        // Each poll may take two timeouts: one for the leader and a follower, and one for all members.
-        after: { [looks * (2 * limits.statusTimeoutMs + pauseMs)]: 'pausing' },
+        after: { [`${state}ReadMs`]: 'pausing' },
       },
-      pausing: { after: { [pauseMs]: 'asking' } },
+      pausing: { after: { [`${state}PollMs`]: 'asking' } },
     },
     on: {
       'members.changed': [
@@ -210,25 +217,25 @@ export const leaderWatchMachine = machineSetup.createMachine({
   initial: 'unknown',
   states: {
     unknown: {
-      meta: words.unknown,
+      meta: labels.unknown,
       description: 'No etcd member is known yet.',
       on: { 'members.changed': { target: 'electing', actions: 'noteMembers' } },
     },
     electing: {
       id: 'electing',
-      meta: words.electing,
-      ...polling(limits.electingPollMs, 1),
+      meta: labels.electing,
+      ...polling('electing', 1),
       after: {
-        [limits.silentLeaderMs]: [
+        silentLeaderMs: [
           { guard: 'hasUnresponsiveLeader', target: 'electing', reenter: true, actions: 'notifyUnresponsive' },
           { target: 'electing', reenter: true },
         ],
       },
     },
-    settled: { id: 'settled', meta: words.settled, ...polling(limits.settledPollMs, limits.unchangedPolls) },
+    settled: { id: 'settled', meta: labels.settled, ...polling('settled', limits.unchangedPolls) },
     callingElection: {
       id: 'callingElection',
-      meta: words.callingElection,
+      meta: labels.callingElection,
       description: 'The leader has died. A follower is asked to start an election without waiting for its timeout.',
       invoke: {
         id: 'callElection',
@@ -237,7 +244,7 @@ export const leaderWatchMachine = machineSetup.createMachine({
         onDone: 'electing',
         onError: 'electing',
       },
-      after: { [limits.statusTimeoutMs]: 'electing' },
+      after: { statusTimeoutMs: 'electing' },
       exit: 'noteCall',
       on: { 'members.changed': { actions: 'noteMembers' } },
     },

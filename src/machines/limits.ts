@@ -158,6 +158,8 @@ export const limits = {
   /** The timeout and the interval of storage probes. Together they let `status` show an outage within 10 s. */
   storageProbeMs: 6_000,
   storageProbeEveryMs: 4_000,
+  /** Delay before the next storage probe after a failed one. */
+  storageProbeAgainMs: 2_000,
 
   /** Initial and maximum backoff between attempts to subscribe to a Mesos master. */
   subscribeBackoffMs: 250,

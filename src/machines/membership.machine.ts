@@ -14,10 +14,12 @@ import {
   type SparedMember,
   type WantedMember,
 } from '../domain/membership.ts';
+import { delaysOf } from './delays.ts';
 import { limits } from './limits.ts';
+import { required, withEvent, type EventOf } from './params.ts';
 import { reported } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
-import { membershipLabels as words, type StateMeta } from './labels.ts';
+import { membershipLabels as labels, type StateMeta } from './labels.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { ClusterToMembership, MembershipToCluster } from './events.ts';
 
@@ -43,6 +45,8 @@ interface MembershipContext {
 /** A step alternates with its refusals, so several events must be remembered. */
 const rememberedEvents = 4;
 
+const relistOnChange = { 'members.wanted': { target: 'listing', actions: withEvent('noteWanted') } };
+
 export const membershipMachine = setup({
   types: {
     input: {} as MembershipInput,
@@ -57,22 +61,22 @@ export const membershipMachine = setup({
     removeMember: promiseSlot<void, { endpoints: readonly ReachableNode[]; memberId: string }>('removeMember'),
   },
   actions: {
-    noteWanted: assign(({ event }) =>
-      event.type === 'members.wanted' ? { wanted: event.wanted, spared: event.spared, endpoints: event.endpoints } : {},
-    ),
+    noteWanted: assign((_, { wanted, spared, endpoints }: EventOf<ClusterToMembership, 'members.wanted'>) => ({
+      wanted,
+      spared,
+      endpoints,
+    })),
     forgetCluster: assign({ formed: false, wanted: [], spared: [], endpoints: [], listed: [], step: { kind: 'none' }, said: [] }),
-    tell: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
-    say: sendParent((_, event: RegentEvent) => reported(event)),
-    requestMemberStart: sendParent(({ context }): MembershipToCluster =>
-      context.step.kind === 'start'
-        ? { type: 'member.start', taskId: context.step.taskId, initialCluster: context.step.initialCluster }
-        : { type: 'membership.changing' },
-    ),
-    requestReplacement: sendParent(({ context }): MembershipToCluster =>
-      context.step.kind === 'replace'
-        ? { type: 'member.replace', taskId: context.step.taskId, why: context.step.why }
-        : { type: 'membership.changing' },
-    ),
+    notify: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    requestMemberStart: sendParent(({ context }): MembershipToCluster => {
+      const step = stepOf(context, 'start');
+      return { type: 'member.start', taskId: step.taskId, initialCluster: step.initialCluster };
+    }),
+    requestReplacement: sendParent(({ context }): MembershipToCluster => {
+      const { taskId, why } = stepOf(context, 'replace');
+      return { type: 'member.replace', taskId, why };
+    }),
     requestBootstrap: sendParent(({ context }): MembershipToCluster => ({
       type: 'membership.bootstrap',
       taskIds: context.wanted.map((container) => container.taskId),
@@ -86,7 +90,7 @@ export const membershipMachine = setup({
     reportMembershipStep: enqueueActions(({ context, enqueue }) => {
       const event = eventOf(context.step);
       if (event === null || context.said.includes(eventKey(event))) return;
-      enqueue.sendTo(({ self }) => self._parent!, reported(event));
+      enqueue.sendParent(reported(event));
       enqueue.assign({ said: [...context.said, eventKey(event)].slice(-rememberedEvents) });
     }),
     clearReported: assign({ said: [] }),
@@ -96,9 +100,9 @@ export const membershipMachine = setup({
   guards: {
     isFormed: ({ context }) => context.formed,
     /** A quorum is healthy, so the cluster exists, whichever daemon bootstrapped it. */
-    isThere: ({ context }) => context.wanted.filter(({ healthy }) => healthy).length >= quorum(context.size),
+    hasHealthyQuorum: ({ context }) => context.wanted.filter(({ healthy }) => healthy).length >= quorum(context.size),
     canForm: ({ context }) => context.wanted.length === context.size,
-    isWhole: ({ context }) => context.step.kind === 'none' && context.wanted.length === context.size,
+    isComplete: ({ context }) => context.step.kind === 'none' && context.wanted.length === context.size,
     isPartial: ({ context }) => context.step.kind === 'none',
     isRemoving: ({ context }) => context.step.kind === 'remove',
     isAdding: ({ context }) => context.step.kind === 'add',
@@ -106,6 +110,7 @@ export const membershipMachine = setup({
     isReplacing: ({ context }) => context.step.kind === 'replace',
     isPromoting: ({ context }) => context.step.kind === 'promote',
   },
+  delays: delaysOf('formAgainMs', 'membersAuditMs', 'membershipCallMs', 'membershipWaitMs', 'startEtcdMs'),
 }).createMachine({
   id: 'membership',
   context: ({ input }) => ({
@@ -120,7 +125,7 @@ export const membershipMachine = setup({
   }),
   initial: 'deciding',
   on: {
-    'members.wanted': { actions: 'noteWanted' },
+    'members.wanted': { actions: withEvent('noteWanted') },
     // Mesos has reported all members dead, so discard the old cluster's state and bootstrap again.
     'members.dead': { target: '.forming', actions: 'forgetCluster' },
   },
@@ -131,28 +136,32 @@ export const membershipMachine = setup({
       initial: 'waitingForAll',
       states: {
         waitingForAll: {
-          meta: words.waitingForAll,
+          meta: labels.waitingForAll,
           always: [
-            { guard: 'isThere', target: '#membership.listing', actions: assign({ formed: true }) },
+            { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) },
             { guard: 'canForm', target: 'bootstrapping' },
           ],
           on: {
             'members.wanted': [
               // The cluster has had a leader, so an earlier daemon bootstrapped it, even if too few members are known to be healthy yet.
-              { guard: ({ event }) => event.formed, target: '#membership.listing', actions: ['noteWanted', assign({ formed: true })] },
-              { actions: 'noteWanted', target: 'waitingForAll', reenter: true },
+              {
+                guard: ({ event }) => event.formed,
+                target: '#membership.listing',
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
+              },
+              { actions: withEvent('noteWanted'), target: 'waitingForAll', reenter: true },
             ],
           },
         },
         failed: {
-          meta: words.waitingForAll,
+          meta: labels.waitingForAll,
           description: 'Limits the relaunch rate if initial members keep dying.',
-          after: { [limits.formAgainMs]: 'waitingForAll' },
+          after: { formAgainMs: 'waitingForAll' },
         },
         bootstrapping: {
-          meta: words.bootstrapping,
+          meta: labels.bootstrapping,
           entry: [
-            { type: 'say', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
+            { type: 'report', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
             'requestBootstrap',
           ],
           on: {
@@ -164,30 +173,30 @@ export const membershipMachine = setup({
                   !sameContainers(context.wanted, event.wanted) &&
                   (event.formed || healthyInitialMembers(context.wanted, event.wanted) >= quorum(context.size)),
                 target: '#membership.listing',
-                actions: ['noteWanted', assign({ formed: true })],
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
               {
                 // An initial member died before the first election, so the bootstrap starts again.
                 guard: ({ context, event }) => !sameContainers(context.wanted, event.wanted),
                 target: 'failed',
-                actions: ['notifyFormationFailed', 'noteWanted'],
+                actions: ['notifyFormationFailed', withEvent('noteWanted')],
               },
               {
                 guard: ({ event }) => event.wanted.every((container) => container.healthy),
                 target: '#membership.listing',
-                actions: ['noteWanted', assign({ formed: true })],
+                actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
-              { actions: 'noteWanted' },
+              { actions: withEvent('noteWanted') },
             ],
           },
           // One initial member may have been started for a different cluster. Proceed with a quorum: the member list will reveal it.
-          after: { [limits.startEtcdMs]: { guard: 'isThere', target: '#membership.listing', actions: assign({ formed: true }) } },
+          after: { startEtcdMs: { guard: 'hasHealthyQuorum', target: '#membership.listing', actions: assign({ formed: true }) } },
         },
       },
     },
 
     listing: {
-      meta: words.listing,
+      meta: labels.listing,
       invoke: {
         id: 'listMembers',
         src: 'listMembers',
@@ -201,7 +210,7 @@ export const membershipMachine = setup({
         },
       },
       after: {
-        [limits.membershipCallMs]: {
+        membershipCallMs: {
           target: 'waiting',
           actions: assign({
             step: { kind: 'wait', why: `no etcd member returned the member list within ${limits.membershipCallMs / 1_000} s` },
@@ -212,7 +221,7 @@ export const membershipMachine = setup({
 
     judging: {
       always: [
-        { guard: 'isWhole', target: 'whole' },
+        { guard: 'isComplete', target: 'whole' },
         { guard: 'isRemoving', target: 'removing' },
         { guard: 'isAdding', target: 'adding' },
         { guard: 'isStarting', target: 'starting' },
@@ -224,83 +233,81 @@ export const membershipMachine = setup({
     },
 
     removing: {
-      meta: words.removing,
-      entry: ['reportMembershipStep', { type: 'tell', params: { type: 'membership.changing' } }],
+      meta: labels.removing,
+      entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'removeMember',
         src: 'removeMember',
-        input: ({ context }) => ({ endpoints: context.endpoints, memberId: memberIdOf(context.step) }),
+        input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'remove').memberId }),
         onDone: 'listing',
         onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('removed', event.error) }) },
       },
-      after: { [limits.membershipCallMs]: 'listing' },
+      after: { membershipCallMs: 'listing' },
     },
     adding: {
-      meta: words.adding,
-      entry: ['reportMembershipStep', { type: 'tell', params: { type: 'membership.changing' } }],
+      meta: labels.adding,
+      entry: ['reportMembershipStep', { type: 'notify', params: { type: 'membership.changing' } }],
       invoke: {
         id: 'addLearner',
         src: 'addLearner',
-        input: ({ context }) => ({
-          endpoints: context.endpoints,
-          peerUrl: context.step.kind === 'add' ? context.step.peerUrl : '',
-        }),
+        input: ({ context }) => ({ endpoints: context.endpoints, peerUrl: stepOf(context, 'add').peerUrl }),
         onDone: 'listing',
         onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('added', event.error) }) },
       },
-      after: { [limits.membershipCallMs]: 'listing' },
+      after: { membershipCallMs: 'listing' },
     },
     starting: {
-      meta: words.starting,
+      meta: labels.starting,
       entry: ['reportMembershipStep', 'requestMemberStart'],
-      on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
-      after: { [limits.startEtcdMs]: 'listing' },
+      on: relistOnChange,
+      after: { startEtcdMs: 'listing' },
     },
     replacing: {
-      meta: words.replacing,
+      meta: labels.replacing,
       entry: ['reportMembershipStep', 'requestReplacement'],
-      on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
-      after: { [limits.membershipCallMs]: 'listing' },
+      on: relistOnChange,
+      after: { membershipCallMs: 'listing' },
     },
     promoting: {
-      meta: words.promoting,
+      meta: labels.promoting,
       entry: 'reportMembershipStep',
       invoke: {
         id: 'promoteMember',
         src: 'promoteMember',
-        input: ({ context }) => ({ endpoints: context.endpoints, memberId: memberIdOf(context.step) }),
+        input: ({ context }) => ({ endpoints: context.endpoints, memberId: stepOf(context, 'promote').memberId }),
         onDone: 'listing',
         onError: { target: 'waiting', actions: assign({ step: ({ event }) => refused('promoted', event.error) }) },
       },
-      after: { [limits.membershipCallMs]: 'listing' },
+      after: { membershipCallMs: 'listing' },
     },
 
     waiting: {
-      meta: words.waiting,
+      meta: labels.waiting,
       description: 'etcd or a container is not ready for the next step. This is normal.',
-      entry: [{ type: 'tell', params: { type: 'membership.changing' } }, 'reportMembershipStep'],
-      on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
-      after: { [limits.membershipWaitMs]: 'listing' },
+      entry: [{ type: 'notify', params: { type: 'membership.changing' } }, 'reportMembershipStep'],
+      on: relistOnChange,
+      after: { membershipWaitMs: 'listing' },
     },
 
     incomplete: {
-      meta: words.incomplete,
+      meta: labels.incomplete,
       description: 'All running containers are voters, but some containers are missing.',
-      entry: { type: 'tell', params: { type: 'membership.changing' } },
-      on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
+      entry: { type: 'notify', params: { type: 'membership.changing' } },
+      on: relistOnChange,
     },
 
     whole: {
-      meta: words.whole,
-      entry: [{ type: 'tell', params: ({ context }) => ({ type: 'membership.whole', voters: context.listed.length }) }, 'clearReported'],
-      on: { 'members.wanted': { target: 'listing', actions: 'noteWanted' } },
-      after: { [limits.membersAuditMs]: 'listing' },
+      meta: labels.whole,
+      entry: [{ type: 'notify', params: ({ context }) => ({ type: 'membership.whole', voters: context.listed.length }) }, 'clearReported'],
+      on: relistOnChange,
+      after: { membersAuditMs: 'listing' },
     },
   },
 });
 
-function memberIdOf(step: MembershipStep): string {
-  return step.kind === 'remove' || step.kind === 'promote' ? step.memberId : '';
+/** The step that `judging` has routed to the current state. */
+function stepOf<Kind extends MembershipStep['kind']>({ step }: MembershipContext, kind: Kind): Extract<MembershipStep, { kind: Kind }> {
+  return required(step.kind === kind ? (step as Extract<MembershipStep, { kind: Kind }>) : null, `a ${kind} step`);
 }
 
 function refused(what: string, error: unknown): MembershipStep {
@@ -312,8 +319,8 @@ function sameContainers(a: readonly WantedMember[], b: readonly WantedMember[]):
   return ids(a) === ids(b);
 }
 
-function healthyInitialMembers(founders: readonly WantedMember[], now: readonly WantedMember[]): number {
-  return now.filter((container) => container.healthy && founders.some(({ taskId }) => taskId === container.taskId)).length;
+function healthyInitialMembers(initial: readonly WantedMember[], now: readonly WantedMember[]): number {
+  return now.filter((container) => container.healthy && initial.some(({ taskId }) => taskId === container.taskId)).length;
 }
 
 function eventOf(step: MembershipStep): RegentEvent | null {

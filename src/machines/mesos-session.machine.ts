@@ -4,9 +4,11 @@
  */
 import { assign, sendParent, sendTo, setup } from 'xstate';
 import { backoffMs } from '../domain/backoff.ts';
+import { delaysOf } from './delays.ts';
 import { limits } from './limits.ts';
+import { withEvent } from './params.ts';
 import { callbackSlot } from './slots.ts';
-import { sessionLabels as words, type StateMeta } from './labels.ts';
+import { sessionLabels as labels, type StateMeta } from './labels.ts';
 import { isFrameworkGone, type SubscriptionCommand, type SubscriptionEvent } from '../domain/observations.ts';
 import type { SessionToCluster } from './events.ts';
 
@@ -43,18 +45,18 @@ export const mesosSessionMachine = setup({
     subscription: callbackSlot<{ frameworkId: string | null }>('subscription'),
   },
   actions: {
-    tell: sendParent((_, params: SessionToCluster): SessionToCluster => params),
-    passOn: sendTo('subscription', ({ event }) => event),
-    noteWhy: assign({
-      why: ({ event }) => (event.type === 'mesos.disconnected' ? event.why : event.type === 'mesos.error' ? event.message : ''),
-    }),
+    notify: sendParent((_, params: SessionToCluster): SessionToCluster => params),
+    forward: sendTo('subscription', ({ event }) => event),
+    noteReason: assign((_, { why }: { why: string }) => ({ why })),
+    noteError: assign((_, { message }: { message: string }) => ({ why: message })),
     countFailure: assign({ failures: ({ context }) => context.failures + 1 }),
   },
   guards: {
-    isFrameworkGone: ({ event }) => event.type === 'mesos.error' && isFrameworkGone(event.message),
-    isFailedOver: ({ event }) => event.type === 'mesos.error' && /failed over/i.test(event.message),
+    isFrameworkGone: (_, { message }: { message: string }) => isFrameworkGone(message),
+    isFailedOver: (_, { message }: { message: string }) => /failed over/i.test(message),
   },
   delays: {
+    ...delaysOf('subscribeMs'),
     // composition.ts overrides this delay to add jitter.
     backoff: ({ context }) => subscribePauseMs(context.failures),
   },
@@ -72,11 +74,11 @@ export const mesosSessionMachine = setup({
         onError: { target: 'backingOff', actions: assign({ why: ({ event }) => String(event.error) }) },
       },
       on: {
-        'mesos.disconnected': { target: 'backingOff', actions: 'noteWhy' },
+        'mesos.disconnected': { target: 'backingOff', actions: withEvent('noteReason') },
         'mesos.error': [
-          { guard: 'isFrameworkGone', target: 'tornDown', actions: 'noteWhy' },
-          { guard: 'isFailedOver', target: 'failedOver', actions: 'noteWhy' },
-          { target: 'backingOff', actions: 'noteWhy' },
+          { guard: withEvent('isFrameworkGone'), target: 'tornDown', actions: withEvent('noteError') },
+          { guard: withEvent('isFailedOver'), target: 'failedOver', actions: withEvent('noteError') },
+          { target: 'backingOff', actions: withEvent('noteError') },
         ],
         'mesos.mastersKnown': { actions: assign({ masters: ({ event }) => event.urls }) },
         // The failed call may have been a DECLINE or a REVIVE. Resubscribing makes up for it, because the master then resets its offers and
@@ -91,10 +93,10 @@ export const mesosSessionMachine = setup({
           initial: 'findingMaster',
           states: {
             findingMaster: {
-              meta: words.findingMaster,
+              meta: labels.findingMaster,
               description: 'Finds the leading master through ZooKeeper or by trying each URL.',
             },
-            subscribing: { meta: words.subscribing },
+            subscribing: { meta: labels.subscribing },
           },
           on: {
             // This event repeats for each redirect to the leading master.
@@ -103,58 +105,58 @@ export const mesosSessionMachine = setup({
               target: 'subscribed',
               actions: [
                 assign({ frameworkId: ({ event }) => event.frameworkId, failures: 0 }),
-                { type: 'tell', params: ({ event }) => ({ type: 'session.subscribed', frameworkId: event.frameworkId }) },
+                { type: 'notify', params: ({ event }) => ({ type: 'session.subscribed', frameworkId: event.frameworkId }) },
               ],
             },
           },
-          after: {
-            [limits.subscribeMs]: { target: '#backingOff', actions: assign({ why: 'the master did not answer SUBSCRIBE in time' }) },
-          },
+          after: { subscribeMs: { target: '#backingOff', actions: assign({ why: 'the master did not answer SUBSCRIBE in time' }) } },
         },
         subscribed: {
           initial: 'hearing',
           states: {
-            hearing: { meta: words.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
+            hearing: { meta: labels.hearing, on: { 'mesos.heartbeatMissed': 'heartbeatMissed' } },
             heartbeatMissed: {
-              meta: words.heartbeatMissed,
+              meta: labels.heartbeatMissed,
               description: 'The master missed its heartbeat. The subscription is dropped if this persists.',
               on: { 'mesos.heardAgain': 'hearing' },
             },
           },
           on: {
-            'mesos.offers': { actions: { type: 'tell', params: ({ event }) => ({ type: 'offers.received', offers: event.offers }) } },
-            'mesos.rescind': { actions: { type: 'tell', params: ({ event }) => ({ type: 'offer.rescinded', offerId: event.offerId }) } },
-            'mesos.inverseOffers': { actions: { type: 'tell', params: ({ event }) => ({ type: 'agents.leaving', offers: event.offers }) } },
-            'mesos.rescindInverse': {
-              actions: { type: 'tell', params: ({ event }) => ({ type: 'agent.staying', offerId: event.offerId }) },
+            'mesos.offers': { actions: { type: 'notify', params: ({ event }) => ({ type: 'offers.received', offers: event.offers }) } },
+            'mesos.rescind': { actions: { type: 'notify', params: ({ event }) => ({ type: 'offer.rescinded', offerId: event.offerId }) } },
+            'mesos.inverseOffers': {
+              actions: { type: 'notify', params: ({ event }) => ({ type: 'agents.leaving', offers: event.offers }) },
             },
-            'mesos.update': { actions: { type: 'tell', params: ({ event }) => ({ type: 'task.changed', news: event.news }) } },
-            'mesos.failure': { actions: { type: 'tell', params: ({ event }) => ({ type: 'agent.failed', agentId: event.agentId }) } },
-            'offers.decline': { actions: 'passOn' },
-            'agents.release': { actions: 'passOn' },
-            'offers.revive': { actions: 'passOn' },
-            'offers.suppress': { actions: 'passOn' },
-            'tasks.reconcile': { actions: 'passOn' },
-            'task.kill': { actions: 'passOn' },
+            'mesos.rescindInverse': {
+              actions: { type: 'notify', params: ({ event }) => ({ type: 'agent.staying', offerId: event.offerId }) },
+            },
+            'mesos.update': { actions: { type: 'notify', params: ({ event }) => ({ type: 'task.changed', news: event.news }) } },
+            'mesos.failure': { actions: { type: 'notify', params: ({ event }) => ({ type: 'agent.failed', agentId: event.agentId }) } },
+            'offers.decline': { actions: 'forward' },
+            'agents.release': { actions: 'forward' },
+            'offers.revive': { actions: 'forward' },
+            'offers.suppress': { actions: 'forward' },
+            'tasks.reconcile': { actions: 'forward' },
+            'task.kill': { actions: 'forward' },
           },
         },
       },
     },
     backingOff: {
-      meta: words.backingOff,
+      meta: labels.backingOff,
       id: 'backingOff',
-      entry: ['countFailure', { type: 'tell', params: ({ context }) => ({ type: 'session.lost', why: context.why }) }],
+      entry: ['countFailure', { type: 'notify', params: ({ context }) => ({ type: 'session.lost', why: context.why }) }],
       after: { backoff: 'connected' },
     },
     failedOver: {
-      meta: words.failedOver,
+      meta: labels.failedOver,
       description: 'Another scheduler subscribed with the same id. Resubscribing would make the two displace each other forever.',
-      entry: { type: 'tell', params: ({ context }) => ({ type: 'session.failedOver', why: context.why }) },
+      entry: { type: 'notify', params: ({ context }) => ({ type: 'session.failedOver', why: context.why }) },
     },
     tornDown: {
-      meta: words.tornDown,
+      meta: labels.tornDown,
       description: 'The framework was torn down or its failover timeout expired. A new id is needed.',
-      entry: [{ type: 'tell', params: ({ context }) => ({ type: 'session.removed', why: context.why }) }, assign({ frameworkId: null })],
+      entry: [{ type: 'notify', params: ({ context }) => ({ type: 'session.removed', why: context.why }) }, assign({ frameworkId: null })],
       after: { backoff: 'connected' },
     },
   },

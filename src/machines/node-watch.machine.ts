@@ -5,10 +5,12 @@
 import { assign, raise, sendParent, setup } from 'xstate';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { NodeCheckResult } from '../ports/node-shell.ts';
+import { delaysOf, retryState } from './delays.ts';
 import type { ContainerToNodeWatch, NodeWatchToContainer } from './events.ts';
 import { limits } from './limits.ts';
+import { withEvent } from './params.ts';
 import { callbackSlot, promiseSlot, reasonOf } from './slots.ts';
-import { nodeWatchLabels as words, type StateMeta } from './labels.ts';
+import { nodeWatchLabels as labels, type StateMeta } from './labels.ts';
 
 export interface NodeWatchInput {
   readonly node: ReachableNode;
@@ -38,16 +40,17 @@ export const nodeWatchMachine = setup({
     tend: promiseSlot<NodeCheckResult, { node: ReachableNode; mayServe: boolean }>('tend'),
   },
   actions: {
-    pass: sendParent(({ event }) => event as NodeWatchToContainer),
+    forward: sendParent((_, event: NodeWatchToContainer) => event),
     notifyUnresponsive: sendParent((_, params: { why: string }): NodeWatchToContainer => ({ type: 'node.silent', ...params })),
     notifyCpuWait: sendParent((_, params: { waitMsPerS: number | null }): NodeWatchToContainer => ({ type: 'cpu.short', ...params })),
     noteFailure: assign({ failures: ({ context }) => context.failures + 1 }),
   },
   guards: {
     hasFailedOften: ({ context }) => context.failures + 1 >= limits.healthCheckFailures,
-    isStarved: ({ event }) => event.type === 'tended' && (event.cpuWaitMsPerS ?? 0) > limits.starvedMsPerS,
-    hasCpuAgain: ({ event }) => event.type === 'tended' && (event.cpuWaitMsPerS ?? 0) < limits.starvedMsPerS / 2,
+    isStarved: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) > limits.starvedMsPerS,
+    hasRecovered: (_, { cpuWaitMsPerS }: NodeCheckResult) => (cpuWaitMsPerS ?? 0) < limits.starvedMsPerS / 2,
   },
+  delays: delaysOf('healthCheckEveryMs', 'healthCheckRetryMs', 'healthCheckTimeoutMs', 'retryMs'),
 }).createMachine({
   id: 'nodeWatch',
   context: ({ input }) => ({ node: input.node, mayServe: true, failures: 0 }),
@@ -57,7 +60,7 @@ export const nodeWatchMachine = setup({
       initial: 'following',
       states: {
         following: {
-          meta: words.following,
+          meta: labels.following,
           invoke: {
             id: 'followReports',
             src: 'followReports',
@@ -65,17 +68,17 @@ export const nodeWatchMachine = setup({
             onError: 'followingAgain',
           },
           on: {
-            'service.died': { actions: 'pass' },
-            'kernel.ended': { actions: 'pass' },
-            'kernels.listed': { actions: 'pass' },
+            'service.died': { actions: withEvent('forward') },
+            'kernel.ended': { actions: withEvent('forward') },
+            'kernels.listed': { actions: withEvent('forward') },
             'connection.lost': 'followingAgain',
           },
         },
-        followingAgain: { meta: words.followingAgain, after: { [limits.retryMs]: 'following' } },
+        followingAgain: retryState('following', labels.followingAgain),
       },
     },
     care: {
-      meta: words.caring,
+      meta: labels.caring,
       initial: 'pausing',
       on: {
         // Changing state cancels a health check that began with the old `mayServe`.
@@ -84,8 +87,8 @@ export const nodeWatchMachine = setup({
         'jupyter.forbidden': { target: '.pausingBriefly', actions: assign({ mayServe: false }) },
       },
       states: {
-        pausing: { after: { [limits.healthCheckEveryMs]: 'tending' } },
-        pausingBriefly: { after: { [limits.healthCheckRetryMs]: 'tending' } },
+        pausing: { after: { healthCheckEveryMs: 'tending' } },
+        pausingBriefly: { after: { healthCheckRetryMs: 'tending' } },
         tending: {
           invoke: {
             id: 'tend',
@@ -105,7 +108,7 @@ export const nodeWatchMachine = setup({
             ],
           },
           after: {
-            [limits.healthCheckTimeoutMs]: [
+            healthCheckTimeoutMs: [
               {
                 guard: 'hasFailedOften',
                 target: 'pausing',
@@ -121,14 +124,14 @@ export const nodeWatchMachine = setup({
       initial: 'enough',
       states: {
         enough: {
-          meta: words.enough,
-          on: { tended: { guard: 'isStarved', target: 'short', actions: { type: 'notifyCpuWait', params: waitOf } } },
+          meta: labels.enough,
+          on: { tended: { guard: withEvent('isStarved'), target: 'short', actions: { type: 'notifyCpuWait', params: waitOf } } },
         },
         short: {
-          meta: words.short,
+          meta: labels.short,
           on: {
             tended: [
-              { guard: 'hasCpuAgain', target: 'enough', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },
+              { guard: withEvent('hasRecovered'), target: 'enough', actions: { type: 'notifyCpuWait', params: { waitMsPerS: null } } },
               { actions: { type: 'notifyCpuWait', params: waitOf } },
             ],
           },

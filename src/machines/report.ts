@@ -1,4 +1,4 @@
-/** Shorthands for the `say` action, which reports an event from the catalog. */
+/** Shorthands for the `report` action, which reports an event from the catalog. */
 import { createEvent, type EventCode, type EventFields, type RegentEvent } from '../domain/events/catalog.ts';
 import { reasonOf } from './slots.ts';
 
@@ -16,19 +16,19 @@ type CodeWith<Fields> = { [Code in EventCode]: [Fields, EventFields<Code>] exten
 type FailureCode = CodeWith<{ reason: string }>;
 type TaskFailureCode = CodeWith<{ taskId: string; reason: string }>;
 
-const say = <Params>(params: Params) => ({ type: 'say', params }) as const;
+const report = <Params>(params: Params) => ({ type: 'report', params }) as const;
 
 /** An `onError` action that reports `code` with the error as its reason. */
-export const reportError = (code: FailureCode) => say(({ event }: Failed) => createEvent(code, { reason: reasonOf(event.error) }));
+export const reportError = (code: FailureCode) => report(({ event }: Failed) => createEvent(code, { reason: reasonOf(event.error) }));
 /** An `after` action that reports `code` with a timeout as its reason. */
-export const reportTimeout = (code: FailureCode) => say(createEvent(code, { reason: timedOut }));
+export const reportTimeout = (code: FailureCode) => report(createEvent(code, { reason: timedOut }));
 
 export const reportTaskError = (code: TaskFailureCode) =>
-  say(({ context, event }: Failed & OfTask) => createEvent(code, { taskId: context.taskId, reason: reasonOf(event.error) }));
+  report(({ context, event }: Failed & OfTask) => createEvent(code, { taskId: context.taskId, reason: reasonOf(event.error) }));
 export const reportTaskTimeout = (code: TaskFailureCode) =>
-  say(({ context }: OfTask) => createEvent(code, { taskId: context.taskId, reason: timedOut }));
+  report(({ context }: OfTask) => createEvent(code, { taskId: context.taskId, reason: timedOut }));
 
 /** An `onError` action for a failed write to the infra etcd. `record` names what was being saved. */
 export const reportWriteError = (record: string) =>
-  say(({ event }: Failed) => createEvent('store.write_failed', { record, reason: reasonOf(event.error) }));
-export const reportWriteTimeout = (record: string) => say(createEvent('store.write_failed', { record, reason: timedOut }));
+  report(({ event }: Failed) => createEvent('store.write_failed', { record, reason: reasonOf(event.error) }));
+export const reportWriteTimeout = (record: string) => report(createEvent('store.write_failed', { record, reason: timedOut }));

@@ -5,18 +5,20 @@
  */
 import { not } from 'xstate';
 import { isAdvancing, type RolloutStep } from '../domain/rollout.ts';
+import { retryState } from './delays.ts';
 import { limits } from './limits.ts';
+import { required, withEvent } from './params.ts';
 import { reportWriteError, reportWriteTimeout, timedOut } from './report.ts';
-import { rollout, stepOf, type RolloutContext } from './rollout/setup.ts';
+import { nodeToCheck, rollout, stepOf, type RolloutContext } from './rollout/setup.ts';
 import { reasonOf } from './slots.ts';
-import { rolloutLabels as words } from './labels.ts';
+import { rolloutLabels as labels } from './labels.ts';
 
 const when = (params: RolloutStep['kind']) => ({ type: 'isStep', params }) as const;
 const during = (params: RolloutStep['kind']) => ({ guard: { type: 'isStepOver', params }, target: 'waiting' }) as const;
 
 function stepFailure({ context }: { context: RolloutContext }): { reason: string } {
   const step = stepOf(context);
-  return { reason: 'reason' in step ? step.reason : '' };
+  return { reason: required('reason' in step ? step.reason : null, 'a failed or blocked step') };
 }
 
 export const rolloutMachine = rollout.createMachine({
@@ -24,8 +26,8 @@ export const rolloutMachine = rollout.createMachine({
   context: ({ input }) => ({ rollout: input.rollout, view: null, checked: [], subject: null, failures: [] }),
   initial: 'idle',
   on: {
-    'cluster.changed': { actions: 'noteView' },
-    'rollout.start': { guard: 'canStart', target: '.saving', actions: 'begin' },
+    'cluster.changed': { actions: withEvent('noteView') },
+    'rollout.start': { guard: 'canStart', target: '.saving', actions: withEvent('begin') },
     'rollout.abort': {
       guard: 'isAdvancing',
       target: '.saving',
@@ -33,29 +35,21 @@ export const rolloutMachine = rollout.createMachine({
     },
   },
   states: {
-    idle: { meta: words.idle, always: { guard: 'isActive', target: 'active' } },
+    idle: { tags: 'idle', meta: labels.idle, always: { guard: 'isActive', target: 'active' } },
     saving: {
-      meta: words.saving,
+      meta: labels.saving,
       invoke: {
         id: 'saveRollout',
         src: 'saveRollout',
-        input: ({ context }) => ({ rollout: context.rollout }),
+        input: ({ context }) => ({ rollout: required(context.rollout, 'a rollout') }),
         onDone: { target: 'idle', actions: 'announce' },
-        onError: {
-          target: 'savingAgain',
-          actions: reportWriteError('rollout'),
-        },
+        onError: { target: 'savingAgain', actions: reportWriteError('rollout') },
       },
-      after: {
-        [limits.storeMs]: {
-          target: 'savingAgain',
-          actions: reportWriteTimeout('rollout'),
-        },
-      },
+      after: { storeMs: { target: 'savingAgain', actions: reportWriteTimeout('rollout') } },
     },
-    savingAgain: { meta: words.saving, after: { [limits.retryMs]: 'saving' } },
+    savingAgain: retryState('saving', labels.saving),
     awaitingKernels: {
-      meta: words.awaitingKernels,
+      meta: labels.awaitingKernels,
       description: 'Waiting for busy kernels does not count against the deadline.',
       always: { guard: not('isAwaitingKernels'), target: 'active' },
     },
@@ -64,7 +58,7 @@ export const rolloutMachine = rollout.createMachine({
       initial: 'waiting',
       always: { guard: 'isAwaitingKernels', target: 'awaitingKernels' },
       after: {
-        [limits.rolloutStepMs]: {
+        rolloutStepMs: {
           guard: 'isAdvancing',
           target: 'saving',
           actions: { type: 'rollBack', params: { reason: `no new container became healthy within ${limits.rolloutStepMs / 1_000} s` } },
@@ -72,7 +66,7 @@ export const rolloutMachine = rollout.createMachine({
       },
       states: {
         waiting: {
-          meta: words.waiting,
+          meta: labels.waiting,
           exit: 'pickSubject',
           always: [
             { guard: when('fail'), target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } },
@@ -90,23 +84,21 @@ export const rolloutMachine = rollout.createMachine({
             },
           ],
         },
-        replacingFollower: { meta: words.replacingFollower, entry: 'retire', exit: 'retireNone', always: during('replaceFollower') },
-        replacingLeader: { meta: words.replacingLeader, entry: 'retire', exit: 'retireNone', always: during('replaceLeader') },
+        replacingFollower: { meta: labels.replacingFollower, entry: 'retire', exit: 'retireNone', always: during('replaceFollower') },
+        replacingLeader: { meta: labels.replacingLeader, entry: 'retire', exit: 'retireNone', always: during('replaceLeader') },
         blocked: {
-          meta: words.blocked,
+          meta: labels.blocked,
           always: during('blocked'),
-          after: { [limits.rolloutBlockedMs]: { target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } } },
+          after: { rolloutBlockedMs: { target: '#rollout.saving', actions: { type: 'rollBack', params: stepFailure } } },
         },
         checking: {
-          meta: words.checking,
+          meta: labels.checking,
           description: 'The share is writable, Jupyter starts, and a kernel runs a cell.',
           always: during('check'),
           invoke: {
             id: 'checkContainer',
             src: 'checkContainer',
-            input: ({ context: { subject, view } }) => ({
-              node: { taskId: subject ?? '', address: view?.containers.find(({ taskId }) => taskId === subject)?.address ?? '' },
-            }),
+            input: ({ context }) => ({ node: nodeToCheck(context) }),
             onDone: [
               {
                 guard: 'isCanary',
@@ -120,10 +112,10 @@ export const rolloutMachine = rollout.createMachine({
               actions: { type: 'noteFailed', params: ({ event }) => ({ reason: reasonOf(event.error) }) },
             },
           },
-          after: { [limits.rolloutCheckMs]: { target: 'checkingAgain', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
+          after: { rolloutCheckMs: { target: 'checkingAgain', actions: { type: 'noteFailed', params: { reason: timedOut } } } },
         },
         checkingAgain: {
-          meta: words.checking,
+          ...retryState('checking', labels.checking),
           always: [
             during('check'),
             {
@@ -135,7 +127,6 @@ export const rolloutMachine = rollout.createMachine({
               },
             },
           ],
-          after: { [limits.retryMs]: 'checking' },
         },
       },
     },

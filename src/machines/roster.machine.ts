@@ -6,11 +6,12 @@ import { assign, enqueueActions, setup } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
 import type { Roster } from '../domain/kernel-lease.ts';
 import type { ReachableNode } from '../domain/observations.ts';
+import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToRoster } from './events.ts';
-import { limits } from './limits.ts';
+import { required, withEvent } from './params.ts';
 import { reported, timedOut } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
-import { rosterLabels as words, type StateMeta } from './labels.ts';
+import { rosterLabels as labels, type StateMeta } from './labels.ts';
 
 interface RosterContext {
   readonly roster: Roster | null;
@@ -26,45 +27,45 @@ function serverOf({ roster, server }: RosterContext): ReachableNode | null {
 
 export const rosterMachine = setup({
   types: { context: {} as RosterContext, events: {} as ClusterToRoster, meta: {} as StateMeta },
-  actors: { sendRoster: promiseSlot<void, { node: ReachableNode | null; roster: Roster | null }>('sendRoster') },
+  actors: { sendRoster: promiseSlot<void, { node: ReachableNode; roster: Roster }>('sendRoster') },
   actions: {
-    noteChange: assign(({ event }) => ({
-      hasFailed: false,
-      ...(event.type === 'roster.changed' ? { roster: event.roster } : { server: event.taskId }),
-    })),
+    noteRoster: assign((_, { roster }: { roster: Roster }) => ({ roster, hasFailed: false })),
+    noteRoute: assign((_, { taskId }: { taskId: string | null }) => ({ server: taskId, hasFailed: false })),
     /** Reports a failure from the second one on. The first usually means that Jupyter has just died, which is reported elsewhere. */
     reportRosterFailure: enqueueActions(({ context, enqueue }, { reason }: { reason: string }) => {
-      if (context.hasFailed) enqueue.sendParent(reported(createEvent('kernel.roster_failed', { taskId: context.server ?? '?', reason })));
+      const taskId = required(context.server, 'a routed container');
+      if (context.hasFailed) enqueue.sendParent(reported(createEvent('kernel.roster_failed', { taskId, reason })));
       enqueue.assign({ hasFailed: true });
     }),
   },
   guards: { hasServer: ({ context }) => serverOf(context) !== null },
+  delays: delaysOf('retryMs', 'rosterMs'),
 }).createMachine({
   id: 'roster',
   context: { roster: null, server: null, hasFailed: false },
   initial: 'idle',
   on: {
-    'roster.changed': { target: '.deciding', actions: 'noteChange' },
-    'route.changed': { target: '.deciding', actions: 'noteChange' },
+    'roster.changed': { target: '.deciding', actions: withEvent('noteRoster') },
+    'route.changed': { target: '.deciding', actions: withEvent('noteRoute') },
   },
   states: {
-    idle: { meta: words.idle },
+    idle: { meta: labels.idle },
     deciding: { always: [{ guard: 'hasServer', target: 'sending' }, { target: 'idle' }] },
     sending: {
-      meta: words.sending,
+      meta: labels.sending,
       invoke: {
         id: 'sendRoster',
         src: 'sendRoster',
-        input: ({ context }) => ({ node: serverOf(context), roster: context.roster }),
+        input: ({ context }) => ({ node: required(serverOf(context), 'a routed container'), roster: required(context.roster, 'a roster') }),
         onDone: 'current',
         onError: {
           target: 'sendingAgain',
           actions: { type: 'reportRosterFailure', params: ({ event }) => ({ reason: reasonOf(event.error) }) },
         },
       },
-      after: { [limits.rosterMs]: { target: 'sendingAgain', actions: { type: 'reportRosterFailure', params: { reason: timedOut } } } },
+      after: { rosterMs: { target: 'sendingAgain', actions: { type: 'reportRosterFailure', params: { reason: timedOut } } } },
     },
-    sendingAgain: { meta: words.sending, after: { [limits.retryMs]: 'sending' } },
-    current: { meta: words.current },
+    sendingAgain: retryState('sending', labels.sending),
+    current: { meta: labels.current },
   },
 });

@@ -7,11 +7,12 @@ import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { SnapshotCommand } from '../domain/orders.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
+import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';
-import { limits } from './limits.ts';
+import { required, withEvent } from './params.ts';
 import { reported, reportError, reportTimeout, timedOut } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
-import { snapshotsLabels as words, type StateMeta } from './labels.ts';
+import { snapshotsLabels as labels, type StateMeta } from './labels.ts';
 
 interface SnapshotsContext {
   nodes: readonly ReachableNode[];
@@ -29,21 +30,18 @@ const startQueued = { guard: 'hasQueued', target: 'taking', actions: 'dequeue' }
 export const snapshotsMachine = setup({
   types: { context: {} as SnapshotsContext, events: {} as ClusterToSnapshots, meta: {} as StateMeta },
   actors: {
-    listSnapshots: promiseSlot<readonly Snapshot[], { node: ReachableNode }>('listSnapshots'),
-    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode; isUndo: boolean }>('saveSnapshot'),
-    restoreSnapshot: promiseSlot<void, { node: ReachableNode; file: string }>('restoreSnapshot'),
+    listSnapshots: promiseSlot<readonly Snapshot[], { node: ReachableNode | null }>('listSnapshots'),
+    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean }>('saveSnapshot'),
+    restoreSnapshot: promiseSlot<void, { node: ReachableNode | null; file: string }>('restoreSnapshot'),
   },
   actions: {
-    noteNodes: assign(({ event }) => (event.type === 'nodes.changed' ? { nodes: event.nodes } : {})),
-    enqueue: assign(({ context: { queue }, event }) => {
-      const isNew =
-        (event.type === 'etcd.snapshot' || event.type === 'etcd.restore') && !queue.some((order) => fileOf(order) === fileOf(event));
-      return isNew ? { queue: [...queue, event] } : {};
-    }),
+    enqueue: assign(({ context: { queue } }, command: SnapshotCommand) =>
+      queue.some((queued) => fileOf(queued) === fileOf(command)) ? {} : { queue: [...queue, command] },
+    ),
     dequeue: assign(({ context }) => ({ wanted: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
     forgetWanted: assign({ wanted: null }),
     notifySnapshots: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
-    say: sendParent((_, event: RegentEvent) => reported(event)),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
   },
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
@@ -51,25 +49,26 @@ export const snapshotsMachine = setup({
     hasQueued: ({ context }) => context.queue.length > 0,
     isListOutdated: ({ context }) => context.listedFor !== context.clusterId,
   },
+  delays: delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotEveryMs', 'snapshotMs'),
 }).createMachine({
   id: 'snapshots',
   context: { nodes: [], wanted: null, queue: [], clusterId: '', listedFor: '' },
   initial: 'unknown',
   on: {
-    'nodes.changed': { actions: 'noteNodes' },
+    'nodes.changed': { actions: assign({ nodes: ({ event }) => event.nodes }) },
     'etcd.identified': { actions: assign({ clusterId: ({ event }) => event.clusterId }) },
-    'etcd.snapshot': { actions: 'enqueue' },
-    'etcd.restore': { actions: 'enqueue' },
+    'etcd.snapshot': { actions: withEvent('enqueue') },
+    'etcd.restore': { actions: withEvent('enqueue') },
   },
   states: {
     unknown: {
-      meta: words.unknown,
+      meta: labels.unknown,
       description: 'A new etcd cluster also lists the snapshots of its predecessor.',
       always: { guard: 'hasNodes', target: 'listing' },
     },
     listing: {
       tags: 'busy',
-      meta: words.listing,
+      meta: labels.listing,
       entry: assign({ listedFor: ({ context }) => context.clusterId }),
       invoke: {
         id: 'listSnapshots',
@@ -79,15 +78,15 @@ export const snapshotsMachine = setup({
         // The storage chart reports storage failures, so this one is not logged.
         onError: 'listingAgain',
       },
-      after: { [limits.snapshotMs]: 'listingAgain' },
+      after: { snapshotMs: 'listingAgain' },
     },
-    listingAgain: { meta: words.listing, always: startQueued, after: { [limits.snapshotAgainMs]: 'unknown' } },
+    listingAgain: { ...retryState('unknown', labels.listing, 'snapshotAgainMs'), always: startQueued },
     resting: {
-      meta: words.resting,
+      meta: labels.resting,
       entry: 'forgetWanted',
       always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
       after: {
-        [limits.snapshotEveryMs]: [
+        snapshotEveryMs: [
           { guard: 'hasNodes', target: 'taking' },
           { target: 'resting', reenter: true },
         ],
@@ -95,7 +94,7 @@ export const snapshotsMachine = setup({
     },
     taking: {
       tags: 'busy',
-      meta: words.taking,
+      meta: labels.taking,
       invoke: {
         id: 'saveSnapshot',
         src: 'saveSnapshot',
@@ -106,43 +105,41 @@ export const snapshotsMachine = setup({
         ],
         onError: { target: 'failed', actions: reportError('snapshot.failed') },
       },
-      after: {
-        [limits.snapshotMs]: { target: 'failed', actions: reportTimeout('snapshot.failed') },
-      },
+      after: { snapshotMs: { target: 'failed', actions: reportTimeout('snapshot.failed') } },
     },
     failed: {
-      meta: words.failed,
+      meta: labels.failed,
       description: 'A restore requires a snapshot of the current data.',
       entry: 'forgetWanted',
       always: startQueued,
-      after: { [limits.snapshotAgainMs]: 'taking' },
+      after: { snapshotAgainMs: 'taking' },
     },
     restoring: {
       tags: 'busy',
-      meta: words.restoring,
+      meta: labels.restoring,
       invoke: {
         id: 'restoreSnapshot',
         src: 'restoreSnapshot',
-        input: ({ context }) => ({ node: sourceNode(context), file: context.wanted ?? '' }),
+        input: ({ context }) => ({ node: sourceNode(context), file: fileToRestore(context) }),
         onDone: {
           target: 'unknown',
-          actions: { type: 'say', params: ({ context }) => createEvent('snapshot.restored', { file: context.wanted ?? '?' }) },
+          actions: { type: 'report', params: ({ context }) => createEvent('snapshot.restored', { file: fileToRestore(context) }) },
         },
         onError: {
           target: 'resting',
           actions: {
-            type: 'say',
+            type: 'report',
             params: ({ context, event }) =>
-              createEvent('snapshot.restore_failed', { file: context.wanted ?? '?', reason: reasonOf(event.error) }),
+              createEvent('snapshot.restore_failed', { file: fileToRestore(context), reason: reasonOf(event.error) }),
           },
         },
       },
       after: {
-        [limits.restoreMs]: {
+        restoreMs: {
           target: 'resting',
           actions: {
-            type: 'say',
-            params: ({ context }) => createEvent('snapshot.restore_failed', { file: context.wanted ?? '?', reason: timedOut }),
+            type: 'report',
+            params: ({ context }) => createEvent('snapshot.restore_failed', { file: fileToRestore(context), reason: timedOut }),
           },
         },
       },
@@ -150,10 +147,15 @@ export const snapshotsMachine = setup({
   },
 });
 
-function fileOf(order: SnapshotCommand | undefined): string | null {
-  return order?.type === 'etcd.restore' ? order.file : null;
+function fileOf(command: SnapshotCommand | undefined): string | null {
+  return command?.type === 'etcd.restore' ? command.file : null;
 }
 
-function sourceNode({ nodes }: SnapshotsContext): ReachableNode {
-  return nodes[0] ?? { taskId: '', address: '' };
+function fileToRestore({ wanted }: SnapshotsContext): string {
+  return required(wanted, 'a snapshot to restore');
+}
+
+/** `null` if no container is running. A command or a retry can still start then, and its actor rejects. */
+function sourceNode({ nodes }: SnapshotsContext): ReachableNode | null {
+  return nodes[0] ?? null;
 }

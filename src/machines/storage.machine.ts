@@ -1,10 +1,11 @@
 /** Probes whether the share can be written and read, through each container in turn. */
 import { assign, sendParent, setup } from 'xstate';
-import { limits } from './limits.ts';
+import { delaysOf } from './delays.ts';
+import { required } from './params.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
 import type { ReachableNode, StorageProbeResult } from '../domain/observations.ts';
 import type { ClusterToStorage, StorageToCluster } from './events.ts';
-import { storageLabels as words, type StateMeta } from './labels.ts';
+import { storageLabels as labels, type StateMeta } from './labels.ts';
 
 interface StorageContext {
   nodes: readonly ReachableNode[];
@@ -21,21 +22,22 @@ export const storageMachine = setup({
     noteNodes: assign(({ event }) => ({ nodes: event.nodes })),
     noteProbedNode: assign({ asked: ({ context }) => nodeToProbe(context).taskId }),
     nextTurn: assign({ turn: ({ context }) => context.turn + 1 }),
-    tell: sendParent((_, params: StorageToCluster): StorageToCluster => params),
+    notify: sendParent((_, params: StorageToCluster): StorageToCluster => params),
   },
   guards: {
     hasNodes: ({ context }) => context.nodes.length > 0,
     isProbedNodePresent: ({ context }) => context.nodes.some(({ taskId }) => taskId === context.asked),
   },
+  delays: delaysOf('storageProbeAgainMs', 'storageProbeEveryMs', 'storageProbeMs'),
 }).createMachine({
   id: 'storage',
   context: { nodes: [], turn: 0, asked: '' },
   initial: 'unknown',
   on: { 'nodes.changed': { actions: 'noteNodes' } },
   states: {
-    unknown: { meta: words.unknown, on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
+    unknown: { meta: labels.unknown, on: { 'nodes.changed': { target: 'probing', actions: 'noteNodes' } } },
     probing: {
-      meta: words.asking,
+      meta: labels.asking,
       initial: 'deciding',
       states: {
         deciding: { always: [{ guard: 'hasNodes', target: 'asking' }, { target: '#storage.unknown' }] },
@@ -52,16 +54,16 @@ export const storageMachine = setup({
             onError: {
               target: '#storage.unavailable',
               actions: [
-                { type: 'tell', params: ({ event }) => ({ type: 'storage.changed', available: false, why: reasonOf(event.error) }) },
+                { type: 'notify', params: ({ event }) => ({ type: 'storage.changed', available: false, why: reasonOf(event.error) }) },
               ],
             },
           },
           after: {
-            [limits.storageProbeMs]: [
+            storageProbeMs: [
               {
                 guard: 'isProbedNodePresent',
                 target: '#storage.unavailable',
-                actions: { type: 'tell', params: { type: 'storage.changed', available: false, why: 'it does not answer in time' } },
+                actions: { type: 'notify', params: { type: 'storage.changed', available: false, why: 'it does not answer in time' } },
               },
               // The container was removed during the probe, so the timeout says nothing about the storage.
               { target: '#storage.unseen', actions: 'nextTurn' },
@@ -71,23 +73,23 @@ export const storageMachine = setup({
       },
     },
     available: {
-      meta: words.available,
-      entry: { type: 'tell', params: { type: 'storage.changed', available: true, why: '' } },
-      after: { [limits.storageProbeEveryMs]: 'probing' },
+      meta: labels.available,
+      entry: { type: 'notify', params: { type: 'storage.changed', available: true, why: '' } },
+      after: { storageProbeEveryMs: 'probing' },
     },
     unseen: {
-      meta: words.unseen,
+      meta: labels.unseen,
       description: 'The probed container is unresponsive, so another one is tried.',
-      after: { [limits.retryMs * 4]: 'probing' },
+      after: { storageProbeAgainMs: 'probing' },
     },
     unavailable: {
-      meta: words.unavailable,
+      meta: labels.unavailable,
       description: 'Probes the same container again, so that the status does not flap.',
-      after: { [limits.retryMs * 4]: 'probing' },
+      after: { storageProbeAgainMs: 'probing' },
     },
   },
 });
 
 function nodeToProbe({ nodes, turn }: StorageContext): ReachableNode {
-  return nodes[turn % nodes.length] ?? { taskId: '', address: '' };
+  return required(nodes[turn % nodes.length], 'a container to probe');
 }

@@ -97,7 +97,7 @@ export class SimDaemons {
       error: (error) => failed(place, error),
       complete: () => {
         if (!this.#running.delete(place)) return;
-        this.isTornDown ||= actor.getSnapshot().value === 'tornDown';
+        this.isTornDown ||= actor.getSnapshot().hasTag('tornDown');
         decided(place, createEvent('daemon.note', { text: 'the daemon exited' }));
         this.#network.end(place);
         ended(place);
@@ -115,13 +115,7 @@ export class SimDaemons {
   }
 
   isSubscribed(place: Place | null): boolean {
-    return (
-      place !== null &&
-      this.#running
-        .get(place)
-        ?.getSnapshot()
-        .matches({ serving: { session: 'subscribed' } }) === true
-    );
+    return place !== null && this.#running.get(place)?.getSnapshot().hasTag('subscribed') === true;
   }
 
   /** Sends an operator's command to a daemon. Returns false if that daemon does not exist or is frozen. */

@@ -9,7 +9,7 @@ export function confirmRecoveries(world: SimWorld): void {
   const check = (): unknown => {
     world.clock.setTimeout(check, checkEveryMs);
     const state = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot();
-    if (state?.matches({ serving: { membership: { quorumLost: 'waiting' } } }) !== true) return quiet;
+    if (state?.hasTag('awaitingRecovery') !== true) return quiet;
     const voters = world.etcd.voters(world.name) ?? [];
     if (voters.length > 0 && voters.filter((voter) => world.etcd.runs(voter)).length >= quorum(voters.length)) return quiet;
     return world.recover();

@@ -23,7 +23,7 @@ export function secondCanary({ store }: SimWorld, taskId: string): string | null
 export function unfinishedRollout(world: SimWorld): string | null {
   const { rollout } = world.store;
   const actor = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot().children['rollout'];
-  const isBusy = (actor?.getSnapshot() as AnyMachineSnapshot | undefined)?.matches('idle') === false;
+  const isBusy = (actor?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('idle') === false;
   if (isBusy || isActive(rollout)) return `a rollout is in progress (${rollout?.phase ?? 'not stored'})`;
   const spec = settledSpec(initialSpec, rollout);
   if (defectOf(spec.image) !== undefined) return `the rollout of ${spec.image} is complete`;

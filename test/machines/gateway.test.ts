@@ -13,8 +13,8 @@ test('the fencing delay of a Jupyter that does not stop runs once, however often
   };
   run.make({ kind: 'answer', id: 'gatewaysFollow', output: undefined });
   lead('b');
-  run.make({ kind: 'wait', eventType: `xstate.after.${limits.stopJupyterMs}.gateway.ending.jupyter.running.stopping` });
+  run.make({ kind: 'wait', eventType: 'xstate.after.stopJupyterMs.gateway.ending.jupyter.running.stopping' });
   lead('c');
-  const { atMs, started } = run.make({ kind: 'wait', eventType: `xstate.after.${limits.leaseExpiryMs}.gateway.ending.expiry.running` });
+  const { atMs, started } = run.make({ kind: 'wait', eventType: 'xstate.after.leaseExpiryMs.gateway.ending.expiry.running' });
   assert.deepEqual([atMs, started.map(({ slot }) => slot)], [limits.leaseExpiryMs, ['startJupyter']]);
 });

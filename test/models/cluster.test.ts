@@ -303,9 +303,9 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
   shape: () => null,
   novelty,
   silent: {
-    'cluster.paused.recording after 10000 ms': 'what is waited for stands on the state',
-    'cluster.paused.resuming after 10000 ms': 'what is waited for stands on the state',
-    'cluster.serving.maintenance.recording after 10000 ms': 'what is waited for stands on the state',
+    'cluster.paused.recording after storeMs': 'what is waited for stands on the state',
+    'cluster.paused.resuming after storeMs': 'what is waited for stands on the state',
+    'cluster.serving.maintenance.recording after storeMs': 'what is waited for stands on the state',
   },
   rests: [],
   ends: ['tornDown', 'notTornDown', 'deposed', 'refused'],
@@ -661,7 +661,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       () =>
       ({ to }, run) => {
         if (to.matches({ serving: { naming: 'current' } }))
-          assert.ok(run.pending.includes(`xstate.after.${limits.namesAuditMs}.cluster.serving.naming.current`));
+          assert.ok(run.pending.includes('xstate.after.namesAuditMs.cluster.serving.naming.current'));
       },
     'every actor that depends on the set of containers is notified of each change': () => (step) => {
       if (!isEvent(step, 'container.changed') || !step.from.matches('serving')) return;

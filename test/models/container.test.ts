@@ -183,7 +183,7 @@ describeStatechart(containerMachine, {
   ],
   goesOn: ['nodeWatch'],
   silent: {
-    'container.condemned.killing after 5000 ms': 'that the container is given up has been told; only the order is given again',
+    'container.condemned.killing after killMs': 'that the container is given up has been told; only the order is given again',
   },
   laws: {
     'a task is launched only after its intent is stored, at most once, and never if it was adopted': () => {
@@ -379,7 +379,7 @@ describeStatechart(containerMachine, {
     'a task that waits for its kill is reconciled periodically': () => (step, run) => {
       if (step.to.matches({ condemned: 'waiting' }))
         assert.ok(
-          run.pending.some((timer) => timer.startsWith(`xstate.after.${limits.reconcileTaskMs}.`)),
+          run.pending.some((timer) => timer.startsWith('xstate.after.reconcileTaskMs.')),
           'no reconciliation is scheduled',
         );
     },

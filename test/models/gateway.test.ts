@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { closing, hostOf, opening, type Exposure } from '../../src/domain/exposure.ts';
 import type { ReachableNode } from '../../src/domain/observations.ts';
-import { jupyterPauseMs, type GatewayContext } from '../../src/machines/gateway/setup.ts';
+import { jupyterBackoffMs, type GatewayContext } from '../../src/machines/gateway/setup.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { describeStatechart } from './statechart.ts';
@@ -121,7 +121,7 @@ describeStatechart(gatewayMachine, {
   shape,
   novelty,
   silent: {
-    'gateway.asking after 8000 ms': 'that the log could not be read is said with what comes of it',
+    'gateway.asking after explainJupyterMs': 'that the log could not be read is said with what comes of it',
     'gateway.asking when explainJupyter fails': 'that the log could not be read is said with what comes of it',
     'gateway.ending.jupyter.running.lookingAtHost when lookAtHost fails (1)': 'that Jupyter did not end was said when the look began',
   },
@@ -335,7 +335,7 @@ describeStatechart(gatewayMachine, {
         const isPausing = (['here', 'everywhere', 'forWantOfStorage'] as const).some((leaf) => to.matches({ failing: leaf }));
         if (isPausing) {
           pausingSinceMs ??= atMs;
-          pauseMs = jupyterPauseMs(to.context as Context);
+          pauseMs = jupyterBackoffMs(to.context as Context);
           inARow = 0;
         }
         for (const { slot } of started) {

@@ -32,7 +32,7 @@ const looks: readonly (readonly MemberStatus[])[] = [
   [],
 ];
 
-const isLongWait = (name: string): boolean => /electing after 8000/.test(name);
+const isLongWait = (name: string): boolean => /electing after silentLeaderMs/.test(name);
 
 interface Context {
   leader: Leader | null;
@@ -65,8 +65,8 @@ describeStatechart(leaderWatchMachine, {
   silent: {
     ...Object.fromEntries(
       [
-        'electing.asking after 820 ms',
-        'settled.asking after 5200 ms',
+        'electing.asking after electingReadMs',
+        'settled.asking after settledReadMs',
         'electing.asking when readStatuses fails',
         'settled.asking when readStatuses fails',
       ].map((how) => [
@@ -75,7 +75,7 @@ describeStatechart(leaderWatchMachine, {
       ]),
     ),
     ...Object.fromEntries(
-      ['after 400 ms', 'when callElection fails'].map((how) => [
+      ['after statusTimeoutMs', 'when callElection fails'].map((how) => [
         `callingElection ${how}`,
         'the members elect by themselves after their election timeout',
       ]),

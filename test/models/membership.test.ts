@@ -71,7 +71,7 @@ describeStatechart(membershipMachine, {
   shape: ({ formed, wanted, listed, step }: Context) => [formed, wanted, listed, step.kind],
   silent: Object.fromEntries(
     ['adding', 'promoting', 'removing'].map((state) => [
-      `membership.${state} after 8000 ms`,
+      `membership.${state} after membershipCallMs`,
       'the members are listed again: an etcd that does not list them either is told',
     ]),
   ),
@@ -178,7 +178,7 @@ describeStatechart(membershipMachine, {
           const { listed, wanted } = to.context as Context;
           assert.deepEqual(nextMembershipStep(listed, wanted), { kind: 'none' });
         }
-        assert.equal(to.matches('whole') && !run.pending.includes(`xstate.after.${limits.membersAuditMs}.membership.whole`), false);
+        assert.equal(to.matches('whole') && !run.pending.includes('xstate.after.membersAuditMs.membership.whole'), false);
       },
     'a step is reported once, and not on its retries': () => {
       let said: string[] = [];

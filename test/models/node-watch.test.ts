@@ -23,7 +23,7 @@ describeStatechart(nodeWatchMachine, {
   },
   shape: ({ mayServe, failures }: { mayServe: boolean; failures: number }) => [mayServe, Math.min(failures, limits.healthCheckFailures)],
   silent: {
-    'nodeWatch.care.tending after 8000 ms (2)': 'one that fails once may be busy: the third time in a row is told',
+    'nodeWatch.care.tending after healthCheckTimeoutMs (2)': 'one that fails once may be busy: the third time in a row is told',
     'nodeWatch.care.tending when tend fails (2)': 'one that fails once may be busy: the third time in a row is told',
     'nodeWatch.reports.following when followReports fails':
       'a connection that broke is made again; one that cannot be is told by the looks',

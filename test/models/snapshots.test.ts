@@ -20,7 +20,7 @@ describeStatechart(snapshotsMachine, {
   answers: { listSnapshots: () => [kept], saveSnapshot: () => [kept], restoreSnapshot: () => [undefined] },
   shape: (context: unknown) => context,
   silent: {
-    'snapshots.listing after 30000 ms': 'that the storage does not answer is told by the statechart that probes it',
+    'snapshots.listing after snapshotMs': 'that the storage does not answer is told by the statechart that probes it',
     'snapshots.listing when listSnapshots fails': 'that the storage does not answer is told by the statechart that probes it',
   },
   rests: ['unknown'],

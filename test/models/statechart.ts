@@ -56,6 +56,7 @@ export function describeStatechart(machine: AnyStateMachine, { shape, laws, ...o
         file: join(import.meta.dirname, 'pages', `${machine.id}.md`),
         isRenewed: process.env['REGENT_UPDATE'] === '1',
         by: 'REGENT_UPDATE=1 ./regent test model',
+        listsDelays: true,
         sayEvent: (event) => (event.type === 'decision' ? `reports ${String(event['code'])}` : null),
       },
     }),

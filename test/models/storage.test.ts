@@ -17,7 +17,7 @@ describeStatechart(storageMachine, {
   answers: { probeStorage: () => ['there', 'unseen'] },
   shape: ({ nodes, turn, asked }: { nodes: readonly unknown[]; turn: number; asked: string }) => [nodes.length, turn % 2, asked],
   silent: {
-    'storage.probing.asking after 6000 ms (2)': 'the container that was asked has been given up, which says nothing of the storage',
+    'storage.probing.asking after storageProbeMs (2)': 'the container that was asked has been given up, which says nothing of the storage',
   },
   rests: ['unknown'],
   laws: {

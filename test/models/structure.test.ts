@@ -80,24 +80,25 @@ for (const [file, machine] of Object.entries(machines)) {
   const source = sourceOf(file);
 
   const spawned = [...source.matchAll(/spawnChild\('(\w+)'/g)].map((match) => match[1] ?? '');
-  describeStructure(machine, { goesOn, waitsForEver, used: spawned });
+  // The delays of `raise` and `sendTo` are not part of the definition.
+  const sendDelays = [...source.matchAll(/\bdelay: ([^,}]+?)\s*[,}]/g)].map((match) => match[1]?.replaceAll("'", '') ?? '');
+  describeStructure(machine, { goesOn, waitsForEver, used: [...spawned, ...sendDelays] });
 
   test(`${machine.id}: every spawned actor is stopped`, () => {
     const spawns = source.match(/spawnChild\(/g)?.length ?? 0;
     assert.ok(spawns === 0 || /exit:[^\n]*stopChild\(/.test(source), 'a spawn without its stopChild');
   });
 
-  test(`${machine.id}: every delay has a name in limits`, () => {
-    const bare = [...source.matchAll(/after: \{\s*(?:\/\/[^\n]*\n\s*)*(\d[\d_]*):/g)].map((match) => match[1]);
-    assert.deepEqual(bare, []);
-    for (const node of nodesOf(machine)) {
-      for (const { delay } of node.after) {
-        assert.ok(
-          typeof delay === 'string' ? /\D/.test(delay) || Number(delay) > 0 : Number(delay) > 0,
-          `${node.id}: a wait of ${String(delay)}`,
-        );
-      }
+  test(`${machine.id}: every delay is named and set up, because XState fires an unknown one at once`, () => {
+    const used = [...nodesOf(machine).flatMap(({ after }) => after.map(({ delay }) => String(delay))), ...sendDelays];
+    for (const name of used) {
+      const delay = machine.implementations.delays[name];
+      assert.ok(typeof delay === 'function' || (delay !== undefined && delay > 0), `${name} is not a delay of the setup`);
     }
+  });
+
+  test(`${machine.id}: no action uses XState's private \`_parent\``, () => {
+    assert.doesNotMatch(source, /\b_parent\b/);
   });
 
   test(`${machine.id}: every resting state has labels: its name, what it waits for, and advice for the operator`, () => {
@@ -123,7 +124,7 @@ for (const [file, machine] of Object.entries(machines)) {
 test('every limit is a positive integer that a statechart uses', () => {
   const used = Object.keys(machines).map(sourceOf).join('\n');
   for (const [name, value] of Object.entries(limits)) {
-    assert.ok(new RegExp(`\\blimits\\.${name}\\b`).test(used), `limits.${name} is unused`);
+    assert.ok(new RegExp(`\\blimits\\.${name}\\b|'${name}'`).test(used), `limits.${name} is unused`);
     assert.ok(Number.isInteger(value) && value > 0, name);
   }
 });

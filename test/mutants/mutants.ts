@@ -188,8 +188,7 @@ export const mutants: readonly Mutant[] = [
     'container',
     'launch-without-deadline',
     'a launch that is never heard of again is waited for without end',
-    "        [limits.launchMs]: { target: 'condemned', actions: assign({ why: " +
-      '`Mesos did not start it within ${limits.launchMs / 1_000} s` }) },\n',
+    "      after: { launchMs: { target: 'condemned', actions: assign({ why: `Mesos did not start it within ${limits.launchMs / 1_000} s` }) } },\n",
     '',
   ),
   machine(
@@ -203,8 +202,8 @@ export const mutants: readonly Mutant[] = [
     'container',
     'unknown-while-launching',
     'TASK_UNKNOWN is taken for the end of a task that is being launched',
-    "          { guard: 'isTerminalOrUnreachable', target: 'lost', actions: 'noteReason' },",
-    "          { guard: 'isTerminalUnreachableOrUnknown', target: 'lost', actions: 'noteReason' },",
+    "          { guard: withEvent('isTerminalOrUnreachable'), target: 'lost', actions: withEvent('noteTaskReason') },",
+    "          { guard: withEvent('isTerminalUnreachableOrUnknown'), target: 'lost', actions: withEvent('noteTaskReason') },",
   ),
   part(
     'cluster/containers.actions',
@@ -238,15 +237,15 @@ export const mutants: readonly Mutant[] = [
     'container',
     'etcd-before-record',
     'etcd is started before that was written down',
-    "on: { 'etcd.start': { target: 'recording', actions: 'noteStart' } } },",
-    "on: { 'etcd.start': { target: 'starting', actions: 'noteStart' } } },",
+    "{ target: 'recording', actions: withEvent('noteStart') }",
+    "{ target: 'starting', actions: withEvent('noteStart') }",
   ),
   part(
     'container/setup',
     'unreachable-is-dead',
     'a member that Mesos does not reach is replaced while etcd counts on it',
-    '    isMemberUnreachable: ({ context, event }) =>\n      context.etcdStarted &&',
-    '    isMemberUnreachable: ({ context, event }) =>\n      context.etcdStarted === null &&',
+    'context.etcdStarted && hasPhase(',
+    'context.etcdStarted === null && hasPhase(',
   ),
   machine(
     'container',
@@ -259,10 +258,10 @@ export const mutants: readonly Mutant[] = [
     'container',
     'held-back-for-ever',
     'a replacement is held back without end after one that did not come to be a member',
-    "      after: { relaunchPause: { target: 'wanted', actions: 'beginAnew' } },\n",
+    "      after: { relaunchBackoff: { target: 'wanted', actions: 'startNextIncarnation' } },\n",
     '',
   ),
-  machine('container', 'kill-once', 'a KILL that is lost is not said again', "          after: { [limits.killMs]: 'waiting' },\n", ''),
+  machine('container', 'kill-once', 'a KILL that is lost is not said again', "          after: { killMs: 'waiting' },\n", ''),
   machine(
     'container',
     'doubt-unasked',
@@ -278,54 +277,54 @@ export const mutants: readonly Mutant[] = [
     "      initial: 'provisioning',",
   ),
 
-  machine(
-    'gateway',
+  part(
+    'gateway/ending',
     'open-before-follow',
     'Jupyter moves before the gateways have let go of it',
     "initial: 'lettingGo',",
     "initial: 'followed',",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/ending',
     'closing-unconfirmed',
     'Jupyter starts as soon as the one before it has ended, whatever the gateways let through',
     "{ gateways: 'followed', right: 'given' }",
     "{ right: 'given' }",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/stop-jupyter.region',
     'fence-skipped',
     'a Jupyter that does not end is left to itself',
     "entry: 'condemnHost',",
     'entry: assign({ host: null }),',
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/ending',
     'old-jupyter-left',
     'the old Jupyter is not ended',
     "and([not('hasHost'), not('hasUnseen'),",
     "and([not('hasUnseen'),",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/ending',
     'right-unwritten',
     'a Jupyter is asked to serve before etcd has written down that it may',
     "'hasServingLease', stateIn({ ending: { gateways: 'followed', right: 'given' } })",
     "'hasLeader', stateIn({ ending: { gateways: 'followed' } })",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/serving-lease.region',
     'right-not-withdrawn',
     'a Jupyter that the daemon does not reach keeps its right, and counts as ended after a while',
     'holder: context.holder }',
     'holder: context.host?.taskId ?? context.holder }',
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/serving-lease.region',
     'right-not-waited-out',
     'a Jupyter counts as ended as soon as its right was taken away',
-    '[limits.leaseExpiryMs]: [',
-    '[limits.retryMs]: [',
+    'leaseExpiryMs: [',
+    'retryMs: [',
   ),
   part(
     'gateway/setup',
@@ -334,8 +333,8 @@ export const mutants: readonly Mutant[] = [
     'leader === null || leader.taskId === host?.taskId ? null',
     'leader === null ? null',
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/ending',
     'unseen-not-waited-out',
     'a Jupyter that an earlier daemon started without exposing it may serve on beside the next one',
     "not('hasUnseen'), ",
@@ -352,7 +351,7 @@ export const mutants: readonly Mutant[] = [
     'cluster/naming.region',
     'names-wait-for-ever',
     'new hosts tables wait for a Jupyter that does not start',
-    "after: { [limits.namesWaitMs]: 'publishing' },",
+    "after: { namesWaitMs: 'publishing' },",
     '',
   ),
   actors(
@@ -570,22 +569,22 @@ export const mutants: readonly Mutant[] = [
     'leader-watch',
     'silent-members',
     'members that do not answer in time are waited for without end',
-    "        after: { [looks * (2 * limits.statusTimeoutMs + pauseMs)]: 'pausing' },\n",
+    "        after: { [`${state}ReadMs`]: 'pausing' },\n",
     '',
   ),
   machine(
     'membership',
     'change-by-old-list',
     'a member is added by the list of before the last change',
-    "      after: { [limits.membershipCallMs]: 'listing' },\n    },\n    adding: {",
-    "      after: { [limits.membershipCallMs]: 'adding' },\n    },\n    adding: {",
+    "      after: { membershipCallMs: 'listing' },\n    },\n    adding: {",
+    "      after: { membershipCallMs: 'adding' },\n    },\n    adding: {",
   ),
   machine(
     'membership',
     'founders-forgotten',
     'the cluster is not told that its etcd could not be formed',
-    "actions: ['notifyFormationFailed', 'noteWanted'],",
-    "actions: ['noteWanted'],",
+    "actions: ['notifyFormationFailed', withEvent('noteWanted')],",
+    "actions: [withEvent('noteWanted')],",
   ),
   machine(
     'membership',
@@ -598,8 +597,8 @@ export const mutants: readonly Mutant[] = [
     'membership',
     'founded-over',
     'a daemon that takes over founds the cluster again though it has a leader',
-    "{ guard: ({ event }) => event.formed, target: '#membership.listing'",
-    "{ guard: () => false, target: '#membership.listing'",
+    'guard: ({ event }) => event.formed,',
+    'guard: () => false,',
   ),
   machine(
     'mesos-session',
@@ -621,17 +620,10 @@ export const mutants: readonly Mutant[] = [
     'framework-id-unstored',
     'tasks are launched before the framework id is written down',
     "          target: 'recording',\n          actions: assign({ frameworkId: ({ event }) => event.frameworkId }),",
-    "          target: 'subscribed',\n          actions: [assign({ frameworkId: " +
-      "({ event }) => event.frameworkId }), 'reconcile', 'placeOffers'],",
+    "          target: 'subscribed',\n          actions: [assign({ frameworkId: ({ event }) => event.frameworkId }), 'reconcile', { type: 'placeOffers', params: { offers: [] } }],",
   ),
   part('cluster/mesos.actions', 'offers-kept', 'offers without use are not declined', 'if (idle.length > 0) {', 'if (idle.length > 99) {'),
-  part(
-    'cluster/session.region',
-    'no-reconcile',
-    'Mesos is not asked after tasks when it is found again',
-    "'reconcile',\n            'placeOffers',",
-    "'placeOffers',",
-  ),
+  part('cluster/session.region', 'no-reconcile', 'Mesos is not asked after tasks when it is found again', "            'reconcile',\n", ''),
   part(
     'cluster/containers.actions',
     'condemned-for-ever',
@@ -692,8 +684,8 @@ export const mutants: readonly Mutant[] = [
     'cluster/containers.actions',
     'death-untold',
     'the gateway does not hear of a container that died',
-    "enqueue.sendTo('gateway', { type: 'container.gone', taskId: event.report.taskId });",
-    '',
+    "enqueue.sendTo('gateway', { type: 'container.gone', taskId });",
+    ';',
   ),
   part(
     'cluster/context',
@@ -707,23 +699,23 @@ export const mutants: readonly Mutant[] = [
     'cluster',
     'silence-condemns',
     'a container that does not answer is ended though it may be the daemon that is cut off',
-    "'container.silent': { guard: 'hasQuorumWithout', actions: 'condemn' },",
-    "'container.silent': { actions: 'condemn' },",
+    "'container.silent': { guard: withEvent('hasQuorumWithout'), actions: withEvent('condemn') },",
+    "'container.silent': { actions: withEvent('condemn') },",
   ),
 
   machine(
     'container',
     'out-of-reach-for-ever',
     'Mesos is not asked again about tasks that it could not reach',
-    "is asked again.\n          after: { [limits.reconcileTaskMs]: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },\n",
-    'is asked again.\n',
+    "is reconciled.\n          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },\n",
+    'is reconciled.\n',
   ),
   machine(
     'container',
     'condemned-unasked',
     'Mesos is not asked after a task that is to end, and that may have ended unheard',
-    "does not tell.\n          after: { [limits.reconcileTaskMs]: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },\n",
-    'does not tell.\n',
+    "framework was removed.\n          after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },\n",
+    'framework was removed.\n',
   ),
   machine(
     'container',
@@ -750,7 +742,7 @@ export const mutants: readonly Mutant[] = [
     'cluster/placement.region',
     'launch-waits-for-ever',
     'a missing container is not replaced while Jupyter does not start',
-    "after: { [limits.launchWaitMs]: 'seekingOffers' },",
+    "after: { launchWaitMs: 'seekingOffers' },",
     '',
   ),
   part(
@@ -778,7 +770,7 @@ export const mutants: readonly Mutant[] = [
     'cluster/service.actions',
     'jupyter-death-untold',
     'the gateway does not hear that Jupyter has died',
-    "      enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });\n",
+    "    if (service === 'jupyter') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId });\n",
     '',
   ),
   part(
@@ -813,7 +805,7 @@ export const mutants: readonly Mutant[] = [
     'storage',
     'storage-never-back',
     'storage that was away once is away for ever',
-    "does not flap.',\n      after: { [limits.retryMs * 4]: 'probing' },",
+    "does not flap.',\n      after: { storageProbeAgainMs: 'probing' },",
     "does not flap.',",
   ),
   machine(
@@ -827,8 +819,8 @@ export const mutants: readonly Mutant[] = [
     'node-watch',
     'reports-once',
     'a connection for reports that breaks is not made again',
-    "followingAgain: { meta: words.followingAgain, after: { [limits.retryMs]: 'following' } },",
-    'followingAgain: { meta: words.followingAgain },',
+    "retryState('following', labels.followingAgain)",
+    '{ meta: labels.followingAgain }',
   ),
   domain(
     'hosts-table',
@@ -979,33 +971,32 @@ export const mutants: readonly Mutant[] = [
     'container',
     'store-blamed-on-container',
     'a record that the infra etcd refuses counts as a try to provision the container',
-    "after: { [limits.retryMs]: 'pinned' },",
-    "after: { [limits.retryMs]: [{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }] },",
+    "retryState('pinned',",
+    "retryState([{ guard: 'canTryAgain', target: 'provisioning' }, { target: '#condemned' }],",
   ),
   machine(
     'container',
     'order-to-start-lost',
     'an order to start etcd is forgotten when the infra etcd does not take the record of it',
-    "after: { [limits.retryMs]: 'recording' },",
-    "after: { [limits.retryMs]: 'waitingForTurn' },",
+    "retryState('recording',",
+    "retryState('waitingForTurn',",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/stop-jupyter.region',
     'fenced-without-evidence',
     'a Jupyter that is slow to end has its container fenced, though that answers',
     "{ guard: 'canRetryStop', target: 'stoppingAgain', actions: ['countAttempt', assign({ silences: 0 })] },",
     '',
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/stop-jupyter.region',
     'one-silence-is-enough',
     'one look that goes unanswered is enough to fence a container',
-    "{ guard: 'canRetryProbe', target: 'unanswered', actions: 'countMissedProbe' },\n                      { target: 'fencing', actions: " +
-      "'countMissedProbe' },\n                    ],\n                  },\n                  after",
-    "{ target: 'fencing', actions: 'countMissedProbe' },\n                    ],\n                  },\n                  after",
+    "{ guard: 'canRetryProbe', target: 'unanswered', actions: 'countMissedProbe' },\n              { target: 'fencing', actions: 'countMissedProbe' },\n            ],\n          },\n          after",
+    "{ target: 'fencing', actions: 'countMissedProbe' },\n            ],\n          },\n          after",
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/stop-jupyter.region',
     'unseen-taken-for-ended',
     'a Jupyter whose container cannot be reached counts as ended',
     "{ guard: ({ event }) => event.output === 'ended', actions: assign({ host: null }) },",
@@ -1015,15 +1006,15 @@ export const mutants: readonly Mutant[] = [
     'cluster/etcd.actions',
     'death-told-by-mesos-alone',
     "the members elect no new leader before Mesos tells of the old one's end",
-    "event.type !== 'container.died' ||",
-    "event.type === 'container.died' ||",
+    "    if (event.service !== 'etcd') return;",
+    "    if (event.type === 'container.died') return;",
   ),
   part(
     'cluster/etcd.actions',
     'election-for-any-death',
     'a new leader of etcd is elected when another program in the container of the leader dies',
-    "|| event.service !== 'etcd') return;",
-    ') return;',
+    "    if (event.service !== 'etcd') return;\n",
+    '',
   ),
   machine(
     'leader-watch',
@@ -1032,8 +1023,8 @@ export const mutants: readonly Mutant[] = [
     'context.hasCalled && context.leader !== null &&',
     'context.hasCalled && context.leader === null &&',
   ),
-  machine(
-    'gateway',
+  part(
+    'gateway/stop-jupyter.region',
     'seen-running-seen-ended',
     'a Jupyter that is seen to run on counts as ended',
     "guard: ({ event }) => event.output === 'down', actions: assign({ host: null })",
@@ -1078,8 +1069,8 @@ export const mutants: readonly Mutant[] = [
     'gateway/setup',
     'any-death-is-the-leaders',
     "while the leader's Jupyter is started, the death of another one counts as its own",
-    "isLeaderDead: ({ context, event }) => event.type === 'jupyter.died' && event.taskId",
-    "isLeaderDead: ({ context, event }) => event.type === 'jupyter.died' || event.taskId",
+    "On<'jupyter.died'>) => taskId === context.leader?.taskId",
+    "On<'jupyter.died'>) => true",
   ),
   machine(
     'node-watch',

@@ -101,8 +101,7 @@ function transitionsOf(node: AnyStateNode, names: (actions: readonly unknown[]) 
   const delays = new Map(node.after.map((transition) => [transition.eventType, transition.delay]));
   const describe = (transition: AnyTransitionDefinition, event: string, index: number): TransitionDefinition => {
     const delay = delays.get(event);
-    const about =
-      delay === undefined ? kindOf(event) : { kind: 'after' as const, delay: typeof delay === 'number' ? delay : nameOf(delay) };
+    const about = delay === undefined ? kindOf(event) : { kind: 'after' as const, delay: delayOf(node, delay) };
     const description = transition.description;
     return {
       event,
@@ -120,6 +119,12 @@ function transitionsOf(node: AnyStateNode, names: (actions: readonly unknown[]) 
     transitions.map((transition, index) => describe(transition, event, index)),
   );
   return [...eventless, ...others];
+}
+
+/** The milliseconds of a numeric delay or a named constant; otherwise the delay's name. The event type always has the name. */
+function delayOf({ machine }: AnyStateNode, delay: unknown): number | string {
+  const value: unknown = typeof delay === 'string' ? machine.implementations.delays[delay] : delay;
+  return typeof value === 'number' && Number.isFinite(value) ? value : nameOf(delay);
 }
 
 function kindOf(event: string): Pick<TransitionDefinition, 'kind' | 'invokeId'> {

@@ -85,6 +85,8 @@ export interface PageOptions {
   readonly isRenewed: boolean;
   /** The command that regenerates the file. */
   readonly by: string;
+  /** Whether the page ends with the durations of the constant named delays, so that it also detects a change of one. Default: false. */
+  readonly listsDelays?: boolean;
   /** Formats an event that the machine emits or sends to its parent. Return `null` for the default: its type and payload. */
   readonly sayEvent?: (event: AnyEventObject) => string | null;
 }

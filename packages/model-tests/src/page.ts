@@ -61,5 +61,9 @@ function renderPage({ machine, options }: Subject, { names, first }: Coverage, b
     for (const { event, said } of words) if (said === null) lines.push(`- tells: ${sayMove({ kind: 'event', event })}`);
     for (const { said } of words) if (said !== null) lines.push(`- ${said}`);
   }
+  if (options.page?.listsDelays === true) {
+    const delays = Object.entries(machine.implementations.delays);
+    lines.push('', '## Delays', '', ...delays.map(([name, ms]) => `- ${name}: ${typeof ms === 'number' ? `${ms} ms` : 'computed'}`));
+  }
   return `${lines.join('\n')}\n`;
 }

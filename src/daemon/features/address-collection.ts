@@ -29,7 +29,7 @@ async function findOrphans(
   { settings, actor, facts }: DaemonContext,
   holdings: readonly ContainerRecords[],
 ): Promise<readonly ContainerRecords[]> {
-  if (actor.getSnapshot().matches('paused')) return [];
+  if (actor.getSnapshot().hasTag('paused')) return [];
   const cluster = { name: settings.name, taskIds: Object.values(facts().containers).map(({ taskId }) => taskId) };
   const suspects = holdings.filter(({ parts }) => isUnaccounted(endpointsIn(parts), cluster));
   if (suspects.length === 0) return [];

@@ -15,8 +15,7 @@ import { isActive, isAdvancing, settledSpec } from '../../domain/rollout.ts';
 import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
-import type { ClusterActor } from '../cluster-logic.ts';
-import { isSavingOrders, type ClusterSnapshot as Snapshot } from '../cluster-states.ts';
+import type { ClusterActor, ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { egressInEffect } from '../settings.ts';
 
@@ -44,7 +43,7 @@ export const apply: Feature = (daemon) => {
   actor.subscribe({
     next: (snapshot) => {
       if (log.level !== logLevel(snapshot.context)) log.level = logLevel(snapshot.context);
-      if (isLoaded || !snapshot.matches('serving')) return;
+      if (isLoaded || !snapshot.hasTag('serving')) return;
       isLoaded = true;
       const overridden = differences(configured, applied()).map(({ flag, to }) => `${flag} ${to}`);
       if (overridden.length > 0) emit(createEvent('settings.overridden', { settings: overridden }));
@@ -79,7 +78,7 @@ export const apply: Feature = (daemon) => {
       nameOf,
     });
     const to = toSpec(plan.to);
-    const isStored = (snapshot: Snapshot): boolean => !isSavingOrders(snapshot);
+    const isStored = (snapshot: Snapshot): boolean => !snapshot.hasTag('savingCommand');
     // A request that resumes a rollout in progress keeps its kernel timeout, unless it sets another one.
     const setsWait = plan.rolloutId !== null && (!plan.isResumed || kernelWaitMs !== undefined);
     if (!dryRun && setsWait && kernelWaitMs !== context().orders.kernelWaitsMs?.rollout)
@@ -142,10 +141,10 @@ function unapplied(expected: Readonly<Record<string, string>>, settings: Setting
 
 /** Gives a daemon that has just started time to find the leader, which the plan names. */
 async function requireServing(actor: ClusterActor): Promise<void> {
-  const isKnown = (snapshot: Snapshot): boolean => snapshot.matches('paused') || snapshot.context.leader !== null;
+  const isKnown = (snapshot: Snapshot): boolean => snapshot.hasTag('paused') || snapshot.context.leader !== null;
   await waitFor(actor, isKnown, { timeout: limits.adoptMs }).catch(() => undefined);
-  if (actor.getSnapshot().matches('paused')) throw notNow('the cluster is paused', 'Run `./regent resume` first.');
-  if (!actor.getSnapshot().matches('serving')) throw notNow('the daemon is not managing the cluster');
+  if (actor.getSnapshot().hasTag('paused')) throw notNow('the cluster is paused', 'Run `./regent resume` first.');
+  if (!actor.getSnapshot().hasTag('serving')) throw notNow('the daemon is not managing the cluster');
 }
 
 async function command(actor: ClusterActor, event: ClusterEvent, isStored: (snapshot: Snapshot) => boolean): Promise<void> {

@@ -3,17 +3,17 @@ import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes
 import { describeApi } from '../../api/openapi.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { parseOperatorCommand, type Order } from '../../domain/orders.ts';
+import type { ClusterTag } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
-import { isLoading, isSavingOrders, type ClusterSnapshot } from '../cluster-states.ts';
 import type { Feature } from '../context.ts';
 
 /** These commands must survive a failover, so they are confirmed only once they are stored. */
 const storedOrders: readonly Order['type'][] = ['cluster.pause', 'cluster.resume', 'cluster.scale', 'agent.drain', 'agent.undrain'];
 
 export const clusterRoutes: Feature = ({ api, actor, status }) => {
-  const waitWhile = async (isIn: (snapshot: ClusterSnapshot) => boolean): Promise<void> => {
-    await waitFor(actor, (snapshot) => !isIn(snapshot), { timeout: limits.storeMs }).catch(() => undefined);
-    if (actor.getSnapshot().matches('deposed')) throw new RegentError('REGENT_DEPOSED', 'this daemon is no longer active');
+  const waitWhile = async (tag: ClusterTag): Promise<void> => {
+    await waitFor(actor, (snapshot) => !snapshot.hasTag(tag), { timeout: limits.storeMs }).catch(() => undefined);
+    if (actor.getSnapshot().hasTag('deposed')) throw new RegentError('REGENT_DEPOSED', 'this daemon is no longer active');
   };
 
   api.handle(getDescription, describeApi);
@@ -25,12 +25,12 @@ export const clusterRoutes: Feature = ({ api, actor, status }) => {
       // Parsing drops unknown fields, which this route tolerates.
       const order = parseOperatorCommand(JSON.stringify(input));
       if (order === null) throw new UsageError('invalid request: not a valid command');
-      await waitWhile(isLoading);
+      await waitWhile('loading');
       const result = { state: status().state, isTaken: actor.getSnapshot().can(order) };
       if (result.isTaken) actor.send(order);
       if (!storedOrders.includes(order.type)) return result;
-      await waitWhile(isSavingOrders);
-      if (!isSavingOrders(actor.getSnapshot())) return result;
+      await waitWhile('savingCommand');
+      if (!actor.getSnapshot().hasTag('savingCommand')) return result;
       throw new RegentError('REGENT_STORE_UNREACHABLE', 'the infra etcd has not stored the command yet, so a failover would undo it', {
         next: 'The daemon keeps trying. Check `./regent status`.',
       });
@@ -40,13 +40,13 @@ export const clusterRoutes: Feature = ({ api, actor, status }) => {
 
   api.handle(tearDown, async () => {
     const event = { type: 'cluster.tearDown' } as const;
-    if (!actor.getSnapshot().can(event) && !actor.getSnapshot().matches('tearingDown'))
+    if (!actor.getSnapshot().can(event) && !actor.getSnapshot().hasTag('tearingDown'))
       throw new RegentError('REGENT_NOT_NOW', `the daemon cannot tear down the cluster while its state is ${status().state}`);
     await new Promise<void>((complete) => {
       actor.subscribe({ complete, error: () => complete() });
       actor.send(event);
     });
-    if (actor.getSnapshot().value === 'tornDown') return {};
+    if (actor.getSnapshot().hasTag('tornDown')) return {};
     throw new RegentError('REGENT_FRAMEWORK_LEFT', 'the daemon could not tear down the framework', { next: "Read the daemon's log." });
   });
 };

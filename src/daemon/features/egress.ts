@@ -28,7 +28,7 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
     let stored: readonly StoredNode[] = [];
     /** Only the store has the host keys. It is read when the containers change, and during a pause. */
     const readNodes = async (): Promise<readonly StoredNode[]> => {
-      const isCurrent = actor.getSnapshot().matches('serving') && keyOf(stored) === keyOf(nodes());
+      const isCurrent = actor.getSnapshot().hasTag('serving') && keyOf(stored) === keyOf(nodes());
       if (!isCurrent) stored = await (readStored ??= storedNodesReader(settings))();
       return stored;
     };
@@ -73,7 +73,7 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
     actor.subscribe({
       next: (snapshot) => {
         // In other states, the stored value of `apply` may not be loaded yet.
-        if (seen === entries().join(',') || !(snapshot.matches('serving') || snapshot.matches('paused'))) return;
+        if (seen === entries().join(',') || !(snapshot.hasTag('serving') || snapshot.hasTag('paused'))) return;
         if (seen !== undefined) emit(createEvent('egress.changed', { egress: entries() }));
         seen = entries().join(',');
         void check();

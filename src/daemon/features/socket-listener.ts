@@ -28,7 +28,7 @@ export const socketListener: Feature = async ({ settings: { socket, standbys }, 
   };
   onActive(listen);
   // After any other exit the file stays, so that commands report a daemon that is down instead of no cluster.
-  onStop(() => actor.getSnapshot().value === 'tornDown' && rmSync(socket, { force: true }));
+  onStop(() => actor.getSnapshot().hasTag('tornDown') && rmSync(socket, { force: true }));
   if (standbys === 0 && !(await isInUse(socket))) await listen();
 };
 

@@ -34,7 +34,7 @@ export function startCounters(daemon: DaemonContext): Counters {
   daemon.actor.subscribe({
     next: (snapshot) => {
       const routed = snapshot.context.exposed.container;
-      counters.observeRoute(routed, snapshot.matches({ serving: { maintenance: 'handingOver' } }));
+      counters.observeRoute(routed, snapshot.hasTag('transferringLeadership'));
     },
     // The daemon's own subscription handles it. Without this callback, XState would rethrow it.
     error: () => undefined,

@@ -17,13 +17,15 @@ const noop = (): undefined => undefined;
 /** The lab has no cluster statechart, so notifications to it are no-ops. `toOutcome` extracts the log messages from the transition. */
 const core = gatewayMachine.provide({
   actions: {
-    say: noop,
+    report: noop,
     notifyRouteOpen: noop,
     notifyUnresponsive: noop,
     notifyRouteClosed: noop,
     reportJupyterDown: noop,
     reportLeaseExpired: noop,
     reportJupyterFailing: noop,
+    reportStopFailure: noop,
+    reportStartFailure: noop,
     condemnHost: noop,
   },
 });
@@ -135,7 +137,7 @@ function toOutcome(context: DaemonContext, [snapshot, actions]: Transition, isAn
     },
     messages: asked.map(({ slot, input }) => requestOf(slot, input, { from: id, to: store, given })),
     sentences: actions.flatMap(({ type, params }) =>
-      type === 'say' && params?.sentence !== undefined ? [`${id}: ${params.sentence}.`] : [],
+      type === 'report' && params?.sentence !== undefined ? [`${id}: ${params.sentence}.`] : [],
     ),
   };
 }

@@ -6,7 +6,7 @@ import { avoidedAgents } from '../../domain/launch-troubles.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/membership.ts';
 import { reasonOf } from '../slots.ts';
 import { containersActions } from './containers.actions.ts';
-import { desiredNames, isFormed, isFailingOver, nodesToAudit, nodesToPublish, type ClusterContext } from './context.ts';
+import { desiredNames, isFailingOver, isFormed, nodesToAudit, nodesToPublish, type ClusterContext, type On } from './context.ts';
 import { etcdActions } from './etcd.actions.ts';
 import { lostHostActions } from './lost-host.actions.ts';
 import { canRemove, isRemovalDue, shouldRebalance, maintenanceActions, rebalanceMove } from './maintenance.actions.ts';
@@ -36,8 +36,8 @@ export const chart = cluster.extend({
     hasContainerToLaunch: ({ context }) => Object.values(context.reports).some(({ phase }) => phase === 'wanted'),
     hasNamesToAudit: ({ context }) => nodesToAudit(context).length > 0,
     hasLostQuorum: ({ context }) => isFormed(context) && stillHealthy(context.reports, context.healthy).length < quorum(context.size),
-    hasQuorumWithout: ({ context, event }) =>
-      event.type === 'container.silent' && canLose(context.listed, stillHealthy(context.reports, context.healthy), [event.taskId]),
+    hasQuorumWithout: ({ context }, { taskId }: On<'container.silent'>) =>
+      canLose(context.listed, stillHealthy(context.reports, context.healthy), [taskId]),
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.
     areAllMembersDead: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
     mayAskSurvivor: ({ context }) =>
@@ -46,7 +46,7 @@ export const chart = cluster.extend({
     mustForceNewCluster: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
     isForming: ({ context }) => Object.keys(context.published).length === 0,
     shouldRebalance: ({ context }) => shouldRebalance(context),
-    hasRoomElsewhere: ({ context, event }) => rebalanceMove(context, event) !== null,
+    hasRoomElsewhere: ({ context }, { offers }: On<'offers.received'>) => rebalanceMove(context, offers) !== null,
     isRemovalDue: ({ context }) => isRemovalDue(context),
     canRemove: ({ context }) => canRemove(context),
     hasStaleRoster: ({ context }) => !isSameRoster(rosterOf(context), context.roster),
@@ -62,7 +62,7 @@ export const exitOnFailure = (actor: string, target = 'deposed') =>
   ({
     target,
     actions: {
-      type: 'say',
+      type: 'report',
       params: ({ event }: { event: { error: unknown } }) => createEvent('daemon.actor_failed', { actor, reason: reasonOf(event.error) }),
     },
   }) as const;

@@ -1,10 +1,10 @@
 /** Actions that span all containers: spawning their actors, forwarding their reports and authorizing kills. */
 import { rememberAddresses } from '../../domain/addresses.ts';
 import { etcdEndpoints, presentNodes, sparedMembers, stillHealthy, wantedMembers } from '../../domain/container-reports.ts';
-import { canLose, isMemberOf } from '../../domain/membership.ts';
+import { canLose, isMemberOf, type ListedMember } from '../../domain/membership.ts';
 import { emptyNames } from '../../domain/naming.ts';
-import { containerId, containerInputs, containerOf, interruptedBootstrapMembers, isFormed, votersOf } from './context.ts';
-import { cluster } from './setup.ts';
+import { containerId, containerInputs, containerOf, interruptedBootstrapMembers, isFormed, votersOf, type On } from './context.ts';
+import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 export const containersActions = {
   /** Spawns one actor per slot. It adopts the slot's stored container if there is one, and launches a new one otherwise. */
@@ -14,8 +14,7 @@ export const containersActions = {
     }
   }),
 
-  noteReport: cluster.assign(({ context, event }) => {
-    if (event.type !== 'container.changed') return {};
+  noteReport: assignWith(({ context }, event: On<'container.changed'>) => {
     const reports = { ...context.reports, [event.report.slot]: event.report };
     return {
       reports,
@@ -27,7 +26,7 @@ export const containersActions = {
   }),
 
   /** Sends the current set of containers to every actor that depends on it. */
-  broadcast: cluster.enqueueActions(({ context, event, enqueue }) => {
+  broadcast: cluster.enqueueActions(({ context, enqueue }) => {
     const { reports, healthy, leader } = context;
     const endpoints = etcdEndpoints(reports);
     enqueue.sendTo('membership', {
@@ -43,10 +42,11 @@ export const containersActions = {
     // Snapshots are taken from the first node, so healthy members come first: one without a leader may lack acknowledged writes.
     const healthyFirst = nodes.toSorted((a, b) => Number(healthy.includes(b.taskId)) - Number(healthy.includes(a.taskId)));
     enqueue.sendTo('snapshots', { type: 'nodes.changed', nodes: healthyFirst });
-    // A Jupyter on an agent that is marked gone may still run. The gateway chart must stop it or wait for its serving lease to expire.
-    if (event.type === 'container.changed' && event.report.phase === 'lost' && !context.markedGone.includes(event.report.taskId)) {
-      enqueue.sendTo('gateway', { type: 'container.gone', taskId: event.report.taskId });
-    }
+  }),
+
+  /** A Jupyter on an agent that is marked gone may still run, so the gateway chart must stop it or wait for its serving lease to expire. */
+  notifyContainerGone: enqueueWith(({ context, enqueue }, { report: { phase, taskId } }: On<'container.changed'>) => {
+    if (phase === 'lost' && !context.markedGone.includes(taskId)) enqueue.sendTo('gateway', { type: 'container.gone', taskId });
   }),
 
   /** Updates the leader watch's voter count from the member list. After a forced new cluster, the survivor alone is a majority. */
@@ -70,8 +70,7 @@ export const containersActions = {
   }),
 
   /** Notifies each unreachable or abandoned container that has no etcd member any more, so that it can be fenced and replaced. */
-  notifyRemovedMembers: cluster.enqueueActions(({ context, event, enqueue }) => {
-    const listed = event.type === 'members.listed' ? event.listed : null;
+  notifyRemovedMembers: enqueueWith(({ context, enqueue }, { listed }: { listed: readonly ListedMember[] | null }) => {
     for (const { slot, taskId, phase, address, etcdStarted } of Object.values(context.reports)) {
       if (phase !== 'outOfReach' && phase !== 'abandoned') continue;
       // Without a fresh list, assume that a started etcd is a member: the initial members may have elected a leader unobserved.
@@ -82,8 +81,7 @@ export const containersActions = {
     }
   }),
 
-  condemn: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'service.condemn' && event.type !== 'member.replace' && event.type !== 'container.silent') return;
+  condemn: enqueueWith(({ context, enqueue }, event: On<'service.condemn' | 'member.replace' | 'container.silent'>) => {
     const target = containerOf(context, event.taskId);
     if (target !== undefined) enqueue.sendTo(target, { type: 'condemn', why: event.why });
     // No actor owns this container, because it died while no daemon was running. The gateway chart must stop waiting for it.
@@ -91,8 +89,7 @@ export const containersActions = {
   }),
 
   /** Evicts a leader that the other members follow but the daemon cannot reach. The gateways next to the daemon cannot reach it either. */
-  condemnUnresponsiveLeader: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'leader.silent') return;
+  condemnUnresponsiveLeader: enqueueWith(({ context, enqueue }, event: On<'leader.silent'>) => {
     const { name } = context.listed.find(({ id }) => id === event.memberId) ?? {};
     const target = name === undefined ? undefined : containerOf(context, name);
     if (name === undefined || target === undefined || !canLose(context.listed, stillHealthy(context.reports, context.healthy), [name]))
@@ -104,8 +101,7 @@ export const containersActions = {
   }),
 
   /** Mesos kills all tasks of a removed framework. This closes the route and makes each container wait for its task to exit. */
-  stopWithFramework: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'session.removed') return;
+  stopWithFramework: enqueueWith(({ context, enqueue }, event: On<'session.removed'>) => {
     const { container } = context.exposed;
     enqueue.sendTo('gateway', { type: 'leader.changed', leader: null });
     if (container !== null) enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: container });
@@ -127,8 +123,7 @@ export const containersActions = {
     enqueue.sendTo('membership', { type: 'members.dead' });
   }),
 
-  condemnFormation: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'membership.formationFailed') return;
+  condemnFormation: enqueueWith(({ context, enqueue }, event: On<'membership.formationFailed'>) => {
     for (const { taskId, etcdStarted } of Object.values(context.reports)) {
       const target = containerOf(context, taskId);
       if (!etcdStarted || target === undefined || !event.taskIds.includes(taskId)) continue;

@@ -30,6 +30,7 @@ import type {
   StorageToCluster,
   WatchToCluster,
 } from '../events.ts';
+import { required, type EventOf } from '../params.ts';
 
 export interface ClusterInput {
   readonly name: string;
@@ -124,8 +125,29 @@ export type ClusterEvent =
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };
 
+export type On<Type extends ClusterEvent['type']> = EventOf<ClusterEvent, Type>;
+
+/** What code outside the statechart may ask of its state. */
+export type ClusterTag =
+  /** The stored state is being read, so the context is not current. */
+  | 'loading'
+  /** The daemon is active and manages the containers. */
+  | 'serving'
+  | 'paused'
+  /** An operator's command has been accepted, but is not stored yet. */
+  | 'savingCommand'
+  /** Mesos has accepted the subscription, and the framework id is stored. */
+  | 'subscribed'
+  | 'transferringLeadership'
+  /** The quorum is lost, and no recovery is in progress. */
+  | 'awaitingRecovery'
+  | 'tearingDown'
+  | 'tornDown'
+  /** Another daemon has taken over, or a child actor has failed. */
+  | 'deposed';
+
 /** The initial context, before the daemon has acquired its lease. */
-export function beginning({ name, size, need, image, onQuorumLoss, placement = 'leader' }: ClusterInput): ClusterContext {
+export function initialContext({ name, size, need, image, onQuorumLoss, placement = 'leader' }: ClusterInput): ClusterContext {
   return {
     name,
     size,
@@ -166,7 +188,7 @@ export function beginning({ name, size, need, image, onQuorumLoss, placement = '
 export function takeOver(before: ClusterContext, stored: StoredCluster): ClusterContext {
   const size = slotCount(before.size, stored);
   return {
-    ...beginning({ ...before, size }),
+    ...initialContext({ ...before, size }),
     stored,
     orders: stored.orders,
     rollout: stored.rollout,
@@ -215,6 +237,11 @@ export function containerId(slot: number): string {
 export function containerOf(context: ClusterContext, taskId: string): string | undefined {
   const report = reportOfTask(context.reports, taskId);
   return report === undefined ? undefined : containerId(report.slot);
+}
+
+/** The task id and address of a container that is an etcd member. */
+export function memberNode({ reports }: ClusterContext, taskId: string): ReachableNode {
+  return { taskId, address: required(reportOfTask(reports, taskId)?.address, `the address of ${taskId}`) };
 }
 
 /** The input of each slot's actor. A slot with a hostname but no intent lost its container, so its next launch is a replacement. */
@@ -272,8 +299,8 @@ export function desiredNames({ names, reports, healthy, leader }: ClusterContext
  */
 export function isFailingOver({ leader, exposed, published, reports }: ClusterContext): boolean {
   const hasServed = Object.keys(published).length > 0;
-  const { phase = 'lost' } = reportOfTask(reports, exposed.container ?? '') ?? {};
-  return hasServed && (leader === null || exposed.container !== leader.taskId || phase === 'lost');
+  if (leader === null || exposed.container !== leader.taskId) return hasServed;
+  return hasServed && (reportOfTask(reports, leader.taskId)?.phase ?? 'lost') === 'lost';
 }
 
 export function tableOf(context: ClusterContext): string {

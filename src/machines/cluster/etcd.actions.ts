@@ -4,8 +4,8 @@ import { createEvent } from '../../domain/events/catalog.ts';
 import { isMemberOf } from '../../domain/membership.ts';
 import type { ClusterToContainer } from '../events.ts';
 import { reported } from '../report.ts';
-import { containerId, containerOf, votersOf, type ClusterContext } from './context.ts';
-import { cluster } from './setup.ts';
+import { containerId, containerOf, votersOf, type ClusterContext, type On } from './context.ts';
+import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 /** The events that tell a container whether it leads and whether the route points to it. They are idempotent. */
 function rolesOf({ leader, exposed }: ClusterContext, taskId: string): readonly ClusterToContainer[] {
@@ -16,25 +16,19 @@ function rolesOf({ leader, exposed }: ClusterContext, taskId: string): readonly 
 }
 
 export const etcdActions = {
-  startEtcd: cluster.enqueueActions(({ context, event, enqueue }) => {
-    const start =
-      event.type === 'membership.bootstrap'
-        ? { taskIds: event.taskIds, initialCluster: event.initialCluster, initialClusterState: 'new' as const }
-        : event.type === 'member.start'
-          ? { taskIds: [event.taskId], initialCluster: event.initialCluster, initialClusterState: 'existing' as const }
-          : null;
-    if (start === null) return;
-    for (const taskId of start.taskIds) {
-      const target = containerOf(context, taskId);
-      if (target === undefined) continue;
-      const { initialCluster, initialClusterState } = start;
-      enqueue.sendTo(target, { type: 'etcd.start', initialCluster, initialClusterState });
-    }
+  startInitialMembers: enqueueWith(({ context, enqueue }, { taskIds, initialCluster }: On<'membership.bootstrap'>) => {
+    for (const target of taskIds.flatMap((taskId) => containerOf(context, taskId) ?? []))
+      enqueue.sendTo(target, { type: 'etcd.start', initialCluster, initialClusterState: 'new' });
   }),
 
-  noteListed: cluster.assign(({ event }) => (event.type === 'members.listed' ? { listed: event.listed } : {})),
+  startJoiningMember: enqueueWith(({ context, enqueue }, { taskId, initialCluster }: On<'member.start'>) => {
+    const target = containerOf(context, taskId);
+    if (target !== undefined) enqueue.sendTo(target, { type: 'etcd.start', initialCluster, initialClusterState: 'existing' });
+  }),
 
-  noteHealthy: cluster.assign(({ event }) => (event.type === 'members.healthy' ? { healthy: event.taskIds } : {})),
+  noteListed: assignWith((_, event: On<'members.listed'>) => ({ listed: event.listed })),
+
+  noteHealthy: assignWith((_, event: On<'members.healthy'>) => ({ healthy: event.taskIds })),
 
   /**
    * Notifies each joining container that is a listed voter and responds. The list alone is not enough, because it includes initial members
@@ -46,23 +40,22 @@ export const etcdActions = {
       if (phase !== 'joining' || address === null || !context.healthy.includes(taskId)) continue;
       if (!voters.some((member) => isMemberOf(member, { taskId, address }))) continue;
       // An adopted container may be serving Jupyter. Send its role at once, because as a follower it would stop that Jupyter.
-      for (const told of [{ type: 'member.joined' } as const, ...rolesOf(context, taskId)]) enqueue.sendTo(containerId(slot), told);
+      for (const event of [{ type: 'member.joined' } as const, ...rolesOf(context, taskId)]) enqueue.sendTo(containerId(slot), event);
     }
   }),
 
-  noteLeader: cluster.assign(({ event }) => (event.type === 'leader.settled' ? { leader: event.leader } : {})),
+  noteLeader: assignWith((_, event: On<'leader.settled'>) => ({ leader: event.leader })),
 
   forgetLeader: cluster.assign({ leader: null }),
 
-  noteSnapshots: cluster.assign(({ event }) => (event.type === 'snapshots.kept' ? { snapshots: event.kept } : {})),
+  noteSnapshots: assignWith((_, event: On<'snapshots.kept'>) => ({ snapshots: event.kept })),
 
-  sendClusterId: cluster.enqueueActions(({ context, enqueue }) => {
-    enqueue.sendTo('snapshots', { type: 'etcd.identified', clusterId: context.leader?.clusterId ?? '' });
-  }),
+  /** The id is empty if the leader's status did not include one. */
+  sendClusterId: enqueueWith(({ enqueue }, { leader: { clusterId = '' } }: On<'leader.settled'>) =>
+    enqueue.sendTo('snapshots', { type: 'etcd.identified', clusterId }),
+  ),
 
-  forwardSnapshotCommand: cluster.enqueueActions(({ event, enqueue }) => {
-    if (event.type === 'etcd.snapshot' || event.type === 'etcd.restore') enqueue.sendTo('snapshots', event);
-  }),
+  forwardSnapshotCommand: enqueueWith(({ enqueue }, command: On<'etcd.snapshot' | 'etcd.restore'>) => enqueue.sendTo('snapshots', command)),
 
   /** Tells each container whether it leads and whether the route points to it. */
   sendRoles: cluster.enqueueActions(({ context, enqueue }) => {
@@ -77,8 +70,8 @@ export const etcdActions = {
    * Triggers an election when the leader's container reports that its etcd died, without waiting for Mesos or the election timeout. If a
    * poll has already cleared `leader`, the holder of NAME-0 identifies it.
    */
-  triggerElection: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'container.died' || event.service !== 'etcd') return;
+  triggerElection: enqueueWith(({ context, enqueue }, event: On<'container.died'>) => {
+    if (event.service !== 'etcd') return;
     if (event.taskId !== (context.leader?.taskId ?? context.names[0])) return;
     const endpoints = etcdEndpoints(context.reports).filter(({ taskId }) => taskId !== event.taskId);
     if (endpoints.length === 0) return;

@@ -1,8 +1,8 @@
 /** Tracks the etcd leader, and detects a lost quorum. */
 import { raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { limits } from '../limits.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
+import { withEvent } from '../params.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 export const leadership = chart.createStateConfig({
@@ -11,34 +11,37 @@ export const leadership = chart.createStateConfig({
     'leader.settled': {
       target: '.settled',
       actions: [
-        'noteLeader',
+        withEvent('noteLeader'),
         'adoptResponding',
-        'sendClusterId',
+        withEvent('sendClusterId'),
         ...leadershipActions,
-        { type: 'say', params: ({ event }) => createEvent('leader.elected', { taskId: event.leader.taskId, term: event.leader.raftTerm }) },
+        {
+          type: 'report',
+          params: ({ event }) => createEvent('leader.elected', { taskId: event.leader.taskId, term: event.leader.raftTerm }),
+        },
       ],
     },
   },
   states: {
     // The quorum counts as lost after `quorumLossMs` without a leader, if too few members are healthy.
     unknown: {
-      meta: words.leaderUnknown,
+      meta: labels.leaderUnknown,
       after: {
-        [limits.quorumLossMs]: [
+        quorumLossMs: [
           { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
           { target: 'unknown', reenter: true },
         ],
       },
     },
     electing: {
-      meta: words.electing,
+      meta: labels.electing,
       after: {
-        [limits.quorumLossMs]: [
+        quorumLossMs: [
           { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
           { target: 'electing', reenter: true },
         ],
       },
     },
-    settled: { meta: words.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
+    settled: { meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
   },
 });

@@ -5,8 +5,8 @@
 import { reportOfTask, stillHealthy, type ContainerReport } from '../../domain/container-reports.ts';
 import { canLose } from '../../domain/membership.ts';
 import { limits } from '../limits.ts';
-import { containerId, type ClusterContext } from './context.ts';
-import { cluster } from './setup.ts';
+import { containerId, type ClusterContext, type On } from './context.ts';
+import { cluster, enqueueWith } from './setup.ts';
 
 const timerOf = (taskId: string): string => `unresponsive ${taskId}`;
 const unconfirmedTimer = 'unconfirmed';
@@ -37,30 +37,29 @@ export const lostHostActions = {
     for (const taskId of changed) {
       enqueue.cancel(timerOf(taskId));
       if (suspects.includes(taskId))
-        enqueue.raise({ type: 'member.unresponsive', taskId }, { id: timerOf(taskId), delay: limits.unresponsiveMs });
+        enqueue.raise({ type: 'member.unresponsive', taskId }, { id: timerOf(taskId), delay: 'unresponsiveMs' });
     }
     if (changed.size > 0) enqueue.assign({ suspects });
   }),
 
   /** First asks Mesos to kill the container, then stops waiting for the confirmation. */
-  evictUnresponsive: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'member.unresponsive' || !context.suspects.includes(event.taskId)) return;
+  evictUnresponsive: enqueueWith(({ context, enqueue }, event: On<'member.unresponsive'>) => {
+    if (!context.suspects.includes(event.taskId)) return;
     const report = reportOfTask(context.reports, event.taskId);
     if (report === undefined) return;
     const why = `its etcd member has been unresponsive for ${limits.unresponsiveMs / 1_000} s`;
     enqueue.sendTo(containerId(report.slot), isEvicted(report) ? { type: 'kill.unconfirmed' } : { type: 'condemn', why });
-    enqueue.raise(event, { id: timerOf(event.taskId), delay: limits.killConfirmMs });
+    enqueue.raise(event, { id: timerOf(event.taskId), delay: 'killConfirmMs' });
   }),
 
-  noteUnconfirmed: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'container.changed') return;
+  noteUnconfirmed: enqueueWith(({ context, enqueue }, event: On<'container.changed'>) => {
     const { taskId, agentId, phase } = event.report;
     const others = context.unconfirmed.filter((task) => task.taskId !== taskId);
     if (phase === 'provisioning') enqueue.assign({ unconfirmed: others });
     if (agentId === null || (phase !== 'abandoned' && phase !== 'outOfReach')) return;
     enqueue.assign({ unconfirmed: [...others, { taskId, agentId }] });
     enqueue.cancel(unconfirmedTimer);
-    enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: limits.reconcileTaskMs });
+    enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: 'reconcileTaskMs' });
   }),
 
   /**
@@ -70,19 +69,18 @@ export const lostHostActions = {
   reconcileUnconfirmed: cluster.enqueueActions(({ context: { unconfirmed }, enqueue }) => {
     if (unconfirmed.length === 0) return;
     enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: unconfirmed });
-    enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: limits.reconcileTaskMs });
+    enqueue.raise({ type: 'tasks.unconfirmed' }, { id: unconfirmedTimer, delay: 'reconcileTaskMs' });
   }),
 
   /** A terminal status means that the host is back, so it can take a container again. */
-  settleUnconfirmed: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'task.changed') return;
+  settleUnconfirmed: enqueueWith(({ context, enqueue }, event: On<'task.changed'>) => {
     const { taskId, phase, isMarkedGone = false } = event.news;
     const unconfirmed = context.unconfirmed.filter((task) => task.taskId !== taskId);
     if (unconfirmed.length === context.unconfirmed.length || !(phase === 'ended' || phase === 'unknown' || isMarkedGone)) return;
     enqueue.assign({ unconfirmed });
     enqueue.raise({ type: 'containers.spread' });
     // Repeat the request later, because a cluster that is still being repaired ignores the first one.
-    enqueue.raise({ type: 'containers.spread' }, { delay: limits.reconcileTaskMs });
+    enqueue.raise({ type: 'containers.spread' }, { delay: 'reconcileTaskMs' });
   }),
 
   /** Asks Mesos for all tasks of the framework, which reveals those that an earlier daemon abandoned. */

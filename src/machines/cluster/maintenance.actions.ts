@@ -6,9 +6,10 @@ import { fits, type PlacementOffer } from '../../domain/placement.ts';
 import { isActive, replacementOrder } from '../../domain/rollout.ts';
 import { hasSharedAgent, nextMove, type Move } from '../../domain/spreading.ts';
 import { limits } from '../limits.ts';
+import { required } from '../params.ts';
 import { reported } from '../report.ts';
-import { containerId, isAgentSuspect, rolloutView, specToLaunch, wantedSize, type ClusterContext, type ClusterEvent } from './context.ts';
-import { cluster } from './setup.ts';
+import { containerOf, isAgentSuspect, rolloutView, specToLaunch, wantedSize, type ClusterContext, type On } from './context.ts';
+import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 /** Whether each container is a healthy voter, so that etcd can spare one. */
 function isEtcdHealthy({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
@@ -126,13 +127,13 @@ export function shouldRebalance(context: ClusterContext): boolean {
 }
 
 /** The container to move to one of the offered agents, or `null` if no offer improves the distribution. */
-export function rebalanceMove(context: ClusterContext, event: ClusterEvent): Move | null {
-  if (event.type !== 'offers.received' || !shouldRebalance(context)) return null;
+export function rebalanceMove(context: ClusterContext, offered: readonly PlacementOffer[]): Move | null {
+  if (!shouldRebalance(context)) return null;
   const { troubles, reports, leader } = context;
   const need = specToLaunch(context);
   const isUsable = (offer: PlacementOffer): boolean =>
     fits(offer, need) && offer.isLeaving !== true && !isBeingDrained(context, offer) && penaltyOf(troubles, offer.agentId) === 0;
-  const offers = event.offers.filter((offer) => isUsable(offer) && !isAgentSuspect(context, offer));
+  const offers = offered.filter((offer) => isUsable(offer) && !isAgentSuspect(context, offer));
   return nextMove(reports, offers, leader?.taskId ?? null);
 }
 
@@ -149,27 +150,26 @@ export const maintenanceActions = {
     const cause = isSurplus ? 'scale_down' : isDrained ? 'drain' : 'maintenance';
     const why = isSurplus
       ? `scaling down to ${wantedSize(context)} containers`
-      : `its agent ${report.hostname ?? '?'} is ${isDrained ? 'drained' : 'due for maintenance'}`;
+      : `its agent ${required(report.hostname, 'a hostname')} is ${isDrained ? 'drained' : 'due for maintenance'}`;
     enqueue.assign({ removal: { taskId: report.taskId, why, cause } });
   }),
 
-  evict: cluster.enqueueActions(({ context: { removal, reports }, enqueue }) => {
-    const report = reportOfTask(reports, removal?.taskId ?? '');
-    if (removal === null || report === undefined) return;
-    enqueue.sendTo(containerId(report.slot), { type: 'condemn', why: removal.why, cause: removal.cause });
+  evict: cluster.enqueueActions(({ context, enqueue }) => {
+    const { taskId, why, cause } = required(context.removal, 'a planned removal');
+    const target = containerOf(context, taskId);
+    if (target !== undefined) enqueue.sendTo(target, { type: 'condemn', why, cause });
   }),
 
-  noteBusyKernels: cluster.assign(({ event }) => (event.type === 'kernels.awaited' ? { busyKernels: event.kernels } : {})),
+  noteBusyKernels: assignWith((_, event: On<'kernels.awaited'>) => ({ busyKernels: event.kernels })),
 
-  noteRebalanceWait: cluster.assign(({ event }) =>
-    event.type === 'containers.spread' && event.kernelWaitMs !== undefined ? { rebalanceWaitMs: event.kernelWaitMs } : {},
+  noteRebalanceWait: assignWith((_, { kernelWaitMs: waitMs }: On<'containers.spread'>) =>
+    waitMs === undefined ? {} : { rebalanceWaitMs: waitMs },
   ),
 
   forgetRemoval: cluster.assign({ removal: null, busyKernels: [], rebalanceWaitMs: null }),
 
   /** Records inverse offers. Mesos repeats them while an agent has containers, so only the first one for each agent is reported. */
-  noteLeaving: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'agents.leaving') return;
+  noteLeaving: enqueueWith(({ context, enqueue }, event: On<'agents.leaving'>) => {
     const fresh = event.offers.filter(({ agentId }) => !context.leaving.some((offer) => offer.agentId === agentId));
     const leaving = [...context.leaving, ...event.offers];
     enqueue.assign({ leaving });
@@ -182,10 +182,9 @@ export const maintenanceActions = {
     }
   }),
 
-  noteStaying: cluster.assign({
-    leaving: ({ context, event }) =>
-      event.type === 'agent.staying' ? context.leaving.filter(({ offerId }) => offerId !== event.offerId) : context.leaving,
-  }),
+  noteStaying: assignWith(({ context }, event: On<'agent.staying'>) => ({
+    leaving: context.leaving.filter(({ offerId }) => offerId !== event.offerId),
+  })),
 
   /** Accepts the inverse offers of the agents that no longer run a container. */
   releaseEmptyAgents: cluster.enqueueActions(({ context, enqueue }) => {
@@ -204,8 +203,8 @@ export const maintenanceActions = {
   }),
 
   /** Plans the removal of a container that shares its agent. Its replacement is launched on the agent with the fewest containers. */
-  planRebalance: cluster.enqueueActions(({ context, event, enqueue }) => {
-    const move = rebalanceMove(context, event);
+  planRebalance: enqueueWith(({ context, enqueue }, { offers }: On<'offers.received'>) => {
+    const move = rebalanceMove(context, offers);
     if (move === null) return;
     const { taskId, hostname } = move.container;
     const why = `${hostname ?? 'its agent'} has more than one container, and ${move.to} has room`;

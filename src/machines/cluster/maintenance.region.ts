@@ -1,20 +1,20 @@
 /** Planned changes: draining, scaling, rebalancing and the steps of a rollout. */
 import { and, assign, cancel, not, raise } from 'xstate';
-import { reportOfTask } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { drain, undrain, withKernelWait } from '../../domain/orders.ts';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
+import { required, withEvent } from '../params.ts';
 import { reportError, reportTimeout, reportWriteError } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
-import { wantedSize } from './context.ts';
+import { memberNode, wantedSize } from './context.ts';
 import { kernelWaitMs, leavingStep, unfitToLead } from './maintenance.actions.ts';
 
 /** The timer id of a scale command that is deferred until the cluster has formed. A later command replaces it. */
 const waitingScale = 'waitingScale';
 
 export const maintenance = chart.createStateConfig({
-  meta: words.maintained,
+  meta: labels.maintained,
   description:
     'Drains agents and removes surplus slots: the leadership moves first, then one container at a time. Containers that share an agent ' +
     'are rebalanced when another agent has capacity.',
@@ -24,7 +24,7 @@ export const maintenance = chart.createStateConfig({
       target: '.recording',
       actions: [
         assign({ orders: ({ context, event }) => withKernelWait(drain(context.orders, event.hostname), 'drain', event.kernelWaitMs) }),
-        { type: 'say', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
+        { type: 'report', params: ({ event }) => createEvent('agent.draining', { agent: event.hostname }) },
       ],
     },
     'cluster.scale': [
@@ -34,8 +34,8 @@ export const maintenance = chart.createStateConfig({
         guard: 'isForming',
         actions: [
           cancel(waitingScale),
-          raise(({ event }) => event, { id: waitingScale, delay: limits.retryMs }),
-          { type: 'say', params: ({ event }) => createEvent('cluster.scaling_deferred', { to: event.size }) },
+          raise(({ event }) => event, { id: waitingScale, delay: 'retryMs' }),
+          { type: 'report', params: ({ event }) => createEvent('cluster.scaling_deferred', { to: event.size }) },
         ],
       },
       {
@@ -45,7 +45,7 @@ export const maintenance = chart.createStateConfig({
           assign({
             orders: ({ context, event }) => withKernelWait({ ...context.orders, size: event.size }, 'scale_down', event.kernelWaitMs),
           }),
-          { type: 'say', params: ({ context, event }) => createEvent('cluster.scaling', { from: context.size, to: event.size }) },
+          { type: 'report', params: ({ context, event }) => createEvent('cluster.scaling', { from: context.size, to: event.size }) },
         ],
       },
     ],
@@ -69,13 +69,14 @@ export const maintenance = chart.createStateConfig({
       target: '.recording',
       actions: [
         assign({ orders: ({ context, event }) => undrain(context.orders, event.hostname) }),
-        { type: 'say', params: ({ event }) => createEvent('agent.undrained', { agent: event.hostname }) },
+        { type: 'report', params: ({ event }) => createEvent('agent.undrained', { agent: event.hostname }) },
       ],
     },
   },
   states: {
     recording: {
-      meta: words.recordingOrders,
+      tags: 'savingCommand',
+      meta: labels.recordingOrders,
       invoke: {
         id: 'saveOrders',
         src: 'saveOrders',
@@ -83,9 +84,9 @@ export const maintenance = chart.createStateConfig({
         onDone: [{ guard: ({ context }) => wantedSize(context) > context.size, target: '#cluster.loading' }, { target: 'watching' }],
         onError: { target: 'recordingAgain', actions: reportWriteError('command') },
       },
-      after: { [limits.storeMs]: 'recordingAgain' },
+      after: { storeMs: 'recordingAgain' },
     },
-    recordingAgain: { meta: words.recordingOrders, after: { [limits.retryMs]: 'recording' } },
+    recordingAgain: { ...retryState('recording', labels.recordingOrders), tags: 'savingCommand' },
     watching: {
       always: [
         { guard: ({ context }) => leavingStep(context).kind === 'handOver', target: 'handingOver' },
@@ -94,39 +95,39 @@ export const maintenance = chart.createStateConfig({
       ],
     },
     crowded: {
-      meta: words.crowded,
+      meta: labels.crowded,
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('shouldRebalance'), target: 'watching' },
       entry: assign({ rebalanceWaitMs: null }),
-      on: { 'containers.spread': { target: 'seekingRoom', actions: 'noteRebalanceWait' } },
-      after: { [limits.spreadEveryMs]: 'seekingRoom' },
+      on: { 'containers.spread': { target: 'seekingRoom', actions: withEvent('noteRebalanceWait') } },
+      after: { spreadEveryMs: 'seekingRoom' },
     },
     seekingRoom: {
-      meta: words.seekingRoom,
+      meta: labels.seekingRoom,
       entry: 'reviveOffers',
       always: { guard: not('shouldRebalance'), target: 'watching' },
       on: {
-        'offers.received': { guard: 'hasRoomElsewhere', target: 'evacuating', actions: 'planRebalance' },
-        'containers.spread': { actions: ['noteRebalanceWait', 'reviveOffers'] },
+        'offers.received': { guard: withEvent('hasRoomElsewhere'), target: 'evacuating', actions: withEvent('planRebalance') },
+        'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] },
       },
-      after: { [limits.offersMs]: 'crowded' },
+      after: { offersMs: 'crowded' },
     },
     evacuating: {
-      meta: words.evacuating,
+      meta: labels.evacuating,
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
       always: { guard: not('isRemovalDue'), target: 'pausing' },
-      on: { 'kernels.awaited': { actions: ['noteBusyKernels', 'updateRollout'] } },
+      on: { 'kernels.awaited': { actions: [withEvent('noteBusyKernels'), 'updateRollout'] } },
       initial: 'waiting',
       states: {
         waiting: {
           invoke: {
             id: 'evacuation',
             src: 'evacuation',
-            input: ({ context }) => {
-              const taskId = context.removal?.taskId ?? '';
-              return { taskId, address: reportOfTask(context.reports, taskId)?.address ?? '', timeoutMs: kernelWaitMs(context) };
-            },
+            input: ({ context }) => ({
+              ...memberNode(context, required(context.removal, 'a planned removal').taskId),
+              timeoutMs: kernelWaitMs(context),
+            }),
             onDone: [{ guard: and(['isRemovalDue', 'canRemove']), target: 'done', actions: 'evict' }, { target: 'done' }],
             onError: exitOnFailure('evacuation', '#cluster.deposed'),
           },
@@ -135,7 +136,7 @@ export const maintenance = chart.createStateConfig({
               guard: ({ context, event }) => context.removal?.cause === 'rebalance' && event.kernelWaitMs !== undefined,
               target: 'waiting',
               reenter: true,
-              actions: 'noteRebalanceWait',
+              actions: withEvent('noteRebalanceWait'),
             },
           },
         },
@@ -144,28 +145,21 @@ export const maintenance = chart.createStateConfig({
       onDone: 'pausing',
     },
     handingOver: {
-      meta: words.handingOver,
+      tags: 'transferringLeadership',
+      meta: labels.handingOver,
       invoke: {
         id: 'handOver',
         src: 'handOver',
-        input: ({ context }) => ({
-          leader: {
-            taskId: context.leader?.taskId ?? '',
-            address: reportOfTask(context.reports, context.leader?.taskId ?? '')?.address ?? '',
-          },
-          avoid: unfitToLead(context),
-        }),
+        input: ({ context }) => ({ leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: unfitToLead(context) }),
         onDone: 'pausing',
         onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
       },
-      after: {
-        [limits.handOverMs]: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') },
-      },
+      after: { handOverMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
     },
     pausing: {
-      meta: words.moving,
+      meta: labels.moving,
       description: 'Waits for the container reports to reflect the last step.',
-      after: { [limits.drainPauseMs]: 'watching' },
+      after: { drainPauseMs: 'watching' },
     },
   },
 });

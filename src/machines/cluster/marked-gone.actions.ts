@@ -1,12 +1,12 @@
 /** Containers whose agents an operator has marked gone. They may still run, and Mesos can neither kill them nor report their end. */
 import { reportOfTask } from '../../domain/container-reports.ts';
-import { containerId } from './context.ts';
-import { cluster } from './setup.ts';
+import { containerId, type On } from './context.ts';
+import { cluster, enqueueWith } from './setup.ts';
 
 export const markedGoneActions = {
   /** A member that still responds is evicted on a later reconciliation: one at a time, and only while all members are healthy. */
-  trackMarkedGone: cluster.enqueueActions(({ context: { markedGone, reports, healthy, size }, event, enqueue }) => {
-    if (event.type !== 'task.changed' || event.news.isMarkedGone !== true) return;
+  trackMarkedGone: enqueueWith(({ context: { markedGone, reports, healthy, size }, enqueue }, event: On<'task.changed'>) => {
+    if (event.news.isMarkedGone !== true) return;
     const { taskId } = event.news;
     if (!markedGone.includes(taskId)) return enqueue.assign({ markedGone: [...markedGone, taskId] });
     const [next] = markedGone.flatMap((id) => reportOfTask(reports, id) ?? []);

@@ -1,17 +1,18 @@
 /** The health of etcd's membership, and recovery from a lost quorum. */
+import { assertEvent } from 'xstate';
 import { etcdEndpoints, possibleMembers } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { type Rebuilt } from '../../domain/membership.ts';
 import { emptyNames } from '../../domain/naming.ts';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 import { type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
 
 /** The target is absolute, because several states share this transition. */
-const beginAnew = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
+const bootstrapAgain = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
 const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
 
 const hasOnlyLearners = ({ event }: { event: { output: Rebuilt } }): boolean => event.output.kind === 'voteless';
@@ -24,13 +25,13 @@ export const membership = chart.createStateConfig({
     'quorum.lost': '.quorumLost',
   },
   states: {
-    forming: { meta: words.forming, always: [beginAnew, rebuild] },
-    whole: { meta: words.whole, always: [beginAnew, rebuild], on: { 'membership.changing': 'repairing' } },
-    repairing: { meta: words.repairing, always: [beginAnew, rebuild] },
+    forming: { meta: labels.forming, always: [bootstrapAgain, rebuild] },
+    whole: { meta: labels.whole, always: [bootstrapAgain, rebuild], on: { 'membership.changing': 'repairing' } },
+    repairing: { meta: labels.repairing, always: [bootstrapAgain, rebuild] },
     rebuilding: {
-      meta: words.rebuilding,
+      meta: labels.rebuilding,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',
-      always: beginAnew,
+      always: bootstrapAgain,
       // Ignore membership reports from before the forced recovery.
       on: { 'membership.whole': {}, 'quorum.lost': {} },
       initial: 'asking',
@@ -50,42 +51,34 @@ export const membership = chart.createStateConfig({
               {
                 guard: ({ event }) => event.output.kind === 'unconfirmed',
                 target: '#cluster.serving.membership.quorumLost',
-                actions: { type: 'reportConfirmationNeeded', params: ({ event }) => event.output },
+                actions: { type: 'reportNotForced', params: ({ event }) => event.output },
               },
-              {
-                target: 'askingAgain',
-                actions: {
-                  type: 'say',
-                  params: ({ event }) =>
-                    createEvent('quorum.force_deferred', { reason: event.output.kind === 'unchanged' ? event.output.why : '?' }),
-                },
-              },
+              { target: 'askingAgain', actions: { type: 'reportNotForced', params: ({ event }) => event.output } },
             ],
             onError: { target: 'askingAgain', actions: reportError('quorum.force_failed') },
           },
-          after: {
-            [limits.rebuildMs]: { target: 'askingAgain', actions: reportTimeout('quorum.force_failed') },
-          },
+          after: { rebuildMs: { target: 'askingAgain', actions: reportTimeout('quorum.force_failed') } },
         },
         askingAgain: {
+          ...retryState('asking'),
           always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
-          after: { [limits.retryMs]: 'asking' },
         },
         rebuilt: {
           description: 'The next member list confirms the recovery.',
           always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
-          after: { [limits.rebuildMs]: 'asking' },
+          after: { rebuildMs: 'asking' },
         },
       },
     },
     quorumLost: {
-      meta: words.quorumLost,
-      always: beginAnew,
+      meta: labels.quorumLost,
+      always: bootstrapAgain,
       initial: 'waiting',
       states: {
         waiting: {
+          tags: 'awaitingRecovery',
           after: {
-            [limits.rebuildAgainMs]: [
+            rebuildAgainMs: [
               { guard: 'mayAskSurvivor', target: 'asking' },
               { target: 'waiting', reenter: true },
             ],
@@ -107,23 +100,24 @@ export const membership = chart.createStateConfig({
             ],
             onError: { target: 'waiting', actions: reportError('quorum.force_failed') },
           },
-          after: {
-            [limits.rebuildMs]: { target: 'waiting', actions: reportTimeout('quorum.force_failed') },
-          },
+          after: { rebuildMs: { target: 'waiting', actions: reportTimeout('quorum.force_failed') } },
         },
         recovering: {
-          meta: words.rebuilding,
+          meta: labels.rebuilding,
           description: 'An operator confirms that the unresponsive members are permanently gone, which Mesos cannot know.',
           // The survivor may lead before the command returns, and its result must still be reported.
           on: { 'leader.settled': {} },
           invoke: {
             id: 'recoverEtcd',
             src: 'recoverEtcd',
-            input: ({ context, event }) => ({
-              endpoints: etcdEndpoints(context.reports),
-              taskId: event.type === 'etcd.recover' ? event.taskId : null,
-              areAllMarkedGone: possibleMembers(context.reports).every(({ taskId }) => context.markedGone.includes(taskId)),
-            }),
+            input: ({ context, event }) => {
+              assertEvent(event, 'etcd.recover');
+              return {
+                endpoints: etcdEndpoints(context.reports),
+                taskId: event.taskId,
+                areAllMarkedGone: possibleMembers(context.reports).every(({ taskId }) => context.markedGone.includes(taskId)),
+              };
+            },
             onDone: [
               { guard: hasOnlyLearners, target: 'waiting', actions: [killStrandedLearners, 'confirmMarkedGone'] },
               {
@@ -133,23 +127,21 @@ export const membership = chart.createStateConfig({
             ],
             onError: { target: 'waiting', actions: reportError('quorum.recovery_failed') },
           },
-          after: {
-            [limits.rebuildMs]: { target: 'waiting', actions: reportTimeout('quorum.recovery_failed') },
-          },
+          after: { rebuildMs: { target: 'waiting', actions: reportTimeout('quorum.recovery_failed') } },
         },
       },
       // A repeated report must not interrupt the recovery.
       on: { 'leader.settled': 'repairing', 'etcd.recover': '.recovering', 'quorum.lost': {} },
       entry: {
-        type: 'say',
+        type: 'report',
         params: ({ context }) => createEvent('quorum.lost', { members: possibleMembers(context.reports).map(({ taskId }) => taskId) }),
       },
     },
     beginningAnew: {
-      meta: words.beginningAnew,
+      meta: labels.beginningAnew,
       description:
         'Mesos reports all members dead. The route is closed, the hostnames are cleared, and a new etcd cluster is bootstrapped.',
-      entry: { type: 'say', params: createEvent('etcd.all_members_lost', {}) },
+      entry: { type: 'report', params: createEvent('etcd.all_members_lost', {}) },
       initial: 'closing',
       // Ignore reports about the old etcd cluster. If its route opens late, close it again.
       on: { 'membership.whole': {}, 'quorum.lost': {}, 'service.exposed': '.closing' },
@@ -166,11 +158,9 @@ export const membership = chart.createStateConfig({
             onDone: { target: '#cluster.serving.membership.forming', actions: ['forgetMembers', 'broadcast'] },
             onError: { target: 'forgettingAgain', actions: reportWriteError('cleared hostnames') },
           },
-          after: {
-            [limits.storeMs]: { target: 'forgettingAgain', actions: reportWriteTimeout('cleared hostnames') },
-          },
+          after: { storeMs: { target: 'forgettingAgain', actions: reportWriteTimeout('cleared hostnames') } },
         },
-        forgettingAgain: { after: { [limits.retryMs]: 'closing' } },
+        forgettingAgain: retryState('closing'),
       },
     },
   },

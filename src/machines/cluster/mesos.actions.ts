@@ -7,18 +7,15 @@ import type { PlacementOffer } from '../../domain/placement.ts';
 import { isOnTrial } from '../../domain/rollout.ts';
 import { limits } from '../limits.ts';
 import { reported } from '../report.ts';
-import { containerId, isAgentSuspect, specToLaunch } from './context.ts';
+import { containerId, isAgentSuspect, specToLaunch, type On } from './context.ts';
 import { isBeingDrained } from './maintenance.actions.ts';
-import { cluster } from './setup.ts';
+import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 export const mesosActions = {
-  holdOffers: cluster.assign({
-    heldOffers: ({ context, event }) => (event.type === 'offers.received' ? [...context.heldOffers, ...event.offers] : context.heldOffers),
-  }),
+  holdOffers: assignWith(({ context }, { offers }: On<'offers.received'>) => ({ heldOffers: [...context.heldOffers, ...offers] })),
 
   /** Discards a rescinded offer, or all offers of a closed subscription. They are already invalid, so they are not declined. */
-  dropOffers: cluster.enqueueActions(({ context, event, enqueue }) => {
-    const which = event.type === 'offer.rescinded' ? { offerId: event.offerId } : ('all' as const);
+  dropOffers: enqueueWith(({ context, enqueue }, which: { offerId: string } | 'all') => {
     enqueue.assign({
       heldOffers: which === 'all' ? [] : context.heldOffers.filter(({ offerId }) => offerId !== which.offerId),
       // Mesos sends the inverse offers again on the next subscription.
@@ -29,8 +26,7 @@ export const mesosActions = {
   }),
 
   /** Reconciles the tasks on an agent that Mesos has lost, because their terminal status updates may have been lost too. */
-  reconcileAgentTasks: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'agent.failed') return;
+  reconcileAgentTasks: enqueueWith(({ context, enqueue }, event: On<'agent.failed'>) => {
     const { agentId } = event;
     const there = Object.values(context.reports).filter((report) => report.agentId === agentId && report.phase !== 'wanted');
     if (there.length === 0) return;
@@ -39,8 +35,9 @@ export const mesosActions = {
     enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: there.map(({ taskId }) => ({ taskId, agentId })) });
   }),
 
-  placeOffers: cluster.enqueueActions(({ context, event, enqueue }) => {
-    const made = [...context.heldOffers, ...(event.type === 'offers.received' ? event.offers : [])];
+  /** Assigns the held offers and the new ones to the containers that need one, and declines the rest. */
+  placeOffers: enqueueWith(({ context, enqueue }, received: { offers: readonly PlacementOffer[] }) => {
+    const made = [...context.heldOffers, ...received.offers];
     if (made.length === 0) return;
     enqueue.assign({ heldOffers: [] });
     const isDrained = (offer: PlacementOffer): boolean => offer.isLeaving === true || isBeingDrained(context, offer);
@@ -75,8 +72,7 @@ export const mesosActions = {
    * Tracks launch failures per agent. It must run before `noteReport`, because the previous report shows whether the container ever became
    * a member.
    */
-  trackLaunchFailures: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'container.changed') return;
+  trackLaunchFailures: enqueueWith(({ context, enqueue }, event: On<'container.changed'>) => {
     const { report } = event;
     const before = context.reports[report.slot];
     // A failure to join a cluster that has no leader is not the agent's fault.
@@ -99,13 +95,11 @@ export const mesosActions = {
     enqueue.emit(reported(createEvent('agent.readmitted', { agents: names })));
   }),
 
-  returnOffer: cluster.enqueueActions(({ event, enqueue }) => {
-    if (event.type === 'offer.unused')
-      enqueue.sendTo('mesosSession', { type: 'offers.decline', offerIds: [event.offerId], refuseSeconds: 0 });
-  }),
+  returnOffer: enqueueWith(({ enqueue }, { offerId }: On<'offer.unused'>) =>
+    enqueue.sendTo('mesosSession', { type: 'offers.decline', offerIds: [offerId], refuseSeconds: 0 }),
+  ),
 
-  routeTask: cluster.enqueueActions(({ context, event, enqueue }) => {
-    if (event.type !== 'task.changed') return;
+  routeTask: enqueueWith(({ context, enqueue }, event: On<'task.changed'>) => {
     const report = reportOfTask(context.reports, event.news.taskId);
     // An abandoned task may return with its agent before its replacement launches. No actor owns it then, so it is killed as an orphan.
     if (report !== undefined && report.phase !== 'wanted' && report.phase !== 'lost') {
@@ -116,14 +110,14 @@ export const mesosActions = {
     }
   }),
 
-  reconcileTask: cluster.enqueueActions(({ event, enqueue }) => {
-    if (event.type !== 'container.doubtful') return;
+  reconcileTask: enqueueWith(({ enqueue }, event: On<'container.doubtful'>) => {
     enqueue.sendTo('mesosSession', { type: 'tasks.reconcile', tasks: [{ taskId: event.taskId, agentId: event.agentId }] });
     if (event.offerId !== null) enqueue.sendTo('mesosSession', { type: 'offers.decline', offerIds: [event.offerId], refuseSeconds: 0 });
   }),
 
   /** Reconciles the known tasks explicitly, then implicitly (with an empty list) to discover unknown ones. */
   reconcile: cluster.enqueueActions(({ context, enqueue }) => {
+    // A container that failed to store its launch has no agent until its next offer. Mesos reports its task as unknown.
     const tasks = Object.values(context.reports)
       .filter(({ phase }) => phase !== 'wanted')
       .map(({ taskId, agentId }) => ({ taskId, agentId: agentId ?? '' }));

@@ -1,8 +1,8 @@
 /** Assigns hostnames and keeps the containers' hosts files current. */
 import { and, not, or } from 'xstate';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
 import { reportError, reportTimeout } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart } from './chart.ts';
 import { nodesToAudit, nodesToPublish, tableOf } from './context.ts';
 
@@ -10,7 +10,7 @@ export const naming = chart.createStateConfig({
   initial: 'current',
   states: {
     current: {
-      meta: words.current,
+      meta: labels.current,
       always: [
         { guard: 'hasNamesToAssign', target: 'current', reenter: true, actions: 'assignNames' },
         { guard: and(['hasNamesToPublish', 'isFailingOver']), target: 'lettingJupyterMove' },
@@ -18,14 +18,14 @@ export const naming = chart.createStateConfig({
       ],
       // Audit periodically: an operator, or a write that seemed to fail but was applied, may have changed a hosts file.
       after: {
-        [limits.namesAuditMs]: [
+        namesAuditMs: [
           { guard: 'hasNamesToAudit', target: 'auditing' },
           { target: 'current', reenter: true },
         ],
       },
     },
     auditing: {
-      meta: words.current,
+      meta: labels.current,
       description: 'Rewrites every hosts file to undo external changes. A pending update takes priority.',
       always: [
         { guard: 'hasNamesToAssign', target: 'current' },
@@ -49,23 +49,23 @@ export const naming = chart.createStateConfig({
         },
       },
       after: {
-        [limits.publishNamesMs]: {
+        publishNamesMs: {
           target: 'publishingAgain',
           actions: ['forgetPublished', reportTimeout('names.audit_failed')],
         },
       },
     },
     lettingJupyterMove: {
-      meta: words.publishing,
+      meta: labels.publishing,
       description: 'Delays the hosts files briefly, to leave the CPU to the starting Jupyter.',
       always: [
         { guard: or(['hasNamesToAssign', not('hasNamesToPublish')]), target: 'current' },
         { guard: not('isFailingOver'), target: 'publishing' },
       ],
-      after: { [limits.namesWaitMs]: 'publishing' },
+      after: { namesWaitMs: 'publishing' },
     },
     publishing: {
-      meta: words.publishing,
+      meta: labels.publishing,
       invoke: {
         id: 'publishNames',
         src: 'publishNames',
@@ -79,9 +79,7 @@ export const naming = chart.createStateConfig({
         },
         onError: { target: 'publishingAgain', actions: reportError('names.publish_failed') },
       },
-      after: {
-        [limits.publishNamesMs]: { target: 'publishingAgain', actions: reportTimeout('names.publish_failed') },
-      },
+      after: { publishNamesMs: { target: 'publishingAgain', actions: reportTimeout('names.publish_failed') } },
     },
     checking: {
       description: 'Unreachable containers are retried after a delay. New hostnames are published at once.',
@@ -91,6 +89,6 @@ export const naming = chart.createStateConfig({
         { target: 'current' },
       ],
     },
-    publishingAgain: { meta: words.publishing, after: { [limits.retryMs]: 'current' } },
+    publishingAgain: retryState('current', labels.publishing),
   },
 });

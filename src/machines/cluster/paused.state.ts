@@ -1,11 +1,12 @@
 /** While paused, the daemon only keeps its lease and renews certificates. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
 import { reportWriteError } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 
 export const paused = chart.createStateConfig({
+  tags: 'paused',
   description: 'Manual maintenance: containers keep running, and nothing is repaired.',
   invoke: [
     { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
@@ -15,13 +16,14 @@ export const paused = chart.createStateConfig({
     'cluster.tearDown': 'tearingDown',
     'daemon.deposed': {
       target: 'deposed',
-      actions: { type: 'say', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
+      actions: { type: 'report', params: ({ event }) => createEvent('daemon.lease_lost', { reason: event.why }) },
     },
   },
   initial: 'recording',
   states: {
     recording: {
-      meta: words.pausing,
+      tags: 'savingCommand',
+      meta: labels.pausing,
       invoke: {
         id: 'savePause',
         src: 'saveOrders',
@@ -30,24 +32,25 @@ export const paused = chart.createStateConfig({
         onError: { target: 'recordingAgain', actions: reportWriteError('pause command') },
       },
       on: { 'cluster.resume': 'resuming' },
-      after: { [limits.storeMs]: 'recordingAgain' },
+      after: { storeMs: 'recordingAgain' },
     },
-    recordingAgain: { meta: words.pausing, on: { 'cluster.resume': 'resuming' }, after: { [limits.retryMs]: 'recording' } },
-    holding: { meta: words.paused, on: { 'cluster.resume': 'resuming' } },
+    recordingAgain: { ...retryState('recording', labels.pausing), tags: 'savingCommand', on: { 'cluster.resume': 'resuming' } },
+    holding: { meta: labels.paused, on: { 'cluster.resume': 'resuming' } },
     resuming: {
-      meta: words.resuming,
+      tags: 'savingCommand',
+      meta: labels.resuming,
       invoke: {
         id: 'saveResumption',
         src: 'saveOrders',
         input: ({ context }) => ({ orders: { ...context.orders, isPaused: false } }),
         onDone: {
           target: '#cluster.loading',
-          actions: { type: 'say', params: createEvent('cluster.resumed', {}) },
+          actions: { type: 'report', params: createEvent('cluster.resumed', {}) },
         },
         onError: { target: 'resumingAgain', actions: reportWriteError('resume command') },
       },
-      after: { [limits.storeMs]: 'resumingAgain' },
+      after: { storeMs: 'resumingAgain' },
     },
-    resumingAgain: { meta: words.resuming, after: { [limits.retryMs]: 'resuming' } },
+    resumingAgain: { ...retryState('resuming', labels.resuming), tags: 'savingCommand' },
   },
 });

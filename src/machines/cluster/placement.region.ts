@@ -1,14 +1,13 @@
 /** Requests offers while a container needs one. */
 import { and, not, or } from 'xstate';
-import { limits } from '../limits.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart } from './chart.ts';
 
 export const placement = chart.createStateConfig({
   initial: 'enough',
   states: {
     enough: {
-      meta: words.enough,
+      meta: labels.enough,
       always: [
         { guard: 'hasShortage', target: 'tooFewResources' },
         { guard: and(['hasContainerToLaunch', 'isFailingOver']), target: 'lettingJupyterMove' },
@@ -16,23 +15,23 @@ export const placement = chart.createStateConfig({
       ],
     },
     lettingJupyterMove: {
-      meta: words.jupyterFirst,
+      meta: labels.jupyterFirst,
       description: 'Delays the replacement briefly, to leave the CPU to the starting Jupyter and its kernels.',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
-      after: { [limits.launchWaitMs]: 'seekingOffers' },
+      after: { launchWaitMs: 'seekingOffers' },
     },
     seekingOffers: {
-      meta: words.seekingOffers,
+      meta: labels.seekingOffers,
       entry: 'reviveOffers',
       always: { guard: or(['hasShortage', not('hasContainerToLaunch')]), target: 'enough' },
-      after: { [limits.seekAgainMs]: { target: 'seekingOffers', reenter: true } },
+      after: { seekAgainMs: { target: 'seekingOffers', reenter: true } },
     },
     tooFewResources: {
-      meta: words.tooFewResources,
+      meta: labels.tooFewResources,
       description: 'Offers may still be suppressed, so they are revived periodically.',
       entry: 'reviveOffers',
       always: { guard: not('hasShortage'), target: 'enough' },
-      after: { [limits.seekAgainMs]: { target: 'tooFewResources', reenter: true } },
+      after: { seekAgainMs: { target: 'tooFewResources', reenter: true } },
     },
   },
 });

@@ -19,7 +19,8 @@ export function rosterOf(context: ClusterContext): Roster {
     .map((intent) => ({ ...intent, accepts: false }));
   return {
     placement: orders.kernels ?? placement,
-    hosts: [...reported, ...unreported].map(({ taskId, address, accepts }) => ({ taskId, address: address ?? '', accepts })),
+    // A container without an address was never provisioned, so it runs no kernel.
+    hosts: [...reported, ...unreported].flatMap(({ taskId, address, accepts }) => (address === null ? [] : { taskId, address, accepts })),
   };
 }
 

@@ -1,28 +1,20 @@
 /** Actions for hostnames and the route. The leader is named NAME-0, and the route points to its Jupyter. */
-import { desiredNames } from './context.ts';
-import { cluster } from './setup.ts';
+import { desiredNames, type On } from './context.ts';
+import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 export const serviceActions = {
   assignNames: cluster.assign({ names: ({ context }) => desiredNames(context) }),
 
   forgetPublished: cluster.assign({ published: {} }),
 
-  noteRoute: cluster.assign(({ event }) =>
-    event.type === 'service.exposed'
-      ? { exposed: { epoch: event.epoch, container: event.taskId } }
-      : event.type === 'service.withdrawn'
-        ? { exposed: { epoch: event.epoch, container: null } }
-        : {},
-  ),
+  noteRouteOpen: assignWith((_, { epoch, taskId }: On<'service.exposed'>) => ({ exposed: { epoch, container: taskId } })),
+
+  noteRouteClosed: assignWith((_, { epoch }: On<'service.withdrawn'>) => ({ exposed: { epoch, container: null } })),
 
   /** Closes a route that finished opening after Mesos had removed the framework. */
-  closeRoute: cluster.enqueueActions(({ event, enqueue }) => {
-    if (event.type === 'service.exposed') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });
-  }),
+  closeRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) => enqueue.sendTo('gateway', { type: 'jupyter.died', taskId })),
 
-  notifyJupyterDied: cluster.enqueueActions(({ event, enqueue }) => {
-    if (event.type === 'container.died' && event.service === 'jupyter') {
-      enqueue.sendTo('gateway', { type: 'jupyter.died', taskId: event.taskId });
-    }
+  notifyJupyterDied: enqueueWith(({ enqueue }, { service, taskId }: On<'container.died'>) => {
+    if (service === 'jupyter') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId });
   }),
 };

@@ -1,25 +1,26 @@
 /** Whether the route to Jupyter is open. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
+import { withEvent } from '../params.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 export const service = chart.createStateConfig({
   initial: 'withdrawn',
   on: {
-    'service.exposed': { target: '.exposed', actions: ['noteRoute', 'shareRoute', ...leadershipActions] },
-    'service.withdrawn': { target: '.withdrawn', actions: ['noteRoute', 'shareRoute', ...leadershipActions] },
+    'service.exposed': { target: '.exposed', actions: [withEvent('noteRouteOpen'), 'shareRoute', ...leadershipActions] },
+    'service.withdrawn': { target: '.withdrawn', actions: [withEvent('noteRouteClosed'), 'shareRoute', ...leadershipActions] },
   },
   states: {
-    withdrawn: { meta: words.withdrawn },
+    withdrawn: { meta: labels.withdrawn },
     exposed: {
-      meta: words.exposed,
+      meta: labels.exposed,
       on: {
         'service.silent': {
           target: 'silent',
-          actions: { type: 'say', params: ({ event }) => createEvent('jupyter.unresponsive', { taskId: event.taskId }) },
+          actions: { type: 'report', params: ({ event }) => createEvent('jupyter.unresponsive', { taskId: event.taskId }) },
         },
       },
     },
-    silent: { meta: words.silent },
+    silent: { meta: labels.silent },
   },
 });

@@ -1,16 +1,19 @@
 /** The subscription to Mesos. The framework id is stored before anything is launched under it. */
 import { assign, stateIn } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
+import { required, withEvent } from '../params.ts';
 import { reportWriteError, reportWriteTimeout } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart } from './chart.ts';
+
+const dropAllOffers = { type: 'dropOffers', params: 'all' } as const;
 
 export const session = chart.createStateConfig({
   initial: 'subscribing',
   states: {
     subscribing: {
-      meta: words.subscribing,
+      meta: labels.subscribing,
       on: {
         'session.subscribed': {
           target: 'recording',
@@ -19,7 +22,7 @@ export const session = chart.createStateConfig({
       },
     },
     recording: {
-      meta: words.recording,
+      meta: labels.recording,
       description: 'The framework id is stored before anything is launched under it.',
       invoke: {
         id: 'saveFrameworkId',
@@ -29,28 +32,29 @@ export const session = chart.createStateConfig({
           target: 'subscribed',
           actions: [
             'reconcile',
-            'placeOffers',
+            { type: 'placeOffers', params: { offers: [] } },
             'updateRollout',
-            { type: 'say', params: ({ context }) => createEvent('mesos.subscribed', { frameworkId: context.frameworkId ?? '?' }) },
+            {
+              type: 'report',
+              params: ({ context }) => createEvent('mesos.subscribed', { frameworkId: required(context.frameworkId, 'a framework id') }),
+            },
           ],
         },
         onError: { target: 'recordingAgain', actions: reportWriteError('framework id') },
       },
-      after: {
-        [limits.storeMs]: { target: 'recordingAgain', actions: reportWriteTimeout('framework id') },
-      },
-      on: { 'offers.received': { actions: 'holdOffers' } },
+      after: { storeMs: { target: 'recordingAgain', actions: reportWriteTimeout('framework id') } },
+      on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
     removed: {
-      meta: words.removed,
+      meta: labels.removed,
       description:
         'Mesos removed the framework. The new id is stored only after the executor shutdown period, so that a daemon that takes over ' +
         'does not assume that the old tasks are gone.',
       initial: 'unsubscribed',
       on: {
-        'session.lost': { target: '.unsubscribed', actions: 'dropOffers' },
-        'service.exposed': { actions: 'closeRoute' },
-        'offers.received': { actions: 'holdOffers' },
+        'session.lost': { target: '.unsubscribed', actions: dropAllOffers },
+        'service.exposed': { actions: withEvent('closeRoute') },
+        'offers.received': { actions: withEvent('holdOffers') },
       },
       states: {
         unsubscribed: {
@@ -64,22 +68,22 @@ export const session = chart.createStateConfig({
         subscribed: {},
       },
       after: {
-        [limits.executorShutdownMs]: [
+        executorShutdownMs: [
           { guard: stateIn({ serving: { session: { removed: 'subscribed' } } }), target: 'recording' },
           { target: 'subscribing' },
         ],
       },
     },
     recordingAgain: {
-      meta: words.recording,
-      after: { [limits.retryMs]: 'recording' },
-      on: { 'offers.received': { actions: 'holdOffers' } },
+      ...retryState('recording', labels.recording),
+      on: { 'offers.received': { actions: withEvent('holdOffers') } },
     },
     subscribed: {
-      meta: words.subscribed,
-      after: { [limits.reconcileEveryMs]: { target: 'subscribed', reenter: true, actions: 'reconcileImplicitly' } },
+      tags: 'subscribed',
+      meta: labels.subscribed,
+      after: { reconcileEveryMs: { target: 'subscribed', reenter: true, actions: 'reconcileImplicitly' } },
       on: {
-        'offers.received': { actions: ['placeOffers', 'updateRollout'] },
+        'offers.received': { actions: [withEvent('placeOffers'), 'updateRollout'] },
         'session.subscribed': { target: 'recording', actions: assign({ frameworkId: ({ event }) => event.frameworkId }) },
       },
     },
@@ -87,14 +91,14 @@ export const session = chart.createStateConfig({
   on: {
     'session.lost': {
       target: '.subscribing',
-      actions: ['dropOffers', { type: 'say', params: ({ event }) => createEvent('mesos.disconnected', { reason: event.why }) }],
+      actions: [dropAllOffers, { type: 'report', params: ({ event }) => createEvent('mesos.disconnected', { reason: event.why }) }],
     },
     'session.removed': {
       target: '.removed',
       actions: [
-        'dropOffers',
-        'stopWithFramework',
-        { type: 'say', params: ({ event }) => createEvent('mesos.framework_removed', { reason: event.why }) },
+        dropAllOffers,
+        withEvent('stopWithFramework'),
+        { type: 'report', params: ({ event }) => createEvent('mesos.framework_removed', { reason: event.why }) },
       ],
     },
   },

@@ -9,11 +9,13 @@ import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
 import { certificatesMachine } from '../certificates.machine.ts';
 import { containerMachine } from '../container.machine.ts';
+import { delaysOf } from '../delays.ts';
 import { evacuationMachine } from '../evacuation.machine.ts';
 import { gatewayMachine } from '../gateway.machine.ts';
 import { leaderWatchMachine } from '../leader-watch.machine.ts';
 import { membershipMachine } from '../membership.machine.ts';
 import { mesosSessionMachine } from '../mesos-session.machine.ts';
+import { required } from '../params.ts';
 import { reported, type Reported } from '../report.ts';
 import { rolloutMachine } from '../rollout.machine.ts';
 import { rosterMachine } from '../roster.machine.ts';
@@ -21,7 +23,7 @@ import { callbackSlot, promiseSlot } from '../slots.ts';
 import { snapshotsMachine } from '../snapshots.machine.ts';
 import { storageMachine } from '../storage.machine.ts';
 import type { StateMeta } from '../labels.ts';
-import { containerOf, type ClusterContext, type ClusterEvent, type ClusterInput } from './context.ts';
+import { containerOf, type ClusterContext, type ClusterEvent, type ClusterInput, type ClusterTag, type On } from './context.ts';
 
 /** The result of publishing a hosts table. `written` holds the task ids of the containers that now have it. */
 interface Published {
@@ -46,6 +48,7 @@ export const cluster = setup({
     events: {} as ClusterEvent,
     emitted: {} as Reported,
     meta: {} as StateMeta,
+    tags: {} as ClusterTag,
   },
   actors: {
     container: containerMachine,
@@ -75,12 +78,13 @@ export const cluster = setup({
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
   },
   actions: {
-    say: emit((_, event: RegentEvent) => reported(event)),
+    report: emit((_, event: RegentEvent) => reported(event)),
     reportForced: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
-    reportConfirmationNeeded: emit((_, rebuilt: Rebuilt) =>
-      reported(createEvent('quorum.confirmation_needed', { reason: rebuilt.kind === 'unconfirmed' ? rebuilt.why : '?' })),
-    ),
     reportRecovered: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
+    reportNotForced: emit((_, rebuilt: Rebuilt) => {
+      const reason = required('why' in rebuilt ? rebuilt.why : null, 'the reason why no cluster was forced');
+      return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
+    }),
     /** Kills the learners that remain after all voters have died. They can never be promoted, and they block a new bootstrap. */
     killStrandedLearners: enqueueActions(({ context, enqueue }, rebuilt: Rebuilt) => {
       if (rebuilt.kind !== 'voteless') return;
@@ -96,18 +100,55 @@ export const cluster = setup({
       for (const why of refused)
         if (!context.refused.includes(why)) enqueue.emit(reported(createEvent('names.publish_failed', { reason: why })));
     }),
-    passDecision: emit(({ event }) =>
-      'code' in event
-        ? (event as Reported)
-        : reported(createEvent('daemon.note', { text: event.type === 'decision' ? event.sentence : '' })),
+    forwardReport: emit((_, event: On<'decision'>) =>
+      'code' in event ? (event as Reported) : reported(createEvent('daemon.note', { text: event.sentence })),
     ),
     notePublished: assign(({ context }, { table, written, refused }: Published) => ({
       refused,
       published: { ...context.published, ...Object.fromEntries(written.map((taskId) => [taskId, table])) },
     })),
   },
+  delays: delaysOf(
+    'cleanUpMs',
+    'distrustMs',
+    'drainPauseMs',
+    'executorShutdownMs',
+    'handOverMs',
+    'killConfirmMs',
+    'launchWaitMs',
+    'namesAuditMs',
+    'namesWaitMs',
+    'offersMs',
+    'publishNamesMs',
+    'quorumLossMs',
+    'rebuildAgainMs',
+    'rebuildMs',
+    'reconcileEveryMs',
+    'reconcileTaskMs',
+    'retryMs',
+    'seekAgainMs',
+    'spreadEveryMs',
+    'storeMs',
+    'unresponsiveMs',
+  ),
 });
 
+type EnqueueArgs = Parameters<Parameters<typeof cluster.enqueueActions>[0]>[0];
+type ActionWith<Params> = (args: unknown, params: Params) => void;
+
+/** `cluster.enqueueActions` for an action that takes params, which XState's own type does not allow. */
+export function enqueueWith<Params>(collect: (args: EnqueueArgs, params: Params) => void): ActionWith<Params> {
+  return cluster.enqueueActions(collect as never) as ActionWith<Params>;
+}
+
+/** `cluster.assign` for an action that takes params. */
+export function assignWith<Params>(
+  update: (args: { context: ClusterContext }, params: Params) => Partial<ClusterContext>,
+): ActionWith<Params> {
+  return cluster.assign(update as never) as ActionWith<Params>;
+}
+
 function survivorOf(rebuilt: Rebuilt): EventFields<'quorum.forced'> {
-  return rebuilt.kind === 'alone' ? { taskId: rebuilt.taskId, revision: rebuilt.revision } : { taskId: '?', revision: '?' };
+  const { taskId, revision } = required(rebuilt.kind === 'alone' ? rebuilt : null, 'a survivor');
+  return { taskId, revision };
 }

@@ -1,6 +1,6 @@
 /** Whether the shared storage is available. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart, leadershipActions } from './chart.ts';
 
 export const storage = chart.createStateConfig({
@@ -10,14 +10,14 @@ export const storage = chart.createStateConfig({
       { guard: ({ event }) => event.available, target: '.available', actions: leadershipActions },
       {
         target: '.unavailable',
-        actions: { type: 'say', params: ({ event }) => createEvent('storage.unavailable', { reason: event.why }) },
+        actions: { type: 'report', params: ({ event }) => createEvent('storage.unavailable', { reason: event.why }) },
       },
     ],
   },
   states: {
-    unknown: { meta: words.storageUnknown },
-    available: { meta: words.storageAvailable, on: { 'storage.changed': { guard: ({ event }) => event.available } } },
+    unknown: { meta: labels.storageUnknown },
+    available: { meta: labels.storageAvailable, on: { 'storage.changed': { guard: ({ event }) => event.available } } },
     // Report an outage only once, although each probed container may give a different error.
-    unavailable: { meta: words.storageUnavailable, on: { 'storage.changed': { guard: ({ event }) => !event.available } } },
+    unavailable: { meta: labels.storageUnavailable, on: { 'storage.changed': { guard: ({ event }) => !event.available } } },
   },
 });

@@ -1,12 +1,13 @@
 /** Removes the framework and its stored state. */
 import { createEvent } from '../../domain/events/catalog.ts';
-import { limits } from '../limits.ts';
+import { retryState } from '../delays.ts';
 import { reportError } from '../report.ts';
-import { clusterLabels as words } from '../labels.ts';
+import { clusterLabels as labels } from '../labels.ts';
 import { chart } from './chart.ts';
 
 export const tearingDown = chart.createStateConfig({
-  meta: words.tearingDown,
+  tags: 'tearingDown',
+  meta: labels.tearingDown,
   description: 'Requested by `down`: stops all repairs, tears down the framework and its tasks, then deletes their records.',
   initial: 'asking',
   states: {
@@ -19,12 +20,12 @@ export const tearingDown = chart.createStateConfig({
         onError: { target: 'askingAgain', actions: reportError('mesos.teardown_failed') },
       },
     },
-    askingAgain: { after: { [limits.retryMs]: 'asking' } },
+    askingAgain: retryState('asking'),
   },
   after: {
-    [limits.cleanUpMs]: {
+    cleanUpMs: {
       target: 'notTornDown',
-      actions: { type: 'say', params: createEvent('mesos.teardown_abandoned', {}) },
+      actions: { type: 'report', params: createEvent('mesos.teardown_abandoned', {}) },
     },
   },
 });

@@ -8,6 +8,7 @@ import type { ContainerSpec } from '../../domain/container-spec.ts';
 import { taskIdOf } from '../../domain/task-id.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { limits } from '../limits.ts';
+import { required } from '../params.ts';
 
 export interface ContainerInput {
   readonly clusterName: string;
@@ -56,7 +57,7 @@ export interface ContainerContext {
 }
 
 /** The initial context: that of the adopted launch if there is one, or else that of the slot's first incarnation. */
-export function beginning(input: ContainerInput): ContainerContext {
+export function initialContext(input: ContainerInput): ContainerContext {
   const { adopt } = input;
   return {
     clusterName: input.clusterName,
@@ -107,12 +108,12 @@ export function nextIncarnation(context: ContainerContext): Partial<ContainerCon
   };
 }
 
-export function relaunchPauseMs({ failures }: ContainerContext): number {
+export function relaunchBackoffMs({ failures }: ContainerContext): number {
   return Math.min(limits.relaunchMaxMs, limits.relaunchMs * 2 ** (failures - 1));
 }
 
 export function nodeOf(context: ContainerContext): ReachableNode {
-  return { taskId: context.taskId, address: context.address ?? '' };
+  return { taskId: context.taskId, address: required(context.address, 'an address') };
 }
 
 export function intentOf(context: ContainerContext): LaunchIntent {
@@ -120,8 +121,8 @@ export function intentOf(context: ContainerContext): LaunchIntent {
     taskId: context.taskId,
     slot: context.slot,
     incarnation: context.incarnation,
-    agentId: context.agentId ?? '',
-    hostname: context.hostname ?? '',
+    agentId: required(context.agentId, 'an agent'),
+    hostname: required(context.hostname, 'a hostname'),
     replaces: context.replaces,
     address: context.address,
     containerId: context.containerId,

@@ -2,19 +2,28 @@
 import { assign, sendParent, setup } from 'xstate';
 import type { ContainerReport } from '../../domain/container-reports.ts';
 import { type RegentEvent } from '../../domain/events/catalog.ts';
-import type { ReachableNode } from '../../domain/observations.ts';
+import type { RemovalCause } from '../../domain/events/container.ts';
+import type { ReachableNode, TaskStatusUpdate } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import type { Provisioned, ProvisionOptions } from '../../ports/node-shell.ts';
+import { delaysOf } from '../delays.ts';
 import type { ClusterToContainer, ContainerToCluster, NodeWatchToContainer } from '../events.ts';
 import { limits } from '../limits.ts';
 import { nodeWatchMachine } from '../node-watch.machine.ts';
+import { required, type EventOf } from '../params.ts';
 import { reported } from '../report.ts';
 import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../labels.ts';
-import { nextIncarnation, relaunchPauseMs, reportOf, type ContainerContext, type ContainerInput } from './context.ts';
+import { nextIncarnation, relaunchBackoffMs, reportOf, type ContainerContext, type ContainerInput } from './context.ts';
 
 type ContainerEvent = ClusterToContainer | NodeWatchToContainer;
+type On<Type extends ContainerEvent['type']> = EventOf<ContainerEvent, Type>;
+
+/** Whether a status update is about this container's task, and reports one of these phases. */
+function hasPhase(context: ContainerContext, news: TaskStatusUpdate, ...phases: readonly TaskStatusUpdate['phase'][]): boolean {
+  return news.taskId === context.taskId && phases.includes(news.phase);
+}
 
 export const container = setup({
   types: {
@@ -25,7 +34,7 @@ export const container = setup({
   },
   actors: {
     recordIntent: promiseSlot<void, { intent: LaunchIntent }>('recordIntent'),
-    launch: promiseSlot<void, { intent: LaunchIntent; offer: PlacementOffer | null }>('launch'),
+    launch: promiseSlot<void, { intent: LaunchIntent; offer: PlacementOffer }>('launch'),
     killTask: promiseSlot<void, { taskId: string; agentId: string | null }>('killTask'),
     provision: promiseSlot<Provisioned, { node: ReachableNode } & ProvisionOptions>('provision'),
     startEtcd: promiseSlot<
@@ -36,18 +45,21 @@ export const container = setup({
     cleanUp: promiseSlot<void, { taskId: string; node: ReachableNode | null; containerId: string | null }>('cleanUp'),
   },
   actions: {
-    report: sendParent(({ context }, params: { phase: ContainerReport['phase'] }): ContainerToCluster => ({
+    notifyPhase: sendParent(({ context }, params: { phase: ContainerReport['phase'] }): ContainerToCluster => ({
       type: 'container.changed',
       report: reportOf(context, params.phase),
     })),
-    say: sendParent((_, event: RegentEvent) => reported(event)),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
     reconcileTask: sendParent(({ context }): ContainerToCluster => ({
       type: 'container.doubtful',
       taskId: context.taskId,
-      agentId: context.agentId ?? '',
+      agentId: required(context.agentId, 'an agent'),
       offerId: context.offer?.offerId ?? null,
     })),
-    returnOffer: sendParent(({ context }): ContainerToCluster => ({ type: 'offer.unused', offerId: context.offer?.offerId ?? '' })),
+    returnOffer: sendParent(({ context }): ContainerToCluster => ({
+      type: 'offer.unused',
+      offerId: required(context.offer, 'an offer').offerId,
+    })),
     reportDeath: sendParent(({ context }, params: { service: string }): ContainerToCluster => ({
       type: 'container.died',
       taskId: context.taskId,
@@ -58,66 +70,60 @@ export const container = setup({
       taskId: context.taskId,
       ...params,
     })),
-    beginAnew: assign(({ context }) => nextIncarnation(context)),
-    noteRunning: assign(({ context, event }) =>
-      event.type === 'task.changed'
-        ? {
-            address: event.news.address ?? context.address,
-            containerId: event.news.containerId ?? context.containerId,
-          }
-        : {},
-    ),
-    noteReason: assign(({ event }) => {
-      if (event.type === 'condemn') return { why: event.why, cause: event.cause ?? 'failure' };
-      if (event.type === 'task.changed') return { why: event.news.why, cause: 'failure' };
-      return event.type === 'framework.removed' ? { why: event.why, cause: 'failure' } : {};
-    }),
-    noteStart: assign(({ event }) =>
-      event.type === 'etcd.start' ? { initialCluster: event.initialCluster, initialClusterState: event.initialClusterState } : {},
-    ),
-    noteWait: assign(({ event }) => (event.type === 'cpu.short' ? { cpuWaitMsPerS: event.waitMsPerS } : {})),
+    startNextIncarnation: assign(({ context }) => nextIncarnation(context)),
+    noteRunning: assign(({ context }, { news }: On<'task.changed'>) => ({
+      address: news.address ?? context.address,
+      containerId: news.containerId ?? context.containerId,
+    })),
+    noteTaskReason: assign((_, { news }: On<'task.changed'>) => ({ why: news.why, cause: 'failure' as const })),
+    noteReason: assign((_, { why, cause }: { why: string; cause?: RemovalCause }) => ({ why, cause: cause ?? 'failure' })),
+    noteStart: assign((_, { initialCluster, initialClusterState }: On<'etcd.start'>) => ({ initialCluster, initialClusterState })),
+    noteCpuWait: assign((_, { waitMsPerS }: On<'cpu.short'>) => ({ cpuWaitMsPerS: waitMsPerS })),
     countAttempt: assign({ attempts: ({ context }) => context.attempts + 1 }),
   },
   guards: {
     isAdopted: ({ context }) => context.agentId !== null,
-    isRunning: ({ context, event }) =>
-      event.type === 'task.changed' &&
-      event.news.taskId === context.taskId &&
-      event.news.phase === 'running' &&
-      (event.news.address ?? context.address) !== null,
+    isRunning: ({ context }, { news }: On<'task.changed'>) =>
+      hasPhase(context, news, 'running') && (news.address ?? context.address) !== null,
     // Matches a terminal or unreachable status during a launch. The task has no etcd member yet, so it can be replaced even if it still
     // runs; if it returns, the cluster kills it as an orphan. An unknown status does not match, because it may predate the ACCEPT.
-    isTerminalOrUnreachable: ({ context, event }) =>
-      event.type === 'task.changed' &&
-      event.news.taskId === context.taskId &&
-      (event.news.phase === 'ended' || event.news.phase === 'unreachable'),
+    isTerminalOrUnreachable: ({ context }, { news }: On<'task.changed'>) => hasPhase(context, news, 'ended', 'unreachable'),
     /**
      * Matches a terminal, unreachable or unknown status, so the task may still be running. If the container may have an etcd member, check
      * `isMemberUnreachable` first.
      */
-    isTerminalUnreachableOrUnknown: ({ context, event }) =>
-      event.type === 'task.changed' &&
-      event.news.taskId === context.taskId &&
-      (event.news.phase === 'ended' || event.news.phase === 'unreachable' || event.news.phase === 'unknown'),
+    isTerminalUnreachableOrUnknown: ({ context }, { news }: On<'task.changed'>) =>
+      hasPhase(context, news, 'ended', 'unreachable', 'unknown'),
     /** Mesos cannot tell whether the task is dead, and its etcd member may still be running. */
-    isMemberUnreachable: ({ context, event }) =>
-      context.etcdStarted &&
-      event.type === 'task.changed' &&
-      event.news.taskId === context.taskId &&
-      (event.news.phase === 'unreachable' || event.news.phase === 'unknown'),
+    isMemberUnreachable: ({ context }, { news }: On<'task.changed'>) =>
+      context.etcdStarted && hasPhase(context, news, 'unreachable', 'unknown'),
     /** The offer assigned to this launch was rescinded, or its subscription was closed. */
-    isOfferVoid: ({ context, event }) =>
-      event.type === 'offer.void' && (event.which === 'all' || event.which.offerId === context.offer?.offerId),
+    isOfferVoid: ({ context }, { which }: On<'offer.void'>) => which === 'all' || which.offerId === context.offer?.offerId,
     /** Matches only a terminal status, the one proof that the task no longer runs. */
-    isTerminal: ({ context, event }) =>
-      event.type === 'task.changed' && event.news.taskId === context.taskId && event.news.phase === 'ended',
+    isTerminal: ({ context }, { news }: On<'task.changed'>) => hasPhase(context, news, 'ended'),
     hasFailedBefore: ({ context }) => context.failures > 0,
     hasNoMember: ({ context }) => !context.etcdStarted,
     hasJoinedBefore: ({ context }) => context.etcdStarted,
     canTryAgain: ({ context }) => context.attempts < limits.provisionAttempts,
-    isNewlyStarved: ({ context, event }) => event.type === 'cpu.short' && event.waitMsPerS !== null && context.cpuWaitMsPerS === null,
+    isNewlyStarved: ({ context }, { waitMsPerS }: On<'cpu.short'>) => waitMsPerS !== null && context.cpuWaitMsPerS === null,
     /** The service was stopped on request, so its exit is not a failure. */
-    isRequestedExit: ({ event }) => event.type === 'service.died' && event.wanted,
+    isRequestedExit: (_, { wanted }: On<'service.died'>) => wanted,
   },
-  delays: { relaunchPause: ({ context }) => relaunchPauseMs(context) },
+  delays: {
+    ...delaysOf(
+      'adoptMs',
+      'cleanUpMs',
+      'executorShutdownMs',
+      'joinMs',
+      'killMs',
+      'launchMs',
+      'leaseExpiryMs',
+      'provisionMs',
+      'reconcileTaskMs',
+      'retryMs',
+      'startEtcdMs',
+      'storeMs',
+    ),
+    relaunchBackoff: ({ context }) => relaunchBackoffMs(context),
+  },
 });

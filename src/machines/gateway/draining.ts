@@ -6,19 +6,19 @@ import { not } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { limits } from '../limits.ts';
 import { reportError, reportTimeout } from '../report.ts';
-import { gatewayLabels as words } from '../labels.ts';
-import { gateway, unknownNode, type GatewayContext } from './setup.ts';
+import { gatewayLabels as labels } from '../labels.ts';
+import { gateway, oldHostOf, type GatewayContext } from './setup.ts';
 
 const cancel = {
   target: '#gateway.closing',
   actions: {
-    type: 'say',
-    params: ({ context }: { context: GatewayContext }) => createEvent('route.drain_cancelled', { taskId: context.host?.taskId ?? '?' }),
+    type: 'report',
+    params: ({ context }: { context: GatewayContext }) => createEvent('route.drain_cancelled', { taskId: oldHostOf(context).taskId }),
   },
 } as const;
 
 export const draining = gateway.createStateConfig({
-  meta: words.lettingGo,
+  meta: labels.lettingGo,
   description: 'The gateways hold new requests and finish those in flight.',
   always: { guard: not('hasHost'), target: 'closing' },
   invoke: {
@@ -28,22 +28,20 @@ export const draining = gateway.createStateConfig({
     onDone: 'ending',
     onError: { target: 'ending', actions: reportError('route.drain_failed') },
   },
-  after: {
-    [limits.gatewayFollowMs]: { target: 'ending', actions: reportTimeout('route.drain_failed') },
-  },
+  after: { gatewayFollowMs: { target: 'ending', actions: reportTimeout('route.drain_failed') } },
   initial: 'waiting',
   states: {
-    waiting: { description: 'Idle gateways confirm before a probe is needed.', after: { [limits.drainProbeAfterMs]: 'probing' } },
+    waiting: { description: 'Idle gateways confirm before a probe is needed.', after: { drainProbeAfterMs: 'probing' } },
     probing: {
       description: 'Requests to a frozen or partitioned container never finish.',
       invoke: {
         id: 'probeFollower',
         src: 'probeFollower',
-        input: ({ context }) => ({ node: context.host ?? unknownNode, timeoutMs: limits.drainProbeMs }),
+        input: ({ context }) => ({ node: oldHostOf(context), timeoutMs: limits.drainProbeMs }),
         onDone: [{ guard: ({ event }) => event.output, target: 'finishing' }, cancel],
         onError: cancel,
       },
-      after: { [limits.drainProbeMs]: cancel },
+      after: { drainProbeMs: cancel },
     },
     finishing: {},
   },

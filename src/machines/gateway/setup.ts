@@ -2,11 +2,13 @@
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { backoffMs } from '../../domain/backoff.ts';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
-import { hostOf, type Exposure } from '../../domain/exposure.ts';
+import { hostOf, type Exposure, type OpenRoute } from '../../domain/exposure.ts';
 import type { Roster } from '../../domain/kernel-lease.ts';
 import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/observations.ts';
+import { delaysOf } from '../delays.ts';
 import type { ClusterToGateway, GatewayToCluster } from '../events.ts';
 import { limits } from '../limits.ts';
+import { required, withEvent, type EventOf } from '../params.ts';
 import { reported } from '../report.ts';
 import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../labels.ts';
@@ -39,10 +41,11 @@ export interface GatewayContext {
   roster: Roster | null;
 }
 
-export const unknownNode: ReachableNode = { taskId: '', address: '' };
+type On<Type extends ClusterToGateway['type']> = EventOf<ClusterToGateway, Type>;
+
 const noFailure: JupyterFailure = { isStorage: false, words: '' };
 
-export function beginning({ exposure }: GatewayInput): GatewayContext {
+export function initialContext({ exposure }: GatewayInput): GatewayContext {
   return {
     exposure,
     leader: null,
@@ -69,7 +72,7 @@ export function isPlannedMove(context: GatewayContext): boolean {
 }
 
 /** The backoff before the next round of attempts to start Jupyter. */
-export function jupyterPauseMs({ rounds }: GatewayContext): number {
+export function jupyterBackoffMs({ rounds }: GatewayContext): number {
   return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
 }
 
@@ -83,12 +86,12 @@ export const gateway = setup({
   actors: {
     closeExposure: promiseSlot<Exposure, { expected: Exposure; drain: boolean }>('closeExposure'),
     readExposure: promiseSlot<Exposure, Record<string, never>>('readExposure'),
-    openExposure: promiseSlot<Exposure, { expected: Exposure; target: ReachableNode }>('openExposure'),
+    openExposure: promiseSlot<OpenRoute, { expected: Exposure; target: ReachableNode }>('openExposure'),
     gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
     /** Whether the container's etcd member responds and follows another leader. */
     probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
     /** Whether a standby revoked the container's serving lease. If so, it resolves when that lease has expired. */
-    awaitEarlyFence: promiseSlot<boolean, { node: ReachableNode }>('awaitEarlyFence'),
+    awaitEarlyFence: promiseSlot<boolean, { node: ReachableNode | null }>('awaitEarlyFence'),
     giveRight: promiseSlot<string | null, { leader: ReachableNode; holder: string | null }>('giveRight'),
     startJupyter: promiseSlot<void, { node: ReachableNode; roster: Roster | null }>('startJupyter'),
     stopJupyter: promiseSlot<JupyterStopResult, { node: ReachableNode }>('stopJupyter'),
@@ -97,18 +100,14 @@ export const gateway = setup({
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
   },
   actions: {
-    say: sendParent((_, event: RegentEvent) => reported(event)),
-    noteLeader: assign(({ context, event }) => {
-      if (event.type !== 'leader.changed') return {};
-      return event.leader?.taskId === context.leader?.taskId ? {} : { leader: event.leader, attempts: 0 };
-    }),
-    noteGone: assign(({ context, event }) => {
-      if (event.type !== 'container.gone') return {};
-      return {
-        host: context.host?.taskId === event.taskId ? null : context.host,
-        leader: context.leader?.taskId === event.taskId ? null : context.leader,
-      };
-    }),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    noteLeader: assign(({ context }, { leader }: On<'leader.changed'>) =>
+      leader?.taskId === context.leader?.taskId ? {} : { leader, attempts: 0 },
+    ),
+    noteGone: assign(({ context }, { taskId }: On<'container.gone'>) => ({
+      host: context.host?.taskId === taskId ? null : context.host,
+      leader: context.leader?.taskId === taskId ? null : context.leader,
+    })),
     /**
      * Clears `hasUnseen` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
      */
@@ -121,24 +120,28 @@ export const gateway = setup({
     countMissedProbe: assign({ silences: ({ context }) => context.silences + 1 }),
     notifyRouteOpen: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.exposed',
-      taskId: context.exposure.container ?? '',
+      taskId: routedNodeOf(context).taskId,
       epoch: context.exposure.epoch,
     })),
     notifyUnresponsive: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.silent',
-      taskId: context.exposure.container ?? '',
+      taskId: routedNodeOf(context).taskId,
     })),
     notifyRouteClosed: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.exposure.epoch })),
-    reportLeaseExpired: sendParent(({ context }) =>
-      reported(createEvent('jupyter.lease_expired', { taskId: context.host?.taskId ?? '?' })),
+    reportLeaseExpired: sendParent(({ context }) => reported(createEvent('jupyter.lease_expired', { taskId: oldHostOf(context).taskId }))),
+    reportStopFailure: sendParent(({ context }, reason: string) =>
+      reported(createEvent('jupyter.stop_failed', { taskId: oldHostOf(context).taskId, reason })),
     ),
-    reportJupyterDown: sendParent(({ context }) => reported(createEvent('jupyter.down', { taskId: context.exposure.container ?? '?' }))),
+    reportStartFailure: sendParent(({ context }, reason: string) =>
+      reported(createEvent('jupyter.start_failed', { taskId: leaderOf(context).taskId, reason })),
+    ),
+    reportJupyterDown: sendParent(({ context }) => reported(createEvent('jupyter.down', { taskId: routedNodeOf(context).taskId }))),
     reportJupyterFailing: sendParent(({ context }, { code }: { code: 'jupyter.relocating' | 'jupyter.failing' }) =>
       reported(createEvent(code, { taskIds: context.failedOn, reason: context.failure.words })),
     ),
     condemnHost: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.condemn',
-      taskId: context.host?.taskId ?? '',
+      taskId: oldHostOf(context).taskId,
       why:
         context.silences >= limits.stopProbeFailures
           ? 'it is unresponsive, and its Jupyter may still be running'
@@ -166,10 +169,10 @@ export const gateway = setup({
     settleFailures: enqueueActions(({ context, enqueue }) => {
       const [failed, ...others] = context.failedOn;
       if (failed !== undefined && others.length === 0 && failed !== context.exposure.container) {
-        enqueue.sendTo(({ self }) => self._parent!, {
+        enqueue.sendParent({
           type: 'service.condemn',
           taskId: failed,
-          why: `Jupyter does not start in it, but starts in ${context.exposure.container ?? '?'}: ${context.failure.words}`,
+          why: `Jupyter does not start in it, but starts in ${routedNodeOf(context).taskId}: ${context.failure.words}`,
         } satisfies GatewayToCluster);
       }
       enqueue.assign({ failedOn: [], failure: noFailure, rounds: 0, silences: 0, attempts: 0 });
@@ -177,16 +180,15 @@ export const gateway = setup({
   },
   guards: {
     isRouteOpen: ({ context }) => context.exposure.container !== null,
-    isSilent: ({ context }) => context.silences >= limits.jupyterMissesToReport,
-    isResponsiveAgain: ({ context, event }) =>
-      'output' in event && event.output === 'answers' && context.silences >= limits.jupyterMissesToReport,
-    isRoutedContainerGone: ({ context, event }) => event.type === 'container.gone' && event.taskId === context.exposure.container,
-    isRoutedJupyterDead: ({ context, event }) => event.type === 'jupyter.died' && event.taskId === context.exposure.container,
-    isLeaderDead: ({ context, event }) => event.type === 'jupyter.died' && event.taskId === context.leader?.taskId,
-    isElsewhere: ({ context, event }) =>
-      event.type === 'leader.changed' && event.leader !== null && event.leader.taskId !== context.exposure.container,
-    isLeaderGone: ({ context, event }) => event.type === 'container.gone' && event.taskId === context.leader?.taskId,
-    isAnotherLeader: ({ context, event }) => event.type === 'leader.changed' && event.leader?.taskId !== context.leader?.taskId,
+    isUnresponsive: ({ context }) => context.silences >= limits.jupyterMissesToReport,
+    isResponsiveAgain: ({ context }, { output }: { output: JupyterProbeResult }) =>
+      output === 'answers' && context.silences >= limits.jupyterMissesToReport,
+    isRoutedContainerGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.exposure.container,
+    isRoutedJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.exposure.container,
+    isLeaderJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.leader?.taskId,
+    isLeaderElsewhere: ({ context }, { leader }: On<'leader.changed'>) => leader !== null && leader.taskId !== context.exposure.container,
+    isLeaderGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.leader?.taskId,
+    isAnotherLeader: ({ context }, { leader }: On<'leader.changed'>) => leader?.taskId !== context.leader?.taskId,
     hasLeader: ({ context }) => context.leader !== null,
     hasHost: ({ context }) => context.host !== null,
     hasUnseen: ({ context }) => context.hasUnseen,
@@ -199,7 +201,34 @@ export const gateway = setup({
     isStorageFailure: ({ context }) => context.failure.isStorage,
     hasFailedElsewhere: ({ context }) => context.failedOn.some((taskId) => taskId !== context.leader?.taskId),
   },
-  delays: { jupyterPause: ({ context }) => jupyterPauseMs(context) },
+  delays: {
+    ...delaysOf(
+      'drainProbeAfterMs',
+      'drainProbeMs',
+      'explainJupyterMs',
+      'gatewayFollowMs',
+      'gracefulStopMs',
+      'grantLeaseMs',
+      'handOverMs',
+      'jupyterProbeEveryMs',
+      'jupyterProbeMs',
+      'killMs',
+      'leaseExpiryMs',
+      'retryMs',
+      'startJupyterMs',
+      'stopAgainMs',
+      'stopJupyterMs',
+      'storeMs',
+      'unansweredMs',
+    ),
+    jupyterBackoff: ({ context }) => jupyterBackoffMs(context),
+  },
+});
+
+/** The transitions that abandon a step for the current leader, once another container leads or this one is gone. */
+export const onLeaderChange = (target: string) => ({
+  'leader.changed': { guard: withEvent('isAnotherLeader'), target, actions: withEvent('noteLeader') },
+  'container.gone': { guard: withEvent('isLeaderGone'), target, actions: withEvent('noteGone') },
 });
 
 /** The container in which a Jupyter may still be running, even if the route is closed. */
@@ -208,6 +237,9 @@ function hostNode(exposure: Exposure): ReachableNode | null {
   return host === null ? null : { taskId: host.container, address: host.address };
 }
 
-export function routedNode(exposure: Exposure): ReachableNode | null {
-  return exposure.container === null ? null : { taskId: exposure.container, address: exposure.address };
+export const leaderOf = ({ leader }: GatewayContext): ReachableNode => required(leader, 'a leader');
+export const oldHostOf = ({ host }: GatewayContext): ReachableNode => required(host, 'the container of the old Jupyter');
+
+export function routedNodeOf({ exposure }: GatewayContext): ReachableNode {
+  return required(exposure.container === null ? null : { taskId: exposure.container, address: exposure.address }, 'an open route');
 }

@@ -4,8 +4,11 @@ import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import { describeSpec } from '../../domain/container-spec.ts';
 import { isActive, isAdvancing, nextRollout, nextStep, type Rollout, type RolloutStep, type RolloutView } from '../../domain/rollout.ts';
+import { delaysOf } from '../delays.ts';
 import type { ClusterToRollout, RolloutToCluster } from '../events.ts';
 import { limits } from '../limits.ts';
+import { required, type EventOf } from '../params.ts';
+import { reported } from '../report.ts';
 import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../labels.ts';
 
@@ -24,6 +27,12 @@ export function stepOf({ rollout, view, checked }: RolloutContext): RolloutStep 
   return rollout === undefined || view === null ? { kind: 'wait' } : nextStep(rollout, view, checked);
 }
 
+/** Only members are checked, and a member has an address. */
+export function nodeToCheck({ subject, view }: RolloutContext): ReachableNode {
+  const taskId = required(subject, 'a container to check');
+  return { taskId, address: required(view?.containers.find((container) => container.taskId === taskId)?.address, 'an address') };
+}
+
 const subjectOf = (step: RolloutStep): string | null => ('taskId' in step ? step.taskId : null);
 
 function phaseEvent({ id, phase, to, reason }: Rollout): RegentEvent | null {
@@ -40,17 +49,18 @@ export const rollout = setup({
     meta: {} as StateMeta,
   },
   actors: {
-    saveRollout: promiseSlot<void, Pick<RolloutContext, 'rollout'>>('saveRollout'),
+    saveRollout: promiseSlot<void, { rollout: Rollout }>('saveRollout'),
     checkContainer: promiseSlot<void, { node: ReachableNode }>('checkContainer'),
   },
   actions: {
-    say: sendParent((_, event: RegentEvent): RolloutToCluster => ({ type: 'decision', ...event })),
-    noteView: assign(({ event }) => (event.type === 'cluster.changed' ? { view: event.view } : {})),
-    begin: assign(({ context, event }) => {
-      if (event.type !== 'rollout.start') return {};
-      const next = nextRollout(context.rollout, event.from, event.to, event.configured);
-      return { rollout: next, view: null, checked: [], failures: [] };
-    }),
+    report: sendParent((_, event: RegentEvent) => reported(event)),
+    noteView: assign((_, { view }: { view: RolloutView }) => ({ view })),
+    begin: assign(({ context }, { from, to, configured }: EventOf<ClusterToRollout, 'rollout.start'>) => ({
+      rollout: nextRollout(context.rollout, from, to, configured),
+      view: null,
+      checked: [],
+      failures: [],
+    })),
     enterPhase: assign(({ context }, { phase }: Pick<Rollout, 'phase'>) => ({ rollout: context.rollout && { ...context.rollout, phase } })),
     rollBack: assign(({ context }, { reason }: Pick<Rollout, 'reason'>) => ({
       rollout: context.rollout && { ...context.rollout, phase: 'rollingBack' as const, reason },
@@ -59,19 +69,19 @@ export const rollout = setup({
       if (context.rollout === undefined) return;
       enqueue.sendParent({ type: 'rollout.saved', rollout: context.rollout } satisfies RolloutToCluster);
       const event = phaseEvent(context.rollout);
-      if (event !== null) enqueue.sendParent({ type: 'decision', ...event });
+      if (event !== null) enqueue.sendParent(reported(event));
     }),
     pickSubject: assign({ subject: ({ context }) => subjectOf(stepOf(context)) }),
     retire: sendParent(({ context }): RolloutToCluster => ({ type: 'rollout.retiring', taskId: context.subject })),
     retireNone: sendParent((): RolloutToCluster => ({ type: 'rollout.retiring', taskId: null })),
     notePassed: enqueueActions(({ context, enqueue }) => {
-      const taskId = context.subject ?? '';
+      const { taskId } = nodeToCheck(context);
       enqueue.assign({ checked: [...context.checked, taskId], failures: [] });
-      enqueue.sendParent({ type: 'decision', ...createEvent('rollout.check_passed', { taskId }) });
+      enqueue.sendParent(reported(createEvent('rollout.check_passed', { taskId })));
     }),
     noteFailed: enqueueActions(({ context, enqueue }, { reason }: { reason: string }) => {
       enqueue.assign({ failures: [...context.failures, reason] });
-      enqueue.sendParent({ type: 'decision', ...createEvent('rollout.check_failed', { taskId: context.subject ?? '', reason }) });
+      enqueue.sendParent(reported(createEvent('rollout.check_failed', { taskId: nodeToCheck(context).taskId, reason })));
     }),
   },
   guards: {
@@ -87,4 +97,5 @@ export const rollout = setup({
     isAwaitingKernels: ({ context }) => context.view?.isAwaitingKernels === true,
     hasFailedChecks: ({ context }) => context.failures.length >= limits.rolloutChecks,
   },
+  delays: delaysOf('retryMs', 'rolloutBlockedMs', 'rolloutCheckMs', 'rolloutStepMs', 'storeMs'),
 });

@@ -70,9 +70,9 @@ export async function runDeployment(environment: Environment, { makePlan, approv
   });
   const actor = createActor(logic).start();
   await toPromise(actor);
-  if (actor.getSnapshot().matches('failed'))
+  if (actor.getSnapshot().hasTag('failed'))
     throw failure ?? new RegentError('REGENT_TIMEOUT', 'a step of the deployment timed out', { next: 'Repeat the command to resume.' });
-  return actor.getSnapshot().matches('deployed') ? session : null;
+  return actor.getSnapshot().hasTag('deployed') ? session : null;
 }
 
 /**

@@ -27,7 +27,7 @@ async function standBy(holder: string | null) {
   const takeOver = async (): Promise<boolean> => {
     await fence.ports.store.load();
     await fence.ports.etcd.readRight(nodes);
-    return fence.awaitExpiry('a');
+    return fence.awaitExpiry({ taskId: 'a', address: 'a' });
   };
   return { state, fence, takeOver };
 }
@@ -35,9 +35,9 @@ async function standBy(holder: string | null) {
 test("its own revocation and another standby's count, for that container and until a Jupyter starts", async ({ signal }) => {
   for (const holder of ['a', null]) {
     const { state, fence, takeOver } = await standBy(holder);
-    assert.deepEqual([state.holder, await takeOver(), await fence.awaitExpiry('b')], [null, true, false]);
+    assert.deepEqual([state.holder, await takeOver(), await fence.awaitExpiry({ taskId: 'b', address: 'b' })], [null, true, false]);
     await fence.ports.shell.startJupyter({ taskId: 'a', address: '' }, signal);
-    assert.equal(await fence.awaitExpiry('a'), false);
+    assert.equal(await fence.awaitExpiry({ taskId: 'a', address: 'a' }), false);
   }
 });
 

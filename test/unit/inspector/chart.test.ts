@@ -251,7 +251,7 @@ test('a definition names guards, delays and actions, shows inline ones by their 
   const machine = setup({
     types: { context: {} as { n: number } },
     guards: { isReady: () => true },
-    delays: { soon: () => 5 },
+    delays: { soon: () => 5, later: 2_000 },
     actions: { ring: () => {} },
   }).createMachine({
     id: 'm',
@@ -261,7 +261,7 @@ test('a definition names guards, delays and actions, shows inline ones by their 
       a: {
         description: 'where it begins',
         entry: 'ring',
-        after: { soon: 'b', 1500: { guard: ({ context }) => context.n > 1, target: 'b' } },
+        after: { soon: 'b', later: 'b', 1500: { guard: ({ context }) => context.n > 1, target: 'b' } },
         on: { go: { guard: 'isReady', target: 'b', actions: ['ring', 'ring'] } },
       },
       b: { type: 'final' },
@@ -270,8 +270,8 @@ test('a definition names guards, delays and actions, shows inline ones by their 
   const a = definitionOf(machine).root.states[0] ?? assert.fail();
   assert.deepEqual(a.entry, ['ring']);
   assert.deepEqual(a.exit, []);
-  assert.deepEqual(a.transitions.map(triggerOf).sort(), ['after 1.5 s', 'after soon', 'go']);
-  assert.deepEqual(a.transitions.map(({ guard }) => guard ?? '').sort(), ['', 'context.n > 1', 'isReady']);
+  assert.deepEqual(a.transitions.map(triggerOf).sort(), ['after 1.5 s', 'after 2 s', 'after soon', 'go']);
+  assert.deepEqual(a.transitions.map(({ guard }) => guard ?? '').sort(), ['', '', 'context.n > 1', 'isReady']);
   assert.deepEqual(a.transitions.find(({ event }) => event === 'go')?.actions, ['ring ×2']);
 });
 

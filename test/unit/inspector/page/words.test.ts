@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { createActor, fromPromise, toPromise } from 'xstate';
+import { createActor, fromPromise, setup, toPromise } from 'xstate';
+import { definitionOf } from '#inspector/definition.ts';
 import type { ActorState, FeedEvent, MachineDefinition, StateDefinition } from '#inspector/feed-format.ts';
 import { revealing } from '#inspector/chart/opening.ts';
 import { conditionOf } from '#inspector/web/model/condition.ts';
@@ -178,6 +179,15 @@ test("XState's own events are told in words", () => {
     'error.platform.fetch': 'fetch failed',
   };
   for (const [type, words] of Object.entries(said)) assert.equal(sayEventType(type), words);
+});
+
+test('the event of a constant named delay shows its duration, unless two versions of the machine disagree', () => {
+  const withDelay = (retry: number): [string, MachineDefinition] => [
+    String(retry),
+    definitionOf(setup({ delays: { retry } }).createMachine({ id: 'm', initial: 'a', states: { a: { after: { retry: 'b' } }, b: {} } })),
+  ];
+  assert.equal(sayEventType('xstate.after.retry.m.a', new Map([withDelay(1_500)])), '1.5 s in a');
+  assert.equal(sayEventType('xstate.after.retry.m.a', new Map([withDelay(1_500), withDelay(700)])), 'retry in a');
 });
 
 const message = (seq: number, from: string, to: string, type: string, more: object = {}): FeedEvent => ({

@@ -149,10 +149,22 @@ const internalEventNames: readonly (readonly [pattern: RegExp, words: (...parts:
   [/^xstate\.observable\.complete$/, () => 'completed'],
 ];
 
-/** The display name of an event type. Only XState's internal types are translated. */
-export function sayEventType(type: string): string {
+/** The milliseconds of the delay that sends this event type, if the definitions agree on one. */
+function delayMsOf(type: string, definitions: Iterable<MachineDefinition>): number | undefined {
+  const states = [...definitions].flatMap((definition) => [...statesByPath(definition).values()]);
+  const [delay, ...others] = new Set(states.flatMap(({ transitions }) => transitions.find(({ event }) => event === type)?.delay ?? []));
+  return typeof delay === 'number' && others.length === 0 ? delay : undefined;
+}
+
+/**
+ * The display name of an event type. Only XState's internal types are translated.
+ *
+ * @param definitions supply the durations of named delays
+ */
+export function sayEventType(type: string, definitions?: ReadonlyMap<string, MachineDefinition>): string {
+  const resolved = type.replace(/(?<=^xstate\.after\.)[^.\d][^.]*/, (name) => String(delayMsOf(type, definitions?.values() ?? []) ?? name));
   for (const [pattern, words] of internalEventNames) {
-    const found = pattern.exec(type);
+    const found = pattern.exec(resolved);
     if (found !== null) return words(...found.slice(1));
   }
   return type;

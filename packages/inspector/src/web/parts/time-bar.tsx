@@ -166,11 +166,11 @@ export function sayEntry(entry: Entry | undefined, store: Store): string {
     case '@xstate.actor':
       return `${nameOf(entry.sessionId)} started`;
     case '@xstate.event':
-      return `${nameOf(entry.sourceId)} → ${nameOf(entry.sessionId)}: ${sayEventType(entry.event.type)}`;
+      return `${nameOf(entry.sourceId)} → ${nameOf(entry.sessionId)}: ${sayEventType(entry.event.type, store.definitions)}`;
     case '@xstate.snapshot':
       return entry.eventType === ''
         ? `${nameOf(entry.sessionId)} stopped`
-        : `${nameOf(entry.sessionId)} processed ${sayEventType(entry.eventType)}`;
+        : `${nameOf(entry.sessionId)} processed ${sayEventType(entry.eventType, store.definitions)}`;
     case '@inspector.decision':
     case '@inspector.control':
       return sayings.saySentence(store, entry);

@@ -87,12 +87,12 @@ export function ChartSide({
           <p>
             {lastEvent === undefined ? (
               <>
-                <code>{sayEventType(last.eventType)}</code> <span className="quiet">before the retained history</span>
+                <code>{sayEventType(last.eventType, store.definitions)}</code> <span className="quiet">before the retained history</span>
               </>
             ) : (
               <>
                 <button type="button" className="inline link" onClick={() => session.travel(last.seq)} title="Go to this moment">
-                  <code>{sayEventType(last.eventType)}</code>
+                  <code>{sayEventType(last.eventType, store.definitions)}</code>
                 </button>{' '}
                 <span className="quiet">at {sayTime(lastEvent.atMs)}</span>
               </>
@@ -116,7 +116,7 @@ export function ChartSide({
           {changed !== null && <Differences {...changed} most={maxChanges} />}
           {ignored !== null && (
             <p className="quiet">
-              Ignored since: <code>{sayEventType(ignored.eventType)}</code>.
+              Ignored since: <code>{sayEventType(ignored.eventType, store.definitions)}</code>.
             </p>
           )}
           {ignored !== null && <GuardsAndEmitted event={store.eventOf(ignored.seq)} />}

@@ -171,7 +171,7 @@ function RowOf({ row, store, y, x, width, seen, seq, isCurrent, isLater }: RowPr
   const label =
     row.kind === 'said'
       ? `${time} ${sayings.saySentence(store, row.event)}`
-      : `${time} ${nameOf(row.from)} to ${nameOf(row.to)}: ${sayEventType(row.event.event.type)}` +
+      : `${time} ${nameOf(row.from)} to ${nameOf(row.to)}: ${sayEventType(row.event.event.type, store.definitions)}` +
         (row.count > 1 ? `, ${row.count} times` : '');
   return (
     // eslint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-noninteractive-element-interactions -- by keyboard the
@@ -189,7 +189,7 @@ function RowOf({ row, store, y, x, width, seen, seq, isCurrent, isLater }: RowPr
           from={x(row.from)}
           to={x(row.to)}
           y={middle}
-          text={`${sayEventType(row.event.event.type)}${row.count > 1 ? ` ×${row.count}` : ''}`}
+          text={`${sayEventType(row.event.event.type, store.definitions)}${row.count > 1 ? ` ×${row.count}` : ''}`}
           width={width}
           seen={seen}
         />
