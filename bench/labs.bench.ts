@@ -1,5 +1,5 @@
 /** The states that the labs' search explores per second of CPU time: the median of five runs. */
-import { search } from '../src/labs/kernel/search.ts';
+import { search } from '../src/labs/engine/search.ts';
 import { protocols } from '../src/labs/labs.ts';
 import { cost } from './cost.ts';
 import { median } from './median.ts';

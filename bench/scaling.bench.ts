@@ -61,13 +61,13 @@ async function agents(): Promise<Point[]> {
   for (const n of [10, 100, 1_000]) {
     const world = new SimWorld({ seed: 1, size: 3, agents: n });
     world.startDaemon();
-    await world.run(60_000, () => world.isWhole());
+    await world.run(60_000, () => world.isHealthy());
     const before = world.clock.fired;
     const { ms } = await cost(async () => {
       for (let k = 0; k < 12; k += 1) {
         world.kill(world.containers.living.find(({ taskId }) => taskId !== world.leader)?.taskId ?? '');
         await world.run(30_000);
-        if (!world.isWhole()) throw new Error(world.notYet() ?? '');
+        if (!world.isHealthy()) throw new Error(world.failedCheck() ?? '');
       }
     });
     points.push({ n, us: (ms * 1_000) / (world.clock.fired - before) });
@@ -89,7 +89,7 @@ async function clusters(): Promise<Point[]> {
       for (const world of all) world.startDaemon();
       await first.run(20_000);
     });
-    const missing = all.map((world) => world.violations[0] ?? world.notYet()).find((problem) => problem !== null);
+    const missing = all.map((world) => world.violations[0] ?? world.failedCheck()).find((problem) => problem !== null);
     if (missing !== undefined) throw new Error(missing ?? '');
     points.push({ n, us: (ms * 1_000) / first.clock.fired });
     for (const world of all) world.end();
@@ -108,10 +108,10 @@ checkGrowth('n clusters of three on one Mesos', 'an event', await clusters());
   const { ms, value } = await cost(async () => {
     const world = new SimWorld({ seed: 1, size: 9, agents: 1_000 });
     world.startDaemon();
-    const formed = await world.run(120_000, () => world.isWhole());
+    const formed = await world.run(120_000, () => world.isHealthy());
     const formedMs = world.clock.now();
     world.kill(world.leader ?? '');
-    const healed = await world.run(120_000, () => world.isWhole());
+    const healed = await world.run(120_000, () => world.isHealthy());
     const healedMs = world.clock.now() - formedMs;
     world.end();
     return { ok: formed && healed && world.violations.length === 0, formedMs, healedMs };

@@ -2,7 +2,7 @@
 import { defineAwaitEarlyFenceActor, defineGuardRouteActor, EarlyFence } from './actors/early-fence.ts';
 import { EtcdOrigin, type SeedListener } from './actors/etcd-origin.ts';
 import { fenced } from './actors/fence.ts';
-import { inTurn, listedAfterChanges } from './actors/in-turn.ts';
+import { withOrderedWrites, listedAfterChanges } from './actors/ordered-calls.ts';
 import {
   defineAddLearnerActor,
   defineCallElectionActor,
@@ -86,7 +86,7 @@ export interface CompositionOptions {
 
 /** The cluster's statechart with all of its children, ready for `createActor`. */
 export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, onEtcdSeeded }: CompositionOptions) {
-  const rosterVersions = new RosterVersions(inTurn(ports.store));
+  const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
   const members = listedAfterChanges(etcd);

@@ -1,5 +1,5 @@
-import { initialRoute } from '../src/domain/exposure.ts';
-import { defaultOrders } from '../src/domain/orders.ts';
+import { initialRoute } from '../src/domain/jupyter-route.ts';
+import { defaultCommands } from '../src/domain/operator-commands.ts';
 import type { ClusterStore } from '../src/ports/cluster-store.ts';
 
 /** Secrets that last as long as the test, of a cluster without containers. */
@@ -12,6 +12,6 @@ export function memorySecrets(): Pick<ClusterStore, 'secret' | 'replaceSecret' |
       return secret;
     },
     replaceSecret: async (name, secret) => void secrets.set(name, secret),
-    load: async () => ({ generation: '0', frameworkId: null, intents: [], names: [], exposure: initialRoute, orders: defaultOrders }),
+    load: async () => ({ generation: '0', frameworkId: null, intents: [], names: [], exposure: initialRoute, orders: defaultCommands }),
   };
 }

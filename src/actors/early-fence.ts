@@ -5,7 +5,7 @@
  */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { isSameRoute, type OpenRoute } from '../domain/exposure.ts';
+import { isSameRoute, type OpenRoute } from '../domain/jupyter-route.ts';
 import { settledLeader } from '../domain/leadership.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import { fencingDelayMs } from '../domain/right-to-serve.ts';

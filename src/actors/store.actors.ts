@@ -1,9 +1,9 @@
 /** Actors that read and write the daemon's state in the infra etcd. */
 import { fromCallback, type AnyEventObject } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { closing, jupyterPort, opening, type Exposure, type OpenRoute } from '../domain/exposure.ts';
+import { closing, jupyterPort, opening, type JupyterRoute, type OpenRoute } from '../domain/jupyter-route.ts';
 import type { NameTable } from '../domain/naming.ts';
-import type { Orders } from '../domain/orders.ts';
+import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../ports/cluster-store.ts';
 import { effect } from './effect.ts';
@@ -45,7 +45,7 @@ export function defineSaveFrameworkIdActor(store: ClusterStore) {
 }
 
 export function defineSaveOrdersActor(store: ClusterStore) {
-  return effect<void, { orders: Orders }>(({ orders }) => store.saveOrders(orders));
+  return effect<void, { orders: StoredCommands }>(({ orders }) => store.saveOrders(orders));
 }
 
 export function defineForgetNamesActor(store: ClusterStore) {
@@ -57,7 +57,7 @@ export function defineRecordIntentActor(store: ClusterStore) {
 }
 
 export function defineCloseRouteActor(store: ClusterStore) {
-  return effect<Exposure, { expected: Exposure; drain: boolean }>(async ({ expected, drain }) => {
+  return effect<JupyterRoute, { expected: JupyterRoute; drain: boolean }>(async ({ expected, drain }) => {
     const next = closing(expected, drain);
     await store.replaceExposure(expected, next);
     return next;
@@ -65,7 +65,7 @@ export function defineCloseRouteActor(store: ClusterStore) {
 }
 
 export function defineOpenRouteActor(store: ClusterStore) {
-  return effect<OpenRoute, { expected: Exposure; target: ReachableNode }>(async ({ expected, target }) => {
+  return effect<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>(async ({ expected, target }) => {
     const next = opening(expected, { container: target.taskId, address: target.address, port: jupyterPort });
     await store.replaceExposure(expected, next);
     return next;
@@ -73,7 +73,7 @@ export function defineOpenRouteActor(store: ClusterStore) {
 }
 
 export function defineReadRouteActor(store: ClusterStore) {
-  return effect<Exposure, Record<string, never>>(() => store.readExposure());
+  return effect<JupyterRoute, Record<string, never>>(() => store.readExposure());
 }
 
 export function defineGatewaysFollowActor(store: ClusterStore) {

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MachineError, RegentError, wordsOf } from '../domain/errors.ts';
-import type { Order } from '../domain/orders.ts';
+import type { OperatorCommand } from '../domain/operator-commands.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { decodeError, hasCode, unknownOutcome, unsupportedByDaemon } from './errors.ts';
 import { tunnelProtocol, type AnyRoute, type Route, type StreamRoute, type TunnelRoute } from './route.ts';
@@ -91,7 +91,7 @@ export class ApiClient {
   }
 
   /** @throws {RegentError} `REGENT_NOT_NOW` if the daemon's state does not allow the command */
-  async order(order: Order): Promise<void> {
+  async order(order: OperatorCommand): Promise<void> {
     const { state, isTaken } = await this.call(sendOrder, order);
     if (!isTaken && !(this.followsFailover && isInEffect(order, state)))
       throw new RegentError('REGENT_NOT_NOW', `the daemon cannot do that while its state is ${state}`, { next: 'Run `./regent status`.' });
@@ -147,7 +147,7 @@ export class ApiClient {
         const isInterrupted = connection !== undefined && (!(error instanceof RegentError) || hasCode(error, 'REGENT_DEPOSED'));
         if (!this.followsFailover || !isInterrupted || signal?.aborted === true || attempt === maxAttempts)
           throw error instanceof RegentError ? error : this.#explain(error);
-        if (route === sendOrder && isDestructive(input as Order)) throw unknownOutcome();
+        if (route === sendOrder && isDestructive(input as OperatorCommand)) throw unknownOutcome();
         await delay(pollIntervalMs);
       }
     }
@@ -173,10 +173,10 @@ export class ApiClient {
 }
 
 /** Repeating one of these would discard the writes since its first run. */
-const isDestructive = ({ type }: Order): boolean => type === 'etcd.restore' || type === 'etcd.recover';
+const isDestructive = ({ type }: OperatorCommand): boolean => type === 'etcd.restore' || type === 'etcd.recover';
 
 /** Whether a refused pause or resume is already in effect: the previous daemon may have stored it without confirming it. */
-const isInEffect = ({ type }: Order, state: string): boolean =>
+const isInEffect = ({ type }: OperatorCommand, state: string): boolean =>
   (type === 'cluster.pause' && /^paused\.(holding|recording)/.test(state)) || (type === 'cluster.resume' && state.startsWith('serving'));
 
 function send(socket: Duplex, route: AnyRoute, input: unknown, signal: AbortSignal | undefined): Promise<IncomingMessage> {

@@ -1,7 +1,7 @@
 import type { ElectionTimes } from '../domain/election-times.ts';
 import type { Kernel, KernelWait } from '../domain/kernels.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
-import type { ClusterStatus, ContainerStatus, Decision } from '../domain/status.ts';
+import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/status.ts';
 import { backupStatus } from './routes/backups.ts';
 import { appliedSchema, rolloutSchema } from './routes/rollout.ts';
 import * as s from './schema.ts';
@@ -35,7 +35,7 @@ const containerSchema = s.object<ContainerStatus>({
   ),
 });
 
-const eventSchema = s.raw<Decision>(
+const eventSchema = s.raw<EventLogEntry>(
   s.object({
     code: s.string('Stable event code'),
     severity: s.oneOf('info', 'warning', 'error'),

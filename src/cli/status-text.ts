@@ -1,6 +1,6 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
 import type { ContainerSettings } from '../domain/changes.ts';
-import { formatEventLogEntry } from '../domain/decisions.ts';
+import { formatEventLogEntry } from '../domain/event-log.ts';
 import { hint } from '../domain/hint.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/status.ts';
 import { daysSince } from '../provision/image/age.ts';

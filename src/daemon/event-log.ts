@@ -1,18 +1,18 @@
 /** Logs each event, keeps the recent ones for the status, and notifies subscribers. */
 import type { Logger } from 'pino';
-import { recordEvent } from '../domain/decisions.ts';
+import { recordEvent } from '../domain/event-log.ts';
 import { logEvent, type ReportEvent } from '../domain/events/catalog.ts';
-import type { Decision } from '../domain/status.ts';
+import type { EventLogEntry } from '../domain/status.ts';
 
 export interface EventLog {
   readonly emit: ReportEvent;
   /** Returns the function that unsubscribes. */
   readonly onEvent: (listener: ReportEvent) => () => void;
-  readonly recentEvents: () => readonly Decision[];
+  readonly recentEvents: () => readonly EventLogEntry[];
 }
 
 export function createEventLog(log: Logger): EventLog {
-  let recent: readonly Decision[] = [];
+  let recent: readonly EventLogEntry[] = [];
   const listeners = new Set<ReportEvent>();
   return {
     emit: (event) => {

@@ -1,6 +1,6 @@
 import { defaultSocketPath } from '../api/socket-path.ts';
 import { UsageError } from '../domain/errors.ts';
-import type { Orders } from '../domain/orders.ts';
+import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { Settings } from '../domain/settings.ts';
 
 type RequiredKey = 'infraEtcd' | 'keyFile' | 'mesos' | 'network' | 'image' | 'socket';
@@ -29,4 +29,5 @@ export function missingSettings({ infraEtcd, keyFile, mesos, network, image }: S
 }
 
 /** The value of the last `apply`, or else the configured one. */
-export const egressInEffect = (settings: Settings, orders: Orders): readonly string[] => orders.egress?.split(',') ?? settings.egress;
+export const egressInEffect = (settings: Settings, orders: StoredCommands): readonly string[] =>
+  orders.egress?.split(',') ?? settings.egress;

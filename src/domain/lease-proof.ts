@@ -1,5 +1,5 @@
 /** A Jupyter's statement that its container holds the serving lease. `regent_lease_proof.py` is the container's side. */
-import { parseObject, type Exposure } from './exposure.ts';
+import { parseObject, type JupyterRoute } from './jupyter-route.ts';
 import { servingLeaseMs } from './right-to-serve.ts';
 
 export const leaseProofPath = '/.regent/lease';
@@ -20,6 +20,6 @@ export function parseLeaseProof(text: string): LeaseProof | null {
   return remainingMs > 0 && remainingMs <= servingLeaseMs ? { container, remainingMs } : null;
 }
 
-export function isProofFor(route: Pick<Exposure, 'container'>, proof: LeaseProof | null): proof is LeaseProof {
+export function isProofFor(route: Pick<JupyterRoute, 'container'>, proof: LeaseProof | null): proof is LeaseProof {
   return proof !== null && proof.container === route.container;
 }

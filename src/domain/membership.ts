@@ -44,7 +44,7 @@ export type MembershipStep =
   | { readonly kind: 'none' };
 
 /** The outcome of an attempt to force a new etcd cluster. `alone`: it was forced from the member of `taskId`. */
-export type Rebuilt =
+export type RecoveryResult =
   | { readonly kind: 'alone'; readonly taskId: string; readonly revision: string }
   /** Nothing was forced, because a majority exists or may exist. */
   | { readonly kind: 'unchanged'; readonly why: string }
@@ -62,13 +62,13 @@ export type Rebuilt =
  * @returns all initial members, dead ones included, without ids; empty if none has died
  */
 export function initialMembersAfterLoss(initialClusters: readonly string[], mayLive: (taskId: string) => boolean): readonly ListedMember[] {
-  const foundings = initialClusters.map((initial) =>
+  const bootstraps = initialClusters.map((initial) =>
     initial.split(',').map((entry): ListedMember => {
       const [name = '', peerUrl = ''] = entry.split('=');
       return { id: '', name, peerUrls: [peerUrl], isLearner: false };
     }),
   );
-  return foundings.find((founders) => !founders.every(({ name }) => mayLive(name))) ?? [];
+  return bootstraps.find((members) => !members.every(({ name }) => mayLive(name))) ?? [];
 }
 
 /**

@@ -23,9 +23,9 @@ export interface Need {
 }
 
 /** Returns an agent's placement penalty for recent launch failures; 0 for none. */
-export type Distrust = (agentId: string) => number;
+export type AgentPenalty = (agentId: string) => number;
 
-const noPenalty: Distrust = () => 0;
+const noPenalty: AgentPenalty = () => 0;
 
 export function fits(offer: PlacementOffer, need: Need): boolean {
   return offer.cpusMillis >= need.cpusMillis && offer.memMillis >= need.memMillis;
@@ -42,7 +42,7 @@ export function chooseOffer<O extends PlacementOffer>(
   offers: readonly O[],
   need: Need,
   load: Readonly<Record<string, number>>,
-  distrust: Distrust = noPenalty,
+  distrust: AgentPenalty = noPenalty,
 ): O | null {
   return chooseOffers(offers, need, load, 1, distrust)[0] ?? null;
 }
@@ -56,7 +56,7 @@ export function chooseOffers<O extends PlacementOffer>(
   need: Need,
   load: Readonly<Record<string, number>>,
   count: number,
-  distrust: Distrust = noPenalty,
+  distrust: AgentPenalty = noPenalty,
 ): readonly O[] {
   const loads = new Map<string, number>();
   const loadOf = ({ agentId }: O): number => loads.get(agentId) ?? load[agentId] ?? 0;

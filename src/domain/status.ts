@@ -24,7 +24,7 @@ export interface ClusterStatus {
   readonly containers: readonly ContainerStatus[];
   readonly exposure: { readonly epoch: number; readonly container: string | null };
   /** The latest distinct events, oldest first, at most 50. */
-  readonly decisions: readonly Decision[];
+  readonly decisions: readonly EventLogEntry[];
   /** Messages that say what the daemon is waiting for, why, and what an operator can do. The root cause comes first. */
   readonly waitingFor: readonly string[];
   /** One message for each agent that placement avoids after failed launches. */
@@ -76,7 +76,7 @@ export interface ContainerStatus {
 }
 
 /** An entry of the event log. */
-export type Decision = RegentEvent & Occurrences;
+export type EventLogEntry = RegentEvent & Occurrences;
 
 interface Occurrences {
   /** The time of the latest occurrence, in milliseconds since the epoch. */

@@ -1,10 +1,10 @@
 /**
- * Runs the state machine of src/domain/exposure-follower.ts against a real etcd and clock: executes its commands and feeds back the
+ * Runs the state machine of src/domain/route-follower.ts against a real etcd and clock: executes its commands and feeds back the
  * results.
  */
 import type { KeyObject } from 'node:crypto';
 import type { BlockList } from 'node:net';
-import { parseRoute, parseGatewayReport, type Exposure } from '../domain/exposure.ts';
+import { parseRoute, parseGatewayReport, type JupyterRoute } from '../domain/jupyter-route.ts';
 import {
   initialFollowerState,
   follow,
@@ -14,7 +14,7 @@ import {
   type FollowerCommand,
   type FollowerInput,
   type Following,
-} from '../domain/exposure-follower.ts';
+} from '../domain/route-follower.ts';
 import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../adapters/clients/etcd-json.ts';
 import { readSigned } from '../protocols/signed-json.ts';
 import { wordsOf } from '../domain/errors.ts';
@@ -30,7 +30,7 @@ export interface FollowerOptions {
   readonly id: string;
   readonly leaseTtlSeconds: number;
   /** Applies a route synchronously. The gateway reports the route to etcd only after this has returned. */
-  readonly act: (exposure: Exposure) => void;
+  readonly act: (exposure: JupyterRoute) => void;
   /** Holds new requests and resolves when those in flight have finished. Default: there are none. */
   readonly drain?: () => Promise<void>;
   readonly log: (event: string, detail?: Readonly<Record<string, unknown>>) => void;
@@ -58,14 +58,14 @@ export class RouteFollower {
     this.#state = initialFollowerState(options.id, options.leaseTtlSeconds * 1000, performance.now(), (value) => this.#readExposure(value));
   }
 
-  #readExposure(value: string): Exposure | null {
+  #readExposure(value: string): JupyterRoute | null {
     const { signer, pool } = this.#options;
     const exposure = parseRoute(signer === 'unsigned' ? value : (readSigned(signer, this.#key, value) ?? ''));
     return exposure === null || exposure.container === null || pool.check(exposure.address) ? exposure : null;
   }
 
   /** The route that may be used now. Expiry is checked on every access, because a process that was frozen handles I/O before its timers. */
-  get exposure(): Exposure {
+  get exposure(): JupyterRoute {
     if (isOverdue(this.#state, performance.now())) this.#take({ type: 'time.passed' });
     return this.#state.acted;
   }

@@ -1,6 +1,6 @@
 /** Requests the proof of the serving lease from Jupyter. The request carries no secret. */
 import { get } from 'node:http';
-import type { OpenRoute } from '../domain/exposure.ts';
+import type { OpenRoute } from '../domain/jupyter-route.ts';
 import { leaseProofPath, leaseProofTimeoutMs, parseLeaseProof, type LeaseProof } from '../domain/lease-proof.ts';
 
 const maxLength = 1_024;

@@ -15,7 +15,7 @@ import {
 } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { Transform, type Duplex } from 'node:stream';
-import type { Exposure, OpenRoute as Target } from '../domain/exposure.ts';
+import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter-route.ts';
 import { isProofFor } from '../domain/lease-proof.ts';
 import { readinessPath, type Readiness } from '../domain/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
@@ -49,7 +49,7 @@ export interface ProxyOptions {
   /** Origins other than Jupyter's own whose pages may send requests to it. */
   readonly origins: readonly string[];
   readonly isTrustedProxy: (address: string) => boolean;
-  readonly exposure: () => Exposure;
+  readonly exposure: () => JupyterRoute;
   readonly isFailsafe: () => boolean;
 }
 

@@ -3,14 +3,14 @@
  * stops when its serving lease expires.
  */
 import { get } from 'node:http';
-import type { Exposure } from '../domain/exposure.ts';
+import type { JupyterRoute } from '../domain/jupyter-route.ts';
 import { readinessOfJupyter, readinessPath, readinessTimeoutMs, unready, type Readiness } from '../domain/readiness.ts';
 import { sharedResult } from '../util/shared-result.ts';
 
 const maxAgeMs = 1_000;
 
 /** Jupyter gets at most one probe per second, and only on request. */
-export function createReadinessProbe(route: () => Exposure, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
+export function createReadinessProbe(route: () => JupyterRoute, certificateExpiresMs?: () => number | undefined): () => Promise<Readiness> {
   let current: { readonly epoch: number; readonly probe: () => Promise<number | null> } | undefined;
   return async () => {
     if (Date.now() > (certificateExpiresMs?.() ?? Number.POSITIVE_INFINITY)) return unready('certificate_expired');

@@ -1,10 +1,10 @@
 /** Derives the cluster's facts from its statechart and child actors, for the Cluster view and `regent status`. */
 import type { ContainerReport } from '../domain/container-reports.ts';
-import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/launch-troubles.ts';
+import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/launch-failures.ts';
 import type { Leader, MemberStatus } from '../domain/leadership.ts';
 import { isMemberOf, type ListedMember } from '../domain/membership.ts';
 import { nameOf, type NameTable } from '../domain/naming.ts';
-import type { Orders } from '../domain/orders.ts';
+import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { PlacementOffer } from '../domain/placement.ts';
 import type { Clock } from '#inspector/clock.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';
@@ -27,7 +27,7 @@ export interface ClusterSnapshot {
     readonly heldOffers: readonly PlacementOffer[];
     readonly shortage: string;
     readonly troubles: LaunchFailuresByAgent;
-    readonly orders: Orders;
+    readonly orders: StoredCommands;
   };
   readonly children: object;
 }
@@ -166,7 +166,7 @@ function distrustedIn(troubles: LaunchFailuresByAgent, agentId: string): Pick<Ag
   return trouble === undefined || penaltyOf(troubles, agentId) === 0 ? {} : { distrusted: agentAvoidedEvent(trouble).sentence };
 }
 
-function drainedIn({ drained }: Orders, hostname: string): Pick<AgentFacts, 'distrusted'> {
+function drainedIn({ drained }: StoredCommands, hostname: string): Pick<AgentFacts, 'distrusted'> {
   return drained.includes(hostname)
     ? { distrusted: `${hostname} is drained; \`./regent undrain ${hostname}\` makes it schedulable again` }
     : {};

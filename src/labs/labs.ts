@@ -1,9 +1,9 @@
 /** The protocols that can be played, by name. */
 import { daemonsInstance, exposureMutants, failsafeInstance, gatewayInstance } from './exposure/instances.ts';
 import { exposureScenarios } from './exposure/scenarios.ts';
-import type { LabMutant } from './kernel/mutant.ts';
-import type { Scenario } from './kernel/scenario.ts';
-import type { Instance } from './kernel/search.ts';
+import type { LabMutant } from './engine/mutant.ts';
+import type { Scenario } from './engine/scenario.ts';
+import type { Instance } from './engine/search.ts';
 import { multiPaxos } from './multi-paxos/scenarios.ts';
 import { paxosInstance, paxosMutants } from './paxos/instances.ts';
 import { paxosScenarios } from './paxos/scenarios.ts';
@@ -60,7 +60,7 @@ export const protocols: readonly Protocol[] = [
   },
   {
     name: 'exposure',
-    source: 'how Regent routes to one Jupyter: src/domain/exposure.ts, src/domain/exposure-follower.ts, src/machines/gateway.machine.ts',
+    source: 'how Regent routes to one Jupyter: src/domain/jupyter-route.ts, src/domain/route-follower.ts, src/machines/gateway.machine.ts',
     scenarios: anyGhost(exposureScenarios),
     mutants: anyGhost(exposureMutants),
     instances: [

@@ -5,8 +5,8 @@
  */
 import { assign, stopChild } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import type { Exposure } from '../domain/exposure.ts';
-import { sizes } from '../domain/orders.ts';
+import type { JupyterRoute } from '../domain/jupyter-route.ts';
+import { sizes } from '../domain/operator-commands.ts';
 import { agents } from './cluster/agents.region.ts';
 import { chart, exitOnFailure } from './cluster/chart.ts';
 import { initialContext, containerId, isFormed, sizeOf, takeOver } from './cluster/context.ts';
@@ -109,7 +109,7 @@ export const clusterMachine = chart.createMachine({
         {
           id: 'gateway',
           src: 'gateway',
-          input: ({ context }): { exposure: Exposure } => ({ exposure: context.stored.exposure }),
+          input: ({ context }): { exposure: JupyterRoute } => ({ exposure: context.stored.exposure }),
           onError: exitOnFailure('gateway'),
         },
         { id: 'roster', src: 'roster', onError: exitOnFailure('roster') },

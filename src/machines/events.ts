@@ -6,7 +6,7 @@ import type { ReachableNode, TaskStatusUpdate } from '../domain/observations.ts'
 import type { InverseOffer, PlacementOffer } from '../domain/placement.ts';
 import type { Leader } from '../domain/leadership.ts';
 import type { ListedMember, SparedMember, WantedMember } from '../domain/membership.ts';
-import type { SnapshotCommand } from '../domain/orders.ts';
+import type { SnapshotCommand } from '../domain/operator-commands.ts';
 import type { ContainerSpec } from '../domain/container-spec.ts';
 import type { Rollout, RolloutView } from '../domain/rollout.ts';
 import type { Snapshot } from '../domain/snapshots.ts';

@@ -5,7 +5,7 @@
 import { assign, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { ReachableNode } from '../domain/observations.ts';
-import type { SnapshotCommand } from '../domain/orders.ts';
+import type { SnapshotCommand } from '../domain/operator-commands.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';

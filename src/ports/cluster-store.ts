@@ -1,6 +1,6 @@
-import type { Exposure, GatewayReport } from '../domain/exposure.ts';
+import type { JupyterRoute, GatewayReport } from '../domain/jupyter-route.ts';
 import type { NameTable } from '../domain/naming.ts';
-import type { Orders } from '../domain/orders.ts';
+import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { ContainerSpec } from '../domain/container-spec.ts';
 import type { Rollout } from '../domain/rollout.ts';
 
@@ -35,8 +35,8 @@ export interface StoredCluster {
   readonly frameworkId: string | null;
   readonly intents: readonly LaunchIntent[];
   readonly names: NameTable;
-  readonly exposure: Exposure;
-  readonly orders: Orders;
+  readonly exposure: JupyterRoute;
+  readonly orders: StoredCommands;
   /** Absent before the first rollout. */
   readonly rollout?: Rollout;
 }
@@ -65,15 +65,15 @@ export interface ClusterStore {
   saveIntent(intent: LaunchIntent): Promise<void>;
   deleteIntent(taskId: string): Promise<void>;
   saveNames(names: NameTable): Promise<void>;
-  saveOrders(orders: Orders): Promise<void>;
+  saveOrders(orders: StoredCommands): Promise<void>;
   saveRollout(rollout: Rollout): Promise<void>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
-  readExposure(): Promise<Exposure>;
+  readExposure(): Promise<JupyterRoute>;
   /**
    * Replaces the route if the stored one is `expected`, and otherwise fails with `REGENT_EXPOSURE_CHANGED`. Repeating a successful call
    * succeeds.
    */
-  replaceExposure(expected: Exposure, next: Exposure): Promise<void>;
+  replaceExposure(expected: JupyterRoute, next: JupyterRoute): Promise<void>;
   /** Resolves when every gateway reports an epoch of at least `epoch` or has lost its lease. */
   gatewaysFollowed(epoch: number, signal: AbortSignal): Promise<readonly GatewayReport[]>;
   /**

@@ -471,7 +471,7 @@ export class SimContainers {
     };
   }
 
-  /** Set by `SimGround`, which kills the container when its etcd exits unexpectedly. */
+  /** Set by `SimInfrastructure`, which kills the container when its etcd exits unexpectedly. */
   onEtcdDeath: (taskId: string, why: string) => void = () => undefined;
 
   #onEtcdDeath(taskId: string, why: string): void {

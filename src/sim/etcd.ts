@@ -92,7 +92,7 @@ interface Rebuilding {
 
 export interface EtcdRules {
   /** Called when the first member of a new cluster starts, with the cluster's initial keys. */
-  readonly founding: (founder: Place, keys: ReadonlyMap<string, string>) => void;
+  readonly bootstrapping: (initialMember: Place, keys: ReadonlyMap<string, string>) => void;
   readonly rebuilding: (survivor: Place, rebuilding: Rebuilding) => void;
   /** Called after a member has replaced its cluster's keys with those of a snapshot. */
   readonly restored: (member: Place, keys: ReadonlyMap<string, string>) => void;
@@ -147,7 +147,7 @@ export class SimEtcd {
     const own = peerUrlOf(address);
     const cluster =
       start.initialClusterState === 'new'
-        ? this.#found(start.initialCluster, peers, seed)
+        ? this.#bootstrapped(start.initialCluster, peers, seed)
         : this.#clusterOf(
             peers.map(({ peerUrl }) => peerUrl),
             own,
@@ -512,7 +512,7 @@ export class SimEtcd {
     this.#reconsider(cluster);
   }
 
-  #found(token: string, peers: readonly { name: string; peerUrl: string }[], seed: Log): Cluster {
+  #bootstrapped(token: string, peers: readonly { name: string; peerUrl: string }[], seed: Log): Cluster {
     const existing = this.#clusters.get(token);
     if (existing !== undefined) return existing;
     const members = peers.map(({ name, peerUrl }): ListedMember => ({
@@ -535,7 +535,7 @@ export class SimEtcd {
       election: null,
       handingOverUntilMs: 0,
     };
-    this.#rules.founding(peers[0]?.name ?? '', log.keys);
+    this.#rules.bootstrapping(peers[0]?.name ?? '', log.keys);
     this.#clusters.set(token, cluster);
     this.#byOwner.set(owner, [cluster, ...(this.#byOwner.get(owner) ?? [])]);
     return cluster;
@@ -559,8 +559,8 @@ export class SimEtcd {
     const { leader } = cluster;
     const followers = this.#connected(cluster).filter((process) => process !== leader);
     const first = this.#lags.int(0, followers.length);
-    const inTurn = [...(leader === null ? [] : [leader]), ...followers.slice(first), ...followers.slice(0, first)];
-    for (const process of inTurn.slice(0, quorum(this.#voters(cluster).length))) process.log = cluster.log;
+    const withOrderedWrites = [...(leader === null ? [] : [leader]), ...followers.slice(first), ...followers.slice(0, first)];
+    for (const process of withOrderedWrites.slice(0, quorum(this.#voters(cluster).length))) process.log = cluster.log;
     for (const process of this.#processes(cluster)) this.#catchUpLater(process);
   }
 

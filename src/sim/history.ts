@@ -8,10 +8,10 @@ import { inject } from './faults/fault.ts';
 import type { Place } from './network.ts';
 import { confirmRecoveries } from './operator.ts';
 import { Random } from './random.ts';
-import { drawSchedule, strikesOf, withStrikes, type Schedule, type Strike } from './schedule.ts';
+import { drawSchedule, strikesOf, withStrikes, type Schedule, type ScheduledFault } from './schedule.ts';
 import { shrink } from './shrink.ts';
-import { leftBehind } from './whole.ts';
-import { SimWorld, type StoryLine } from './world.ts';
+import { leakedResources } from './convergence.ts';
+import { SimWorld, type LogLine } from './world.ts';
 
 export interface HistoryOptions {
   readonly seed: number;
@@ -30,7 +30,7 @@ export interface Watchers {
   /** Creates the inspection observer of each daemon, before its statechart starts. */
   readonly inspect?: ((place: Place, actor: () => ClusterActor, world: SimWorld) => (event: InspectionEvent) => void) | undefined;
   /** Called with every line of the event log. */
-  readonly onStory?: ((line: StoryLine) => void) | undefined;
+  readonly onStory?: ((line: LogLine) => void) | undefined;
   /** Called at the end of the run, before the daemons are stopped. */
   readonly onEnd?: (() => void) | undefined;
 }
@@ -44,7 +44,7 @@ export interface History {
   readonly virtualMs: number;
   /** Number of timers that fired. */
   readonly events: number;
-  readonly story: readonly StoryLine[];
+  readonly story: readonly LogLine[];
 }
 
 /** Deadline for convergence after the last fault. It is well above a statechart's longest timeout, that of a launch (60 s). */
@@ -85,7 +85,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
     return { seed, schedule, ok: why === null, why, virtualMs: world.clock.now(), events: world.clock.fired, story: world.story };
   };
   const until = (atMs: number, done?: () => boolean): Promise<boolean> => world.run(Math.max(0, atMs - world.clock.now()), done);
-  const execute = ({ fault, seed: drawn }: Strike): void => {
+  const execute = ({ fault, seed: drawn }: ScheduledFault): void => {
     inject(faultNamed(fault), world, new Random(drawn));
   };
   world.startDaemon();
@@ -98,25 +98,25 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
     }
     await until(overMs);
     if (world.violations[0] !== undefined) return finish(world.violations[0]);
-    world.mendAll();
+    world.healAll();
     world.restartDaemon();
-    world.tell('fault', 'all faults are over');
-    if (!(await world.run(convergenceTimeoutMs, () => world.isWhole()))) {
-      if (world.violations.length === 0 && world.never.isBeyondHelp()) {
-        world.tell('checker', 'the run ends: a kill raced with a fault that the daemon could not yet detect, and the quorum is lost');
+    world.log('fault', 'all faults are over');
+    if (!(await world.run(convergenceTimeoutMs, () => world.isHealthy()))) {
+      if (world.violations.length === 0 && world.safety.isBeyondHelp()) {
+        world.log('checker', 'the run ends: a kill raced with a fault that the daemon could not yet detect, and the quorum is lost');
         return finish(null);
       }
       return finish(
-        world.violations[0] ?? `not healthy within ${convergenceTimeoutMs / 1_000} s after the last fault: ${world.notYet() ?? ''}`,
+        world.violations[0] ?? `not healthy within ${convergenceTimeoutMs / 1_000} s after the last fault: ${world.failedCheck() ?? ''}`,
       );
     }
     const saved = world.user.acknowledged;
     const before = world.service;
     await until(endMs);
-    if (world.notYet() !== null && isRebalancing(world)) await world.run(rebalanceTimeoutMs, () => world.isWhole());
+    if (world.failedCheck() !== null && isRebalancing(world)) await world.run(rebalanceTimeoutMs, () => world.isHealthy());
     const missing =
       world.violations[0] ??
-      world.notYet() ??
+      world.failedCheck() ??
       (world.user.acknowledged === saved ? 'the user can no longer save a notebook' : null) ??
       (world.service === before ? null : `"${before}" changed to "${world.service}" without a fault`);
     if (missing !== null) return finish(world.violations[0] ?? `unhealthy again after recovery: ${missing}`);
@@ -152,10 +152,10 @@ async function tearDown(world: SimWorld): Promise<string | null> {
     await world.run(teardownAttemptMs, () => world.daemons.places.length === 0);
     if (world.violations.length > 0) return null;
   }
-  world.mendAll();
+  world.healAll();
   if (!world.daemons.isTornDown) return `not torn down within ${teardownTimeoutMs / 1_000} s`;
   await world.run(shutdownGraceMs);
-  return leftBehind(world);
+  return leakedResources(world);
 }
 
 /** Minimizes a failed run: finds a subset of its faults that causes the same kind of failure. */
@@ -177,6 +177,6 @@ function kindOf(why: string | null): string {
 }
 
 /** Formats a run's event log: time in seconds, source and message on each line. */
-export function tellStory({ story }: History): string {
+export function formatLog({ story }: History): string {
   return story.map(({ atMs, source, sentence }) => `${(atMs / 1000).toFixed(3).padStart(9)} ${source.padEnd(10)} ${sentence}`).join('\n');
 }

@@ -85,7 +85,7 @@ export class SimKernels {
   }
 
   /** Why the kernels have not converged; `null` if they have. */
-  notYet(server: SimContainer): string | null {
+  failedCheck(server: SimContainer): string | null {
     const living = this.#world.containers.livingOf(this.#world.name);
     const { roster } = server;
     if (roster?.hosts.length !== living.length || living.some(({ taskId }) => isFenced(roster, taskId)))

@@ -121,12 +121,12 @@ export class Network {
     this.#cuts.add(`${from}>${to}`);
   }
 
-  mend(a: Place, b: Place = '*'): void {
+  heal(a: Place, b: Place = '*'): void {
     this.#cuts.delete(`${a}>${b}`);
     this.#cuts.delete(`${b}>${a}`);
   }
 
-  mendAll(): void {
+  healAll(): void {
     this.#cuts.clear();
     for (const place of this.#held.keys()) this.wake(place);
     this.loss = 0;

@@ -5,7 +5,7 @@
 import { Random } from './random.ts';
 
 /** One fault injection. `atMs` is virtual time since the start of the run. */
-export interface Strike {
+export interface ScheduledFault {
   readonly atMs: number;
   readonly fault: string;
   readonly seed: number;
@@ -13,7 +13,7 @@ export interface Strike {
 
 /** A period of faults, followed by a period in which the cluster must converge. */
 export interface Round {
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly ScheduledFault[];
   /** When all faults are lifted. */
   readonly overMs: number;
   /** When the next round begins. The cluster must become healthy before then, and stay healthy. */
@@ -28,7 +28,7 @@ export interface Schedule {
   readonly standbys: number;
   readonly rounds: readonly Round[];
   /** Faults that are injected during the teardown. Their times are relative to its start. */
-  readonly last: readonly Strike[];
+  readonly last: readonly ScheduledFault[];
 }
 
 export interface ScheduleOptions {
@@ -65,7 +65,7 @@ export function drawSchedule({ seed, among, size, rounds = 2, strikes }: Schedul
     standbys: random.pick([0, 0, 2]),
     rounds: Array.from({ length: rounds }, (_, k) => {
       const beginMs = k * roundMs;
-      const drawn: Strike[] = [];
+      const drawn: ScheduledFault[] = [];
       let atMs = beginMs + (k === 0 && random.chance(0.8) ? formingMs : 0);
       // One round in five has a burst of faults, which overlap and interrupt each other's repair.
       const count = strikes ?? (random.chance(0.2) ? random.int(maxUsualFaults + 1, maxBurstFaults) : random.int(1, maxUsualFaults));
@@ -86,12 +86,12 @@ export function drawSchedule({ seed, among, size, rounds = 2, strikes }: Schedul
   };
 }
 
-export function strikesOf({ rounds, last }: Schedule): readonly Strike[] {
+export function strikesOf({ rounds, last }: Schedule): readonly ScheduledFault[] {
   return [...rounds.flatMap(({ strikes }) => strikes), ...last];
 }
 
 /** A copy of the schedule that keeps only the given faults. */
-export function withStrikes(schedule: Schedule, strikes: readonly Strike[]): Schedule {
+export function withStrikes(schedule: Schedule, strikes: readonly ScheduledFault[]): Schedule {
   return {
     ...schedule,
     last: schedule.last.filter((strike) => strikes.includes(strike)),

@@ -68,7 +68,7 @@ export class SimShare {
     back.isLost = false;
   }
 
-  mend(): void {
+  heal(): void {
     this.isAway = false;
     this.#goOn();
     for (const { agentId } of this.#bricks) this.bringBack(agentId);

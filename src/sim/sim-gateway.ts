@@ -1,5 +1,5 @@
 /** A simulated gateway. It runs the production `follow` logic against the simulated store, on a clock that may drift. */
-import { initialRoute, parseRoute, type Exposure } from '../domain/exposure.ts';
+import { initialRoute, parseRoute, type JupyterRoute } from '../domain/jupyter-route.ts';
 import {
   initialFollowerState,
   follow,
@@ -9,7 +9,7 @@ import {
   type FollowerCommand,
   type FollowerInput,
   type Following,
-} from '../domain/exposure-follower.ts';
+} from '../domain/route-follower.ts';
 import { isProofFor, leaseProofTimeoutMs, type LeaseProof } from '../domain/lease-proof.ts';
 import type { SimContainers } from './containers.ts';
 import type { Network, Place, PlaceClock } from './network.ts';
@@ -34,7 +34,7 @@ export class SimGateway {
   readonly #containers: SimContainers;
   readonly #onChange: () => void;
   #state: Following | null = null;
-  #acted: Exposure = initialRoute;
+  #acted: JupyterRoute = initialRoute;
   #timer: TimerId | null = null;
   #stopWatch: () => void = () => undefined;
   /** Increases with each start and kill, so that callbacks of an earlier process are ignored. */
@@ -200,7 +200,7 @@ export class SimGateway {
     };
   }
 
-  #act(exposure: Exposure): void {
+  #act(exposure: JupyterRoute): void {
     this.#acted = exposure;
     this.#onChange();
   }

@@ -1,8 +1,8 @@
 /** The simulated infra etcd: the daemon's state and lease, and the gateways' reports and leases. */
 import { RegentError } from '../domain/errors.ts';
-import { closing, isClosureConfirmed, mayReplace, initialRoute, type Exposure, type GatewayReport } from '../domain/exposure.ts';
+import { closing, isClosureConfirmed, mayReplace, initialRoute, type JupyterRoute, type GatewayReport } from '../domain/jupyter-route.ts';
 import type { NameTable } from '../domain/naming.ts';
-import { defaultOrders, type Orders } from '../domain/orders.ts';
+import { defaultCommands, type StoredCommands } from '../domain/operator-commands.ts';
 import type { Rollout } from '../domain/rollout.ts';
 import type { ClusterStore, LaunchIntent } from '../ports/cluster-store.ts';
 import type { Network, Place } from './network.ts';
@@ -30,11 +30,11 @@ export class SimStore {
   frameworkId: string | null = null;
   readonly intents = new Map<string, LaunchIntent>();
   names: NameTable = [];
-  orders: Orders = defaultOrders;
+  orders: StoredCommands = defaultCommands;
   rollout: Rollout | undefined;
   /** Rejects the daemon's writes while reads and leases keep working, as after enabling authentication or with a full disk. */
   refusesWrites = false;
-  exposure: Exposure = initialRoute;
+  exposure: JupyterRoute = initialRoute;
   /** The latest report of each gateway process, with the lease that it is attached to. */
   readonly #reports = new Map<string, { readonly report: GatewayReport; readonly lease: string }>();
   /** Expiry times of the gateways' leases. */
@@ -293,7 +293,7 @@ export class SimStore {
           this.intents.clear();
           this.frameworkId = null;
           this.names = [];
-          this.orders = defaultOrders;
+          this.orders = defaultCommands;
           this.rollout = undefined;
         }),
       close: async () => {

@@ -7,24 +7,24 @@ import type { composeCluster } from '../composition.ts';
 import { type EventCode, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/kernels.ts';
 import { quorum } from '../domain/membership.ts';
-import { defaultOrders, type Orders } from '../domain/orders.ts';
+import { defaultCommands, type StoredCommands } from '../domain/operator-commands.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { SimContainers } from './containers.ts';
 import { SimDaemons, type ClusterActor } from './daemons.ts';
 import type { SimEtcd, Truth } from './etcd.ts';
 import { SimEtcdClients } from './etcd-clients.ts';
 import { SimGateway } from './sim-gateway.ts';
-import { SimGround } from './ground.ts';
+import { SimInfrastructure } from './infrastructure.ts';
 import { SimKernels } from './kernels.ts';
 import { masterPlace, type SimMesos } from './mesos.ts';
 import type { Network, Place } from './network.ts';
-import { NeverAllowed } from './never-allowed.ts';
+import { SafetyChecker } from './safety.ts';
 import type { Random } from './random.ts';
 import { SimStore } from './store.ts';
 import { SimUser } from './user.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 import { watchedPorts } from './watched-ports.ts';
-import { notYet } from './whole.ts';
+import { failedCheck } from './convergence.ts';
 
 export interface WorldOptions {
   readonly seed: number;
@@ -40,7 +40,7 @@ export interface WorldOptions {
   /** Replaces Regent's statecharts, for example with a mutant. */
   readonly compose?: typeof composeCluster;
   /** Called with every line of the event log. */
-  readonly onStory?: (line: StoryLine) => void;
+  readonly onStory?: (line: LogLine) => void;
   /** The cluster's name. Default: `sim`. */
   readonly name?: string;
   /** Another cluster, whose clock, network and Mesos this one shares. */
@@ -53,7 +53,7 @@ export interface WorldOptions {
 const commandRetryMs = 1_000;
 
 /** One line of the event log. `atMs` is virtual time. */
-export interface StoryLine {
+export interface LogLine {
   readonly atMs: number;
   readonly source: string;
   readonly sentence: string;
@@ -64,24 +64,24 @@ export interface StoryLine {
 }
 
 export class SimWorld {
-  readonly ground: SimGround;
+  readonly infrastructure: SimInfrastructure;
   readonly store: SimStore;
   readonly gateways: readonly SimGateway[];
   readonly daemons: SimDaemons;
   readonly size: number;
   readonly name: string;
-  readonly story: StoryLine[] = [];
+  readonly story: LogLine[] = [];
   /** Messages of the invariant violations so far. */
   readonly violations: string[] = [];
   readonly user: SimUser;
   readonly kernels: SimKernels;
   readonly etcdClients: SimEtcdClients;
-  readonly never = new NeverAllowed(this, (sentence) => this.#violated(sentence));
+  readonly safety = new SafetyChecker(this, (sentence) => this.#violated(sentence));
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
-  orders: Orders = defaultOrders;
+  orders: StoredCommands = defaultCommands;
   /** Virtual time of the latest fault. */
   lastFaultMs = 0;
-  readonly #onStory: ((line: StoryLine) => void) | undefined;
+  readonly #onStory: ((line: LogLine) => void) | undefined;
 
   /** The size in the last scale command that a daemon received. */
   #sizeAskedFor: number;
@@ -106,14 +106,14 @@ export class SimWorld {
     } = options;
     this.name = name;
     this.#onStory = onStory;
-    this.ground = beside?.ground ?? new SimGround(seed, agents);
+    this.infrastructure = beside?.infrastructure ?? new SimInfrastructure(seed, agents);
     this.size = size;
     this.#sizeAskedFor = size;
-    const rules = this.never.rules();
-    this.ground.add(name, {
+    const rules = this.safety.rules();
+    this.infrastructure.add(name, {
       ...rules,
-      founding: (initialMember, keys) => {
-        rules.founding(initialMember, keys);
+      bootstrapping: (initialMember, keys) => {
+        rules.bootstrapping(initialMember, keys);
         this.etcdClients.wentBack(keys);
       },
       rebuilding: (survivor, rebuilding) => {
@@ -129,14 +129,14 @@ export class SimWorld {
     });
     this.store = new SimStore(this.clock, this.network, {
       daemonLeaseMs: standbys > 0 ? 2_000 : 5_000,
-      intentDeleted: (taskId) => this.never.forgotten(taskId),
+      intentDeleted: (taskId) => this.safety.forgotten(taskId),
     });
     // Only an additional cluster needs a prefix for its place names.
     const prefix = beside === undefined ? '' : `${name}/`;
     this.gateways = Array.from({ length: gateways }, (_, k) => {
       const place = k === 0 ? `${prefix}gateway` : `${prefix}gateway-${k + 1}`;
       this.network.drift(place, this.random.int(-20, 20) / 1_000);
-      return new SimGateway(place, this.network, this.store, this.containers, () => this.never.exposure());
+      return new SimGateway(place, this.network, this.store, this.containers, () => this.safety.exposure());
     });
     this.daemons = new SimDaemons(this.clock, this.random, this.network, {
       clusterName: name,
@@ -154,17 +154,17 @@ export class SimWorld {
           shell: this.containers.shell(place),
         };
         return watchedPorts(ports, {
-          effect: (what) => this.never.effect(place, what),
-          kill: (taskId) => this.never.kill(place, taskId),
-          memberChange: (what) => this.never.beginChange(place, what),
+          effect: (what) => this.safety.effect(place, what),
+          kill: (taskId) => this.safety.kill(place, taskId),
+          memberChange: (what) => this.safety.beginChange(place, what),
         });
       },
       decided: (place, event) => {
-        this.tell(place, event.sentence, { event });
-        this.never.said(place, event);
+        this.log(place, event.sentence, { event });
+        this.safety.said(place, event);
       },
       failed: (place, error) => this.#violated(`the statechart of ${place} failed: ${String(error)}`),
-      ended: (place) => this.never.daemonEnded(place),
+      ended: (place) => this.safety.daemonEnded(place),
     });
     this.daemons.wanted = 1 + standbys;
     this.user = new SimUser(name, this.clock, this.network, this.containers, this.gateways, {
@@ -175,27 +175,27 @@ export class SimWorld {
   }
 
   get clock(): VirtualClock {
-    return this.ground.clock;
+    return this.infrastructure.clock;
   }
 
   get random(): Random {
-    return this.ground.random;
+    return this.infrastructure.random;
   }
 
   get network(): Network {
-    return this.ground.network;
+    return this.infrastructure.network;
   }
 
   get etcd(): SimEtcd {
-    return this.ground.etcd;
+    return this.infrastructure.etcd;
   }
 
   get containers(): SimContainers {
-    return this.ground.containers;
+    return this.infrastructure.containers;
   }
 
   get mesos(): SimMesos {
-    return this.ground.mesos;
+    return this.infrastructure.mesos;
   }
 
   /** Starts the daemon and its standbys. */
@@ -232,7 +232,7 @@ export class SimWorld {
     return this.story.flatMap(({ event }) => (event?.code === code ? [event as RegentEvent<Code>] : []));
   }
 
-  tell(source: string, sentence: string, details: Pick<StoryLine, 'event' | 'forMs'> = {}): void {
+  log(source: string, sentence: string, details: Pick<LogLine, 'event' | 'forMs'> = {}): void {
     const line = { atMs: this.clock.now(), source, sentence, ...details };
     this.story.push(line);
     if (source === 'fault') this.lastFaultMs = line.atMs;
@@ -240,7 +240,7 @@ export class SimWorld {
   }
 
   /** Sets the operator's desired settings, and repeats the pause, drain and scale commands until they are stored. */
-  give(orders: Orders): void {
+  give(orders: StoredCommands): void {
     this.orders = orders;
     this.#insist(orders);
   }
@@ -248,11 +248,10 @@ export class SimWorld {
   /** Simulates `regent recover --yes`. */
   recover(): void {
     this.#isLossAccepted = true;
-    if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId: null }))
-      this.tell('operator', 'confirms the recovery of etcd');
+    if (this.daemons.order(this.daemonPlace, { type: 'etcd.recover', taskId: null })) this.log('operator', 'confirms the recovery of etcd');
   }
 
-  #insist(orders: Orders): void {
+  #insist(orders: StoredCommands): void {
     const { orders: stored } = this.store;
     if (this.orders !== orders || this.daemons.wanted === 0) return;
     const send = (event: Parameters<SimDaemons['order']>[1]): boolean => this.daemons.order(this.daemonPlace, event);
@@ -275,15 +274,15 @@ export class SimWorld {
     this.mesos.reconsider();
   }
 
-  mendAll(): void {
-    this.give(defaultOrders);
+  healAll(): void {
+    this.give(defaultCommands);
     this.daemons.disarm();
-    this.network.mendAll();
+    this.network.healAll();
     this.containers.flaky = 0;
     this.containers.broken = 0;
     this.containers.halfTables = 0;
     this.containers.slowStartMs = 0;
-    this.containers.share.mend();
+    this.containers.share.heal();
     for (const gateway of this.gateways) gateway.start();
     this.store.isMute = false;
     this.store.refusedReports = 0;
@@ -317,7 +316,7 @@ export class SimWorld {
     const endMs = this.clock.now() + forMs;
     for (;;) {
       await drainMicrotasks();
-      this.never.bytes();
+      this.safety.bytes();
       if (this.violations.length > 0) return false;
       if (done()) return true;
       if (!this.clock.step(endMs)) return false;
@@ -325,13 +324,13 @@ export class SimWorld {
   }
 
   /** Whether all convergence checks pass. */
-  isWhole(): boolean {
-    return this.notYet() === null;
+  isHealthy(): boolean {
+    return this.failedCheck() === null;
   }
 
   /** Describes the first convergence check that fails; `null` if the cluster is healthy. */
-  notYet(): string | null {
-    return notYet(this);
+  failedCheck(): string | null {
+    return failedCheck(this);
   }
 
   /** The leader and the route as text, for detecting a change that users would notice. */
@@ -357,7 +356,7 @@ export class SimWorld {
     const left = voters.filter(
       ({ name }) =>
         !taskIds.includes(name) &&
-        !this.never.isDoomed(name) &&
+        !this.safety.isDoomed(name) &&
         this.etcd.runs(name) &&
         !this.containers.all.get(name)?.frozen &&
         this.network.reaches(name, masterPlace),
@@ -367,7 +366,7 @@ export class SimWorld {
 
   #violated(sentence: string): void {
     this.violations.push(sentence);
-    this.tell('checker', `INVARIANT VIOLATED: ${sentence}`);
+    this.log('checker', `INVARIANT VIOLATED: ${sentence}`);
   }
 }
 

@@ -3,7 +3,7 @@ import { isWithin } from '../util/ipv4.ts';
 import { RegentError, wordsOf } from '../domain/errors.ts';
 import { settledLeader } from '../domain/leadership.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';
-import { jupyterPort } from '../domain/exposure.ts';
+import { jupyterPort } from '../domain/jupyter-route.ts';
 import { nameAt } from '../domain/naming.ts';
 import { shellQuote } from '../util/shell.ts';
 import { probeIsolation } from './isolation-probe.ts';

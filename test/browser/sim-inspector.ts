@@ -56,7 +56,7 @@ export class SimInspector implements AsyncDisposable {
   static async open(options: ConstructorParameters<typeof SimInspector>[0] = {}): Promise<SimInspector> {
     const inspector = new SimInspector(options);
     inspector.world.startDaemon();
-    await inspector.world.run(60_000, () => inspector.world.isWhole());
+    await inspector.world.run(60_000, () => inspector.world.isHealthy());
     const redactor = createRedactor();
     inspector.#server = await startInspector({
       feed: inspector.feed,
@@ -107,8 +107,8 @@ export class SimInspector implements AsyncDisposable {
   }
 
   async whole(): Promise<void> {
-    for (let waitedMs = 0; !this.world.isWhole(); waitedMs += 50) {
-      if (waitedMs > 120_000) throw new Error(`not healthy: ${this.world.notYet() ?? ''}`);
+    for (let waitedMs = 0; !this.world.isHealthy(); waitedMs += 50) {
+      if (waitedMs > 120_000) throw new Error(`not healthy: ${this.world.failedCheck() ?? ''}`);
       await pause(50);
     }
   }

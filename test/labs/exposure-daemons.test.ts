@@ -1,7 +1,7 @@
 /** Exhaustive search of the routing lab with daemon faults: the production code keeps every invariant. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { search } from '../../src/labs/kernel/search.ts';
+import { search } from '../../src/labs/engine/search.ts';
 import { protocols } from '../../src/labs/labs.ts';
 
 const instances = protocols.find(({ name }) => name === 'exposure')?.instances ?? [];

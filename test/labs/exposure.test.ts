@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { initialFollowerState, follow, type FollowerInput, type Following } from '../../src/domain/exposure-follower.ts';
-import { parseRoute } from '../../src/domain/exposure.ts';
+import { initialFollowerState, follow, type FollowerInput, type Following } from '../../src/domain/route-follower.ts';
+import { parseRoute } from '../../src/domain/jupyter-route.ts';
 import { exposureMutants } from '../../src/labs/exposure/instances.ts';
 import { exposureScenarios } from '../../src/labs/exposure/scenarios.ts';
-import { scenarioOf } from '../../src/labs/kernel/replay.ts';
-import { play, type Frame } from '../../src/labs/kernel/scenario.ts';
-import { search } from '../../src/labs/kernel/search.ts';
+import { scenarioOf } from '../../src/labs/engine/replay.ts';
+import { play, type Frame } from '../../src/labs/engine/scenario.ts';
+import { search } from '../../src/labs/engine/search.ts';
 
 function framesOf(name: string): readonly Frame[] {
   const scenario = exposureScenarios.find((candidate) => candidate.name === name);

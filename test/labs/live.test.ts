@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, type AnyActorRef } from 'xstate';
-import { networkMachine, type NetworkContext } from '../../src/labs/kernel/network.machine.ts';
-import { play } from '../../src/labs/kernel/scenario.ts';
+import { networkMachine, type NetworkContext } from '../../src/labs/engine/network.machine.ts';
+import { play } from '../../src/labs/engine/scenario.ts';
 import { protocols } from '../../src/labs/labs.ts';
 
 const noTime = { setTimeout: () => 0, clearTimeout: () => undefined };

@@ -1,10 +1,10 @@
 /** The Paxos scenarios match the paper, and the search finds a violation in every mutant and none in the paper's rules. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { beginPlay, choices, choose, frameAt, next } from '../../src/labs/kernel/player.ts';
-import { scenarioOf } from '../../src/labs/kernel/replay.ts';
-import { play, type Frame } from '../../src/labs/kernel/scenario.ts';
-import { search } from '../../src/labs/kernel/search.ts';
+import { beginPlay, choices, choose, frameAt, next } from '../../src/labs/engine/player.ts';
+import { scenarioOf } from '../../src/labs/engine/replay.ts';
+import { play, type Frame } from '../../src/labs/engine/scenario.ts';
+import { search } from '../../src/labs/engine/search.ts';
 import { protocols } from '../../src/labs/labs.ts';
 import { paxosInstance, paxosMutants } from '../../src/labs/paxos/instances.ts';
 import { multiPaxos } from '../../src/labs/multi-paxos/scenarios.ts';

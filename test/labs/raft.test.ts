@@ -1,9 +1,9 @@
 /** The Raft scenarios match the paper, and the search finds a violation in every mutant and none in the paper's rules. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { play, type Frame } from '../../src/labs/kernel/scenario.ts';
-import { scenarioOf } from '../../src/labs/kernel/replay.ts';
-import { search } from '../../src/labs/kernel/search.ts';
+import { play, type Frame } from '../../src/labs/engine/scenario.ts';
+import { scenarioOf } from '../../src/labs/engine/replay.ts';
+import { search } from '../../src/labs/engine/search.ts';
 import { raftInstance, raftMutants } from '../../src/labs/raft/instances.ts';
 import { raftScenarios } from '../../src/labs/raft/scenarios.ts';
 import { slowTest } from '../extent.ts';

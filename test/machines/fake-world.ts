@@ -24,10 +24,10 @@ import type { Kernel } from '../../src/domain/kernels.ts';
 import { rosterMachine } from '../../src/machines/roster.machine.ts';
 import { snapshotsMachine } from '../../src/machines/snapshots.machine.ts';
 import { storageMachine } from '../../src/machines/storage.machine.ts';
-import { closing, initialRoute, opening, type Exposure } from '../../src/domain/exposure.ts';
+import { closing, initialRoute, opening, type JupyterRoute } from '../../src/domain/jupyter-route.ts';
 import type { ListedMember } from '../../src/domain/membership.ts';
 import { emptyNames, type NameTable } from '../../src/domain/naming.ts';
-import { defaultOrders } from '../../src/domain/orders.ts';
+import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { MemberStatus } from '../../src/domain/leadership.ts';
 import type { LaunchIntent, StoredCluster } from '../../src/ports/cluster-store.ts';
 import type { NodeCheckResult } from '../../src/ports/node-shell.ts';
@@ -54,9 +54,9 @@ export class FakeWorld {
   leader: string | null = null;
   term = 1;
   names: NameTable;
-  exposure: Exposure = initialRoute;
+  exposure: JupyterRoute = initialRoute;
   frameworkId: string | null = null;
-  orders = defaultOrders;
+  orders = defaultCommands;
   agents = ['agent1', 'agent2', 'agent3'];
   cpusMillis = 4000;
   /** Names of actor slots. Each entry makes one call of that slot fail. */
@@ -203,7 +203,7 @@ export class FakeWorld {
     });
     const gateway = gatewayMachine.provide({
       actors: {
-        readExposure: slot('readExposure', (): Exposure => world.exposure),
+        readExposure: slot('readExposure', (): JupyterRoute => world.exposure),
         closeExposure: slot('closeExposure', ({ expected }) => (world.exposure = closing(expected))),
         openExposure: slot(
           'openExposure',

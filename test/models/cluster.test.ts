@@ -1,13 +1,13 @@
 /** The model of the cluster statechart. The test stands in for all of its child actors. */
 import assert from 'node:assert/strict';
 import type { AnyEventObject, AnyStateMachine } from 'xstate';
-import { initialRoute } from '../../src/domain/exposure.ts';
+import { initialRoute } from '../../src/domain/jupyter-route.ts';
 import { parseHostsTable } from '../../src/domain/hosts-table.ts';
-import { avoidedAgents } from '../../src/domain/launch-troubles.ts';
+import { avoidedAgents } from '../../src/domain/launch-failures.ts';
 import { canLose, type ListedMember } from '../../src/domain/membership.ts';
 import type { NameTable } from '../../src/domain/naming.ts';
 import type { ReachableNode } from '../../src/domain/observations.ts';
-import { defaultOrders } from '../../src/domain/orders.ts';
+import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { PlacementOffer } from '../../src/domain/placement.ts';
 import { hasSharedAgent } from '../../src/domain/spreading.ts';
 import { clusterMachine } from '../../src/machines/cluster.machine.ts';
@@ -68,14 +68,21 @@ const intent = (slot: number): LaunchIntent => ({
 
 const surplusIntent: LaunchIntent = { ...intent(2), slot: size, taskId: `c-s${size}-g1-i1`, address: addressOf(size) };
 
-const fresh: StoredCluster = { generation: '2', frameworkId: null, intents: [], names: [], exposure: initialRoute, orders: defaultOrders };
+const fresh: StoredCluster = {
+  generation: '2',
+  frameworkId: null,
+  intents: [],
+  names: [],
+  exposure: initialRoute,
+  orders: defaultCommands,
+};
 const formed: StoredCluster = {
   generation: '2',
   frameworkId: 'F-1',
   intents: [intent(0), intent(1), { ...intent(2), incarnation: 0, taskId: 'c-s2-g0-i1' }, intent(2)],
   names: [b, a, c],
   exposure: { epoch: 4, container: b, address: addressOf(1), port: 8888 },
-  orders: defaultOrders,
+  orders: defaultCommands,
 };
 
 const spec = { image: 'node', cpusMillis: 500, memMillis: 500_000 };
@@ -264,10 +271,10 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     loadCluster: () => [
       fresh,
       formed,
-      { ...formed, orders: { ...defaultOrders, isPaused: true } },
-      { ...formed, orders: { ...defaultOrders, size: size + 1 } },
+      { ...formed, orders: { ...defaultCommands, isPaused: true } },
+      { ...formed, orders: { ...defaultCommands, size: size + 1 } },
       // A scale-down whose surplus container is still running.
-      { ...formed, intents: [...formed.intents, surplusIntent], orders: { ...defaultOrders, size } },
+      { ...formed, intents: [...formed.intents, surplusIntent], orders: { ...defaultCommands, size } },
       { ...formed, names: [...formed.names, null, null] },
     ],
     saveFrameworkId: () => [undefined],

@@ -1,6 +1,6 @@
 /** The model of the gateway statechart, which keeps exactly one Jupyter routed. */
 import assert from 'node:assert/strict';
-import { closing, hostOf, opening, type Exposure } from '../../src/domain/exposure.ts';
+import { closing, hostOf, opening, type JupyterRoute } from '../../src/domain/jupyter-route.ts';
 import type { ReachableNode } from '../../src/domain/observations.ts';
 import { jupyterBackoffMs, type GatewayContext } from '../../src/machines/gateway/setup.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
@@ -14,17 +14,17 @@ const b: ReachableNode = { taskId: 'b', address: '10.0.0.2' };
 type Context = GatewayContext;
 type Snapshot = Run['snapshot'];
 
-const next = (input: unknown): Exposure => {
-  const { expected, target, drain } = input as { expected: Exposure; target?: ReachableNode; drain?: boolean };
+const next = (input: unknown): JupyterRoute => {
+  const { expected, target, drain } = input as { expected: JupyterRoute; target?: ReachableNode; drain?: boolean };
   return target === undefined
     ? closing(expected, drain)
     : opening(expected, { container: target.taskId, address: target.address, port: 8888 });
 };
 
 /** The routes that may be stored after a write with an unknown outcome: the old one or the new one. */
-function possibleRoutes(run: Run): readonly Exposure[] {
+function possibleRoutes(run: Run): readonly JupyterRoute[] {
   const written = run.effects.findLast(({ slot }) => slot === 'closeExposure' || slot === 'openExposure');
-  return written === undefined ? [] : [(written.input as { expected: Exposure }).expected, next(written.input)];
+  return written === undefined ? [] : [(written.input as { expected: JupyterRoute }).expected, next(written.input)];
 }
 
 /** Whether the fencing delay expired in this step, so that a Jupyter without the serving lease has stopped. */
@@ -41,13 +41,14 @@ function trackHosts(exposed: string | null): (run: Run) => ReadonlySet<string> {
     const isDown = answered?.id === 'lookAtHost' && move?.kind === 'answer' && move.output === 'down';
     const isEnded = answered?.slot === 'stopJupyter' && move?.kind === 'answer' && move.output === 'ended';
     const isFenced = answered?.slot === 'awaitEarlyFence' && move?.kind === 'answer' && move.output === true;
-    if (answered !== null && (isEnded || isDown || isFenced)) hosts.delete((answered.input as { node: ReachableNode }).node.taskId);
+    const node = isEnded || isDown || isFenced ? (answered.input as { node: ReachableNode | null }).node : null;
+    if (node !== null) hosts.delete(node.taskId);
     return hosts;
   };
 }
 
-const open: Exposure = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
-const inputs: readonly { readonly exposure: Exposure }[] = [
+const open: JupyterRoute = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
+const inputs: readonly { readonly exposure: JupyterRoute }[] = [
   { exposure: { epoch: 0, container: null } },
   { exposure: { epoch: 8, container: null } },
   { exposure: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } },
@@ -221,12 +222,12 @@ describeStatechart(gatewayMachine, {
       };
     },
     'every write expects the last known route, and a failed write is followed by a read': () => {
-      let known: Exposure | null = null;
+      let known: JupyterRoute | null = null;
       let isSure = true;
       return ({ started, stopped, answered, to, move }) => {
         known ??= (to.context as Context).exposure;
         if (answered !== null && move?.kind === 'answer' && ['closeExposure', 'openExposure', 'readExposure'].includes(answered.slot)) {
-          known = move.output as Exposure;
+          known = move.output as JupyterRoute;
           isSure = true;
         }
         for (const { slot } of [...stopped, ...(answered?.state === 'failed' ? [answered] : [])])
@@ -234,7 +235,7 @@ describeStatechart(gatewayMachine, {
         for (const { slot, input } of started) {
           if (slot !== 'closeExposure' && slot !== 'openExposure') continue;
           assert.ok(isSure, `${slot} in doubt`);
-          assert.deepEqual((input as { expected: Exposure }).expected, known);
+          assert.deepEqual((input as { expected: JupyterRoute }).expected, known);
         }
       };
     },

@@ -9,9 +9,9 @@ const onAgent = (world: SimWorld, agentId: string): readonly string[] =>
 const oneOn = (world: SimWorld, agentId: string): string => onAgent(world, agentId)[0] ?? assert.fail(`no container is on ${agentId}`);
 
 async function becomesHealthy(world: SimWorld, withinMs: number): Promise<void> {
-  const isHealthy = await world.run(withinMs, () => world.isWhole());
+  const isHealthy = await world.run(withinMs, () => world.isHealthy());
   const story = world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
-  assert.ok(isHealthy, `${world.violations[0] ?? world.notYet() ?? ''}\n${story}`);
+  assert.ok(isHealthy, `${world.violations[0] ?? world.failedCheck() ?? ''}\n${story}`);
 }
 
 async function replaceOnBrokenAgent(what: 'launches' | 'network', seed: number): Promise<SimWorld> {

@@ -11,7 +11,7 @@ async function healthyWorld(seed: number): Promise<SimWorld> {
 }
 
 async function becomesHealthy(world: SimWorld): Promise<void> {
-  assert.ok(await world.run(150_000, () => world.isWhole()), `${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  assert.ok(await world.run(150_000, () => world.isHealthy()), `${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
 }
 
 function logOf(world: SimWorld): string {

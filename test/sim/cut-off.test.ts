@@ -9,7 +9,7 @@ async function healthyWorld(
 ): Promise<{ readonly world: SimWorld; readonly leader: string; readonly others: readonly string[] }> {
   const world = new SimWorld({ seed, size: 3, agents: 3 });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole()), world.notYet() ?? '');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.failedCheck() ?? '');
   const { leader } = world;
   assert.ok(leader !== null);
   return { world, leader, others: world.containers.living.map(({ taskId }) => taskId).filter((taskId) => taskId !== leader) };
@@ -18,12 +18,12 @@ async function healthyWorld(
 async function isReplaced(world: SimWorld, taskId: string, withinMs: number): Promise<void> {
   const isRepaired = await world.run(
     withinMs,
-    () => !world.containers.living.some((container) => container.taskId === taskId) && world.isWhole(),
+    () => !world.containers.living.some((container) => container.taskId === taskId) && world.isHealthy(),
   );
   world.end();
   assert.ok(
     isRepaired,
-    `${world.violations[0] ?? world.notYet() ?? 'it was not replaced'}\n${world.story
+    `${world.violations[0] ?? world.failedCheck() ?? 'it was not replaced'}\n${world.story
       .slice(-15)
       .map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`)
       .join('\n')}`,

@@ -9,7 +9,7 @@ import { SimWorld } from '../../src/sim/world.ts';
 const logOf = (world: SimWorld): string => world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
 
 async function becomesHealthy(world: SimWorld): Promise<void> {
-  assert.ok(await world.run(60_000, () => world.isWhole()), `${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  assert.ok(await world.run(60_000, () => world.isHealthy()), `${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
 }
 
 describe('etcd that has lost its quorum', () => {

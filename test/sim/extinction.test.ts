@@ -12,16 +12,16 @@ const logOf = (world: SimWorld): string => world.story.map(({ atMs, source, sent
 async function healthyWorld(seed: number, size = 3): Promise<SimWorld> {
   const world = new SimWorld({ seed, size, agents: size });
   world.startDaemon();
-  const isHealthy = await world.run(60_000, () => world.isWhole());
-  assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  const isHealthy = await world.run(60_000, () => world.isHealthy());
+  assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
   return world;
 }
 
 async function becomesHealthy(world: SimWorld, withinMs: number, seed: number): Promise<void> {
   const before = world.etcd.voters(world.name) ?? [];
   const isNew = (): boolean => world.etcd.voters(world.name)?.every((name) => !before.includes(name)) === true;
-  const isHealthy = await world.run(withinMs, () => isNew() && world.isWhole());
-  assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  const isHealthy = await world.run(withinMs, () => isNew() && world.isHealthy());
+  assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
   assert.ok(world.eventsOf('etcd.all_members_lost').length > 0);
 }
 
@@ -77,7 +77,7 @@ test('no cluster is formed while an old member may be alive; that member is repo
       `seed ${seed}\n${logOf(world)}`,
     );
     world.kill(first.taskId);
-    world.network.mendAll();
+    world.network.healAll();
     world.reconsider();
     await becomesHealthy(world, 60_000, seed);
     world.end();

@@ -10,7 +10,7 @@ import { SimWorld } from '../../src/sim/world.ts';
 type Scenario = (world: SimWorld, leader: SimContainer, gateway: SimGateway) => unknown;
 
 async function reach(world: SimWorld, isReached: () => boolean): Promise<void> {
-  assert.ok(await world.run(180_000, isReached), world.violations[0] ?? world.notYet() ?? 'not reached');
+  assert.ok(await world.run(180_000, isReached), world.violations[0] ?? world.failedCheck() ?? 'not reached');
 }
 
 async function simulate(seeds: number, scenario: Scenario): Promise<void> {
@@ -18,7 +18,7 @@ async function simulate(seeds: number, scenario: Scenario): Promise<void> {
     const world = new SimWorld({ seed, size: 3, agents: 3, gateways: 2 });
     try {
       world.startDaemon();
-      await reach(world, () => world.isWhole());
+      await reach(world, () => world.isHealthy());
       await scenario(world, world.containers.all.get(world.leader ?? '') ?? assert.fail(), world.gateways[0] ?? assert.fail());
       assert.deepEqual(world.violations, []);
     } finally {
@@ -34,10 +34,10 @@ test('the same Jupyter serves without a gap during and after five minutes withou
     world.network.cut(storePlace);
     assert.equal(await world.run(300_000, hasGap), false);
     assert.ok(world.gateways.every(({ isFailsafe }) => isFailsafe));
-    world.network.mend(storePlace);
+    world.network.heal(storePlace);
     world.restartDaemon();
     assert.equal(await world.run(60_000, hasGap), false);
-    assert.ok(world.isWhole(), world.notYet() ?? '');
+    assert.ok(world.isHealthy(), world.failedCheck() ?? '');
     assert.ok(world.gateways.every(({ isFailsafe }) => !isFailsafe));
     assert.equal(leader.jupyters, jupyters);
   }));
@@ -75,7 +75,7 @@ describe('a partitioned gateway never reaches the old Jupyter once the new one h
         await strike(world, leader, gateway);
         await reach(world, () => ![null, leader.taskId].includes(world.store.exposure.container));
         assert.equal(await world.run(10_000, () => gateway.open !== null), false);
-        world.network.mend(gateway.place, storePlace);
+        world.network.heal(gateway.place, storePlace);
         await reach(world, () => gateway.open?.epoch === world.store.exposure.epoch);
       }),
     );

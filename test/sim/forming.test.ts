@@ -10,8 +10,8 @@ test('an initial member that dies right after the first election is replaced lik
     await world.run(60_000, () => world.store.names.some((holder) => holder !== null));
     const followers = world.containers.living.filter(({ taskId }) => taskId !== world.leader);
     world.kill(followers[seed % 2]?.taskId ?? assert.fail('there is no follower'));
-    const isRepaired = await world.run(180_000, () => world.isWhole());
+    const isRepaired = await world.run(180_000, () => world.isHealthy());
     world.killDaemon();
-    assert.ok(isRepaired, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}`);
+    assert.ok(isRepaired, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
   }
 });

@@ -1,13 +1,13 @@
 /** Regression tests: minimized schedules of simulation runs that once failed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeSchedule, tellStory } from '../../src/sim/history.ts';
-import type { Schedule, Strike } from '../../src/sim/schedule.ts';
+import { executeSchedule, formatLog } from '../../src/sim/history.ts';
+import type { Schedule, ScheduledFault } from '../../src/sim/schedule.ts';
 
 interface Regression {
   readonly what: string;
   readonly world: Omit<Schedule, 'rounds' | 'last'>;
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly ScheduledFault[];
 }
 
 const regressions: readonly Regression[] = [
@@ -134,7 +134,7 @@ const regressions: readonly Regression[] = [
 for (const { what, world, strikes } of regressions) {
   test(what, async () => {
     const history = await executeSchedule({ ...world, rounds: [{ strikes, overMs: 115_000, endMs: 300_000 }], last: [] });
-    assert.equal(history.why, null, tellStory(history));
+    assert.equal(history.why, null, formatLog(history));
   });
 }
 
@@ -158,5 +158,5 @@ test('a container that died before its first contact is not confused with the su
     { strikes: second, overMs: 415_000, endMs: 600_000 },
   ];
   const history = await executeSchedule({ seed: 798264997, size: 3, agents: 3, gateways: 1, standbys: 2, rounds, last: [] });
-  assert.equal(history.why, null, tellStory(history));
+  assert.equal(history.why, null, formatLog(history));
 });

@@ -7,7 +7,7 @@ import { SimWorld } from '../../src/sim/world.ts';
 async function healthyWorld(seed: number): Promise<SimWorld> {
   const world = new SimWorld({ seed, size: 3, agents: 3 });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole()), world.notYet() ?? '');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.failedCheck() ?? '');
   return world;
 }
 

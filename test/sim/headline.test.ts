@@ -26,7 +26,7 @@ function headline({ feed }: LiveWorld): Headline | null {
 test('the headline never shows a good status while a client is refused, under any fault of the demo', async (context) => {
   const world = new LiveWorld({ name: 'demo', seed: 17, size: 3, speed: 0 });
   world.begin();
-  const isHealthy = (): boolean => headline(world)?.title === 'Healthy' && world.isWhole();
+  const isHealthy = (): boolean => headline(world)?.title === 'Healthy' && world.isHealthy();
   const awaitRecovery = async (): Promise<void> => {
     for (let passedMs = 0; !isHealthy(); passedMs += 1_000) {
       assert.ok(passedMs < recoveryTimeoutMs, `not healthy: ${JSON.stringify(headline(world))}`);

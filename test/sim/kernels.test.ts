@@ -10,14 +10,14 @@ const seeds = [1, 2, 3];
 
 async function until(world: SimWorld, isDone: () => boolean, withinMs = 150_000): Promise<void> {
   const story = (): string => world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
-  if (!(await world.run(withinMs, isDone))) assert.fail(`${world.violations[0] ?? world.notYet() ?? 'timed out'}\n${story()}`);
+  if (!(await world.run(withinMs, isDone))) assert.fail(`${world.violations[0] ?? world.failedCheck() ?? 'timed out'}\n${story()}`);
 }
 
 async function started(seed: number, placement: KernelPlacement, size = 3): Promise<SimWorld> {
   const world = new SimWorld({ seed, size, agents: 5, placement });
   world.kernels.cellRate = 0;
   world.startDaemon();
-  await until(world, () => world.isWhole());
+  await until(world, () => world.isHealthy());
   await world.run(6_000);
   return world;
 }
@@ -49,7 +49,7 @@ test('kernels survive a killed Jupyter and a killed daemon', async () => {
     world.containers.killJupyter(world.leader ?? '');
     world.killDaemon();
     world.restartDaemon();
-    await until(world, () => world.isWhole());
+    await until(world, () => world.isHealthy());
     assert.ok(before.every((kernel) => kernelOf(world, kernel.id) === kernel));
     world.end();
   }
@@ -65,7 +65,7 @@ test('after a leader kill, spread kernels survive, and the next Jupyter starts w
     await until(world, () => world.containers.living.some(({ jupyter }) => jupyter === 'up'));
     const hosts = world.containers.living.flatMap(({ roster, jupyter }) => (jupyter === 'up' ? (roster?.hosts ?? []) : []));
     assert.deepEqual([hosts.length, hosts.some(({ taskId }) => taskId === leader)], [2, false]);
-    await until(world, () => world.isWhole());
+    await until(world, () => world.isHealthy());
     assert.ok(before.every((kernel) => kernelOf(world, kernel.id) === kernel));
     world.end();
   }
@@ -82,15 +82,15 @@ test('a partitioned container stops its kernels before their replacements start,
     cut();
     await until(world, () => world.kernels.running.length === 0, 3_100);
     await world.run(2_000);
-    world.mendAll();
-    await until(world, () => world.isWhole());
+    world.healAll();
+    await until(world, () => world.isHealthy());
     assert.equal(kernelOf(world), kernel);
     await world.run(10_000);
     cut();
     await until(world, () => world.kernels.running.some((other) => other.id === kernel.id && other !== kernel), 20_000);
     assert.ok(kernel.host.alive);
-    world.mendAll();
-    await until(world, () => world.isWhole());
+    world.healAll();
+    await until(world, () => world.isHealthy());
     world.end();
   }
 });

@@ -24,9 +24,9 @@ async function ready(seed: number, standby: 'warm' | 'cold' = 'warm'): Promise<S
   const wanted = [...(standby === 'warm' ? ['warm', 'warm'] : ['down', 'down']), 'up'].toSorted().join();
   const isReady = (): boolean => {
     const found = world.containers.living.map(({ jupyter }) => jupyter);
-    return world.isWhole() && found.toSorted().join() === wanted;
+    return world.isHealthy() && found.toSorted().join() === wanted;
   };
-  assert.ok(await world.run(60_000, isReady), `seed ${seed}: ${world.notYet() ?? 'no standby Jupyter is ready'}`);
+  assert.ok(await world.run(60_000, isReady), `seed ${seed}: ${world.failedCheck() ?? 'no standby Jupyter is ready'}`);
   return world;
 }
 
@@ -48,7 +48,7 @@ async function measureFailover(world: SimWorld, name: string): Promise<{ elected
     if (electedMs === 0 && world.leader !== null && world.leader !== before) electedMs = clock.now() - beganMs;
     return electedMs > 0 && answering === world.leader;
   };
-  assert.ok(await world.run(30_000, answers), `${world.violations[0] ?? world.notYet() ?? ''}`);
+  assert.ok(await world.run(30_000, answers), `${world.violations[0] ?? world.failedCheck() ?? ''}`);
   return { electedMs, answersMs: clock.now() - beganMs, silentMs };
 }
 
@@ -84,7 +84,7 @@ test(`when the leader's host is lost, Jupyter responds within ${lostAgentMs / 1_
     network.cut(containers.living.find(({ taskId }) => taskId === leader)?.agentId ?? assert.fail());
     world.reconsider();
     const isBack = (): boolean => gateways.every((gateway) => gateway.open?.container !== leader && user.answering(gateway) !== null);
-    assert.ok(await world.run(lostAgentMs, isBack), `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}`);
+    assert.ok(await world.run(lostAgentMs, isBack), `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
     world.end();
   }
 });
@@ -97,9 +97,9 @@ test('the death of a follower causes no downtime', async () => {
     let hadDowntime = false;
     const isRepaired = (): boolean => {
       hadDowntime ||= gateways.some((gateway) => user.answering(gateway) !== leader);
-      return world.isWhole();
+      return world.isHealthy();
     };
-    assert.ok(await world.run(60_000, isRepaired), `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}`);
+    assert.ok(await world.run(60_000, isRepaired), `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
     assert.equal(hadDowntime, false, `seed ${seed}`);
     world.end();
   }

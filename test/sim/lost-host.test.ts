@@ -1,14 +1,15 @@
 /** Three servers, one of which vanishes. The world checks its invariants after every event. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultOrders } from '../../src/domain/orders.ts';
+import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { SimContainer } from '../../src/sim/containers.ts';
 import { loseHost, type HostRoles } from '../../src/sim/faults/hosts.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
 const worst: HostRoles = { activeDaemon: true, leadingMaster: true, storeLeader: true };
 const leaderOf = (world: SimWorld): SimContainer => world.containers.all.get(world.leader ?? '') ?? assert.fail('no leader');
-const isSpread = (world: SimWorld): boolean => world.isWhole() && new Set(world.containers.living.map(({ agentId }) => agentId)).size === 3;
+const isSpread = (world: SimWorld): boolean =>
+  world.isHealthy() && new Set(world.containers.living.map(({ agentId }) => agentId)).size === 3;
 
 function hasReplaced(world: SimWorld, { taskId }: SimContainer): boolean {
   return world.truth()?.members.filter(({ name, isLearner }) => !isLearner && name !== taskId).length === 3;
@@ -84,8 +85,8 @@ test('a standby revokes nothing if only it has lost the leader, or if the cluste
   simulate(1, async (world) => {
     const { taskId } = leaderOf(world);
     for (const place of world.daemons.places) if (place !== world.daemonPlace) world.network.cut(place, taskId);
-    assert.equal(await world.run(15_000, () => !world.isWhole()), false);
-    world.give({ ...defaultOrders, isPaused: true });
+    assert.equal(await world.run(15_000, () => !world.isHealthy()), false);
+    world.give({ ...defaultCommands, isPaused: true });
     await reach(world, 5_000, () => world.store.orders.isPaused);
     world.containers.freeze(taskId, true);
     await world.run(15_000);

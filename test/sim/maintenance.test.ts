@@ -10,8 +10,8 @@ test("a host with scheduled maintenance is drained, even the leader's, and Jupyt
     const world = new SimWorld({ seed, size: 3, agents: 4 });
     world.startDaemon();
     const becomesHealthy = async (): Promise<void> => {
-      const isHealthy = await world.run(120_000, () => world.isWhole());
-      assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+      const isHealthy = await world.run(120_000, () => world.isHealthy());
+      assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
     };
     await becomesHealthy();
     const leader = world.containers.all.get(world.truth()?.leader ?? '') ?? assert.fail('there is no leader');
@@ -33,7 +33,7 @@ test("a host with scheduled maintenance is drained, even the leader's, and Jupyt
 test('certificates are renewed during a pause of two hours, also by a daemon that started paused', async () => {
   const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole()));
+  assert.ok(await world.run(60_000, () => world.isHealthy()));
   world.give({ ...world.orders, isPaused: true });
   for (const daemon of ['first', 'second']) {
     await world.run(3_600_000);

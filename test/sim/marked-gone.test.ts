@@ -12,7 +12,7 @@ function scenario(name: string, body: (world: SimWorld, containers: readonly Sim
     for (let seed = 1; seed <= 4; seed += 1) {
       const world = new SimWorld({ seed, size: 3, agents: 6, onQuorumLoss: 'accept-loss' });
       world.startDaemon();
-      assert.ok(await world.run(60_000, () => world.isWhole()));
+      assert.ok(await world.run(60_000, () => world.isHealthy()));
       await world.run(10_000);
       const leaderFirst = world.containers.living.toSorted((a, b) => Number(b.taskId === world.leader) - Number(a.taskId === world.leader));
       await body(world, leaderFirst);
@@ -34,7 +34,7 @@ function partition(world: SimWorld, containers: readonly SimContainer[]): void {
 /** The network is repaired too, because the storage servers run on the agents. */
 function stopContainers(world: SimWorld, containers: readonly SimContainer[]): void {
   for (const { taskId } of containers) world.containers.kill(taskId);
-  world.network.mendAll();
+  world.network.healAll();
   world.reconsider();
 }
 
@@ -45,7 +45,7 @@ async function assertReplaced(world: SimWorld, containers: readonly SimContainer
   };
   assert.ok(await world.run(120_000, isReplaced), `${world.violations.join()}\n${logOf(world)}`);
   stopContainers(world, containers);
-  assert.ok(await world.run(60_000, () => world.isWhole()), `${world.notYet() ?? ''}\n${logOf(world)}`);
+  assert.ok(await world.run(60_000, () => world.isHealthy()), `${world.failedCheck() ?? ''}\n${logOf(world)}`);
 }
 
 async function assertWaits(world: SimWorld): Promise<void> {

@@ -11,9 +11,9 @@ test('whenever the infra etcd begins to reject writes, no container is evicted a
     world.store.refusesWrites = true;
     await world.run(20_000);
     world.store.refusesWrites = false;
-    const isHealthy = await world.run(60_000, () => world.isWhole());
+    const isHealthy = await world.run(60_000, () => world.isHealthy());
     const story = world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
-    assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.notYet() ?? ''}\n${story}`);
+    assert.ok(isHealthy, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}\n${story}`);
     assert.deepEqual([...world.eventsOf('container.evicting'), ...world.eventsOf('agent.avoided')], [], `seed ${seed}\n${story}`);
     assert.equal(world.containers.all.size, 3, `seed ${seed}: a container was launched in place of another\n${story}`);
     world.end();

@@ -1,15 +1,17 @@
 /** Rolling changes, with the daemon's own statecharts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drain, defaultOrders } from '../../src/domain/orders.ts';
+import { drain, defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { ContainerSpec } from '../../src/domain/container-spec.ts';
 import { brokenImage } from '../../src/sim/images.ts';
 import { startRollout } from '../../src/sim/rollouts.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
-async function reach(world: SimWorld, isDone = (): boolean => world.isWhole()): Promise<void> {
+async function reach(world: SimWorld, isDone = (): boolean => world.isHealthy()): Promise<void> {
   if (await world.run(400_000, isDone)) return;
-  assert.fail(`${world.violations[0] ?? world.notYet()}\n${world.story.map(({ atMs, sentence }) => `${atMs} ${sentence}`).join('\n')}`);
+  assert.fail(
+    `${world.violations[0] ?? world.failedCheck()}\n${world.story.map(({ atMs, sentence }) => `${atMs} ${sentence}`).join('\n')}`,
+  );
 }
 
 async function cluster(seed: number, size = 3): Promise<SimWorld> {
@@ -36,7 +38,7 @@ for (const size of [3, 5])
     await begin(world, { image: 'new', memMillis: 3_900_000 });
     await reach(world, () => {
       assert.ok(world.containers.living.length >= size - 1);
-      return world.isWhole();
+      return world.isHealthy();
     });
     assert.deepEqual([images(world), evicted(world).length, evicted(world).at(-1)], [['new'], size, leader]);
     assert.equal(world.story.filter(({ event }) => event?.code === 'route.opened').length, 2);
@@ -118,13 +120,13 @@ test('a rollout survives one killed container, but not new containers that keep 
 });
 
 test('a rollout completes across a pause, a drain and a resize', async () => {
-  for (const orders of [{ ...defaultOrders, isPaused: true }, drain(defaultOrders, 'agent1'), { ...defaultOrders, size: 5 }]) {
+  for (const orders of [{ ...defaultCommands, isPaused: true }, drain(defaultCommands, 'agent1'), { ...defaultCommands, size: 5 }]) {
     const world = await cluster(4);
     await begin(world, { image: 'new' });
     await reach(world, () => world.store.rollout?.phase === 'rolling');
     world.give(orders);
     await world.run(200_000);
-    world.give(defaultOrders);
+    world.give(defaultCommands);
     await reach(world);
     assert.deepEqual(images(world), ['new']);
     world.end();

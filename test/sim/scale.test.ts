@@ -1,21 +1,21 @@
 /** Scaling a running cluster up and down. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { defaultOrders } from '../../src/domain/orders.ts';
+import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
 const logOf = (world: SimWorld): string => world.story.map(({ atMs, source, sentence }) => `${atMs} ${source}: ${sentence}`).join('\n');
 
 async function scaleTo(world: SimWorld, size: number): Promise<void> {
-  world.give({ ...defaultOrders, size });
+  world.give({ ...defaultCommands, size });
   const isDone = await world.run(300_000, () => world.containers.living.length === size && world.truth()?.members.length === size);
-  assert.ok(isDone, `${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  assert.ok(isDone, `${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
 }
 
 async function becomesHealthy(world: SimWorld): Promise<void> {
-  const isHealthy = await world.run(120_000, () => world.isWhole());
-  assert.ok(isHealthy, `${world.violations[0] ?? world.notYet() ?? ''}\n${logOf(world)}`);
+  const isHealthy = await world.run(120_000, () => world.isHealthy());
+  assert.ok(isHealthy, `${world.violations[0] ?? world.failedCheck() ?? ''}\n${logOf(world)}`);
 }
 
 describe('scaling', () => {
@@ -30,7 +30,7 @@ describe('scaling', () => {
         world.startDaemon();
         await becomesHealthy(world);
         await scaleTo(world, to);
-        world.give(defaultOrders);
+        world.give(defaultCommands);
         await becomesHealthy(world);
         await world.run(2 * limits.spreadEveryMs);
         await becomesHealthy(world);

@@ -21,7 +21,7 @@ test('every host reads a write, including one without a brick and one that was p
   network.cut('c');
   await share.write('d', 'f', '1');
   assert.throws(() => share.readNow('c', 'f'), /Transport endpoint is not connected/);
-  network.mend('c');
+  network.heal('c');
   for (const client of ['a', 'b', 'c', 'd']) assert.equal(share.readNow(client, 'f'), '1');
   // The read repaired brick c, so b and c suffice without a.
   network.cut('a');
@@ -76,10 +76,10 @@ test('an interrupted probe leaves its file, which a later probe deletes once it 
 test('both the convergence check and the simulated user detect the loss of an acknowledged save', async () => {
   const world = new SimWorld({ seed: 4, size: 3, agents: 3 });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole() && world.user.acknowledged > 1), world.notYet() ?? '');
+  assert.ok(await world.run(60_000, () => world.isHealthy() && world.user.acknowledged > 1), world.failedCheck() ?? '');
   assert.deepEqual(world.violations, []);
   await world.containers.share.write('agent1', world.user.notebook, '0');
-  assert.match(world.notYet() ?? '', /reads save 0 of a notebook whose save \d+ was acknowledged/);
+  assert.match(world.failedCheck() ?? '', /reads save 0 of a notebook whose save \d+ was acknowledged/);
   await world.run(60_000);
   assert.match(world.violations[0] ?? '', /a user reads save 0 of a notebook whose save \d+ was acknowledged/);
   world.end();
@@ -88,13 +88,13 @@ test('both the convergence check and the simulated user detect the loss of an ac
 test('the checker detects a kill that breaks the quorum', async () => {
   const world = new SimWorld({ seed: 4, size: 3, agents: 3 });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole()), world.notYet() ?? '');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.failedCheck() ?? '');
   await world.run(5_000);
   const [first, second] = world.containers.living;
-  world.never.kill('daemon-1', first?.taskId ?? '');
+  world.safety.kill('daemon-1', first?.taskId ?? '');
   assert.deepEqual(world.violations, [], 'the others are a quorum');
   world.containers.freeze(second?.taskId ?? '', true);
-  world.never.kill('daemon-1', first?.taskId ?? '');
+  world.safety.kill('daemon-1', first?.taskId ?? '');
   assert.match(world.violations[0] ?? '', /^daemon-1 kills .* and breaks the quorum: 1 of 3 voters remain$/);
   world.end();
 });

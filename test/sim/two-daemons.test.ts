@@ -7,7 +7,7 @@ import { SimWorld } from '../../src/sim/world.ts';
 async function formed(options: { seed?: number; standbys?: number } = {}): Promise<SimWorld> {
   const world = new SimWorld({ seed: 4, size: 3, agents: 3, ...options });
   world.startDaemon();
-  assert.ok(await world.run(60_000, () => world.isWhole()), world.notYet() ?? '');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.failedCheck() ?? '');
   return world;
 }
 
@@ -20,7 +20,7 @@ test('a standby takes over when the active daemon dies, and relaunches no runnin
   world.daemons.kill(first);
   assert.ok(await world.run(20_000, () => world.store.inCharge !== null && world.store.inCharge !== first));
   await world.run(20_000);
-  assert.deepEqual([world.violations, world.notYet(), world.mesos.tasks.size], [[], null, launched]);
+  assert.deepEqual([world.violations, world.failedCheck(), world.mesos.tasks.size], [[], null, launched]);
   world.end();
 });
 
@@ -36,7 +36,7 @@ test('a daemon that was frozen until another took over exits without acting when
   await world.run(60_000);
   assert.deepEqual(world.violations, []);
   assert.ok(!world.daemons.places.includes(frozen), 'it must have exited');
-  assert.equal(world.notYet(), null);
+  assert.equal(world.failedCheck(), null);
   world.end();
 });
 

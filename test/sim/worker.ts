@@ -1,8 +1,8 @@
 /** A worker thread of the pool. It executes one run at a time, and returns the event log only on failure or with `trace`. */
 import { parentPort } from 'node:worker_threads';
 import { faultNamed } from '../../src/sim/faults.ts';
-import { runHistory, shrinkHistory, tellStory, type History } from '../../src/sim/history.ts';
-import type { Strike } from '../../src/sim/schedule.ts';
+import { runHistory, shrinkHistory, formatLog, type History } from '../../src/sim/history.ts';
+import type { ScheduledFault } from '../../src/sim/schedule.ts';
 import { recordSchedule } from './record.ts';
 
 export interface Job {
@@ -25,7 +25,7 @@ export interface Outcome {
   readonly why: string | null;
   readonly virtualMs: number;
   readonly events: number;
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly ScheduledFault[];
   readonly story: string;
 }
 
@@ -47,7 +47,7 @@ async function work({ seed, faults, strikes, size, trace = false, shrink = false
     virtualMs: history.virtualMs,
     events: history.events,
     strikes: history.schedule.rounds.flatMap(({ strikes }) => strikes),
-    story: history.ok && !trace ? '' : tellStory(history),
+    story: history.ok && !trace ? '' : formatLog(history),
   };
 }
 

@@ -1,5 +1,5 @@
 /** The files that configure Jupyter in a container. */
-import { jupyterPort } from '../../domain/exposure.ts';
+import { jupyterPort } from '../../domain/jupyter-route.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { NodeFile } from './credentials.ts';
 

@@ -1,7 +1,7 @@
 /** The daemon's state in the infra etcd. Every write compares the daemon lock, so a deposed daemon changes nothing. */
 import { RegentError } from '../../domain/errors.ts';
-import { closing, initialRoute } from '../../domain/exposure.ts';
-import { defaultOrders } from '../../domain/orders.ts';
+import { closing, initialRoute } from '../../domain/jupyter-route.ts';
+import { defaultCommands } from '../../domain/operator-commands.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/cluster-store.ts';
 import { unchangedGuard, connect, type ClusterStoreOptions } from './connection.ts';
 import { createDaemonLock } from './daemon-lock.ts';
@@ -44,7 +44,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
       const stored = {
         frameworkId: frameworkId === null ? null : readValue(frameworkId, parseFrameworkId),
         names: names === null ? [] : readValue(names, parseNames),
-        orders: orders === null ? defaultOrders : readValue(orders, parseOrders),
+        orders: orders === null ? defaultCommands : readValue(orders, parseOrders),
         ...(rollout !== null && { rollout: readValue(rollout, parseRollout) }),
         intents: intents.keys.map((entry) => readIntent(entry)),
       };
@@ -74,7 +74,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
       const [exposure, orders] = [key.exposure, key.orders].map((path) => keys.find((found) => found.key === path));
       return {
         exposure: (exposure && readVerifiedRoute(exposure)) ?? initialRoute,
-        orders: orders === undefined ? defaultOrders : readValue(orders, parseOrders),
+        orders: orders === undefined ? defaultCommands : readValue(orders, parseOrders),
         intents: keys.filter((found) => found.key.startsWith(key.intents)).map((found) => readIntent(found)),
       };
     },

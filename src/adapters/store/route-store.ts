@@ -1,7 +1,7 @@
 /** Jupyter's route in the infra etcd. Its epoch only grows, whatever other clients or delayed writes do to the key. */
 import type { Compare, KeyValue } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { closing, isSameRoute, mayReplace, initialRoute, parseGatewayReport, type Exposure } from '../../domain/exposure.ts';
+import { closing, isSameRoute, mayReplace, initialRoute, parseGatewayReport, type JupyterRoute } from '../../domain/jupyter-route.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';
@@ -10,14 +10,14 @@ import type { TamperCheck } from './tamper-check.ts';
 import { parseStoredExposure, readValue, type StoredEntry } from './values.ts';
 
 interface KnownRoute {
-  readonly exposure: Exposure;
+  readonly exposure: JupyterRoute;
   readonly unchangedGuard: Compare;
 }
 
 export interface RouteStore extends Pick<ClusterStore, 'readExposure' | 'replaceExposure'> {
-  readonly closeLostRoute: () => Promise<Exposure>;
-  readonly effectiveRoute: (standing: StoredEntry | null) => Exposure;
-  readonly readVerifiedRoute: (standing: StoredEntry) => Exposure | null;
+  readonly closeLostRoute: () => Promise<JupyterRoute>;
+  readonly effectiveRoute: (standing: StoredEntry | null) => JupyterRoute;
+  readonly readVerifiedRoute: (standing: StoredEntry) => JupyterRoute | null;
 }
 
 export function createRouteStore(
@@ -30,7 +30,7 @@ export function createRouteStore(
   let latest: KnownRoute | null = null;
 
   /** Replaces a lost route with a closed one, at an epoch above any that a gateway has reported. */
-  async function closeLostRoute(): Promise<Exposure> {
+  async function closeLostRoute(): Promise<JupyterRoute> {
     const { keys } = await etcd.list(key.gateways);
     const highestEpoch = Math.max(0, ...keys.map(({ value }) => parseGatewayReport(value)?.epoch ?? 0));
     if (highestEpoch === 0) return initialRoute;
@@ -40,7 +40,7 @@ export function createRouteStore(
   }
 
   /** Falls back to the mirrored route if another client deleted or corrupted the key, because epochs must only increase. */
-  function effectiveRoute(standing: StoredEntry | null): Exposure {
+  function effectiveRoute(standing: StoredEntry | null): JupyterRoute {
     const last = mirror.get(key.exposure);
     if (last !== null && (standing === null || isTampered(standing)))
       return readValue({ key: key.exposure, value: last }, parseStoredExposure);
@@ -52,7 +52,7 @@ export function createRouteStore(
    *
    * @throws {RegentError} if the value is not a route
    */
-  function readVerifiedRoute(standing: StoredEntry): Exposure | null {
+  function readVerifiedRoute(standing: StoredEntry): JupyterRoute | null {
     const exposure = readValue(standing, parseStoredExposure);
     return isForged(standing) ? null : exposure;
   }
@@ -61,7 +61,7 @@ export function createRouteStore(
    * The active daemon reads the route when the outcome of a write is unknown. That write may still be in flight, so the current value is
    * written again, which makes the delayed write fail its revision check (`./regent lab exposure --mutant doubt-only-read`).
    */
-  async function rewriteRoute(standing: KeyValue | null, exposure: Exposure): Promise<void> {
+  async function rewriteRoute(standing: KeyValue | null, exposure: JupyterRoute): Promise<void> {
     const isRestored = mirror.get(key.exposure) !== null && (standing === null || isTampered(standing));
     await writeRoute(unchangedGuard(key.exposure, standing), exposure, 'read');
     if (isRestored) lock.onRestored([key.exposure]);
@@ -74,7 +74,7 @@ export function createRouteStore(
   }
 
   /** Compares the revision, not the value, because an abandoned write may arrive after the same value has been written again. */
-  async function writeRoute(unchangedGuard: Compare, next: Exposure, meanwhile: 'read' | 'written'): Promise<void> {
+  async function writeRoute(unchangedGuard: Compare, next: JupyterRoute, meanwhile: 'read' | 'written'): Promise<void> {
     const written = { put: key.exposure, value: signed(next) };
     const revision = await etcd
       .transaction([{ key: key.daemon, createRevision: lock.require().createRevision }, unchangedGuard], [written])
@@ -101,7 +101,7 @@ export function createRouteStore(
       return exposure;
     },
 
-    async replaceExposure(expected: Exposure, next: Exposure) {
+    async replaceExposure(expected: JupyterRoute, next: JupyterRoute) {
       // Assume that this daemon's last write is still current, which saves a read. The transaction checks it.
       const known = latest !== null && isSameRoute(latest.exposure, expected) ? latest : await fetchRoute();
       if (isSameRoute(known.exposure, next) && !('absent' in known.unchangedGuard)) return;

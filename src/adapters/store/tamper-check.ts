@@ -1,13 +1,13 @@
 /** Signs the route, and recognises values that no active daemon wrote. */
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { parseRoute, type Exposure } from '../../domain/exposure.ts';
+import { parseRoute, type JupyterRoute } from '../../domain/jupyter-route.ts';
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import type { StoreConnection } from './connection.ts';
 import { routeSigningKey } from './route-key.ts';
 import { isCorrupt, type StoredEntry } from './values.ts';
 
 export interface TamperCheck {
-  readonly signed: (exposure: Exposure) => string;
+  readonly signed: (exposure: JupyterRoute) => string;
   readonly isForged: (entry: StoredEntry) => boolean;
   /** The value is malformed or forged, or is a route of a past epoch. */
   readonly isTampered: (entry: StoredEntry) => boolean;
@@ -22,7 +22,7 @@ export function createTamperCheck({ key, keyFile, mirror, readKey }: StoreConnec
     }
     return signing;
   };
-  const signed = (exposure: Exposure): string => signJson(signer().privateKey, key.exposure, JSON.stringify(exposure));
+  const signed = (exposure: JupyterRoute): string => signJson(signer().privateKey, key.exposure, JSON.stringify(exposure));
   const isForged = (entry: StoredEntry): boolean =>
     entry.key === key.exposure && readSigned(signer().publicKey, key.exposure, entry.value) === null;
   const isTampered = (entry: StoredEntry): boolean =>

@@ -3,10 +3,10 @@
  * which containers are kept or killed.
  */
 import { RegentError } from '../../domain/errors.ts';
-import { parseRoute, type Exposure } from '../../domain/exposure.ts';
+import { parseRoute, type JupyterRoute } from '../../domain/jupyter-route.ts';
 import { isKernelPlacement, isKernelWaitMs } from '../../domain/kernels.ts';
 import type { NameTable } from '../../domain/naming.ts';
-import { isSize, type Orders } from '../../domain/orders.ts';
+import { isSize, type StoredCommands } from '../../domain/operator-commands.ts';
 import { rolloutPhases, type Rollout } from '../../domain/rollout.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 
@@ -65,7 +65,7 @@ export const parseNames: Parser<NameTable> = (value) => {
   return new Set(holders).size === holders.length ? (value as NameTable) : undefined;
 };
 
-export const parseOrders: Parser<Orders> = (value) =>
+export const parseOrders: Parser<StoredCommands> = (value) =>
   isRecord(value) &&
   typeof value['isPaused'] === 'boolean' &&
   Array.isArray(value['drained']) &&
@@ -76,7 +76,7 @@ export const parseOrders: Parser<Orders> = (value) =>
   typeof (value['egress'] ?? '') === 'string' &&
   (value['size'] == null || isSize(value['size']))
     ? // Earlier releases stored no `size`.
-      ({ size: null, ...value } as unknown as Orders)
+      ({ size: null, ...value } as unknown as StoredCommands)
     : undefined;
 
 export const parseIntent: Parser<LaunchIntent> = (value) =>
@@ -106,7 +106,7 @@ export const parseRollout: Parser<Rollout> = (value) =>
     ? (value as unknown as Rollout)
     : undefined;
 
-export const parseStoredExposure: Parser<Exposure> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
+export const parseStoredExposure: Parser<JupyterRoute> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
 
 /** The parser for a key; `null` for the lock, secrets, gateway reports and other keys that are not validated here. */
 function parserOf(key: string): Parser<unknown> | null {

@@ -1,4 +1,4 @@
-import { sizes, type Order } from '../../domain/orders.ts';
+import { sizes, type OperatorCommand } from '../../domain/operator-commands.ts';
 import { route } from '../route.ts';
 import * as s from '../schema.ts';
 import { statusSchema } from '../status-schema.ts';
@@ -22,7 +22,7 @@ export const getStatus = route({
 
 const hostname = s.raw<string>({ type: 'string', minLength: 1 });
 
-const orderFields: Readonly<Record<Order['type'], Readonly<Record<string, s.Schema<unknown>>>>> = {
+const orderFields: Readonly<Record<OperatorCommand['type'], Readonly<Record<string, s.Schema<unknown>>>>> = {
   'cluster.pause': {},
   'cluster.resume': {},
   'cluster.scale': { size: s.raw({ type: 'integer', minimum: sizes.least, maximum: sizes.most }), kernelWaitMs },
@@ -39,7 +39,7 @@ export const sendOrder = route({
   method: 'POST',
   path: '/v1/orders',
   summary: 'Start an operation; the status shows its progress',
-  request: s.raw<Order>({
+  request: s.raw<OperatorCommand>({
     ...s.object({ type: s.oneOf(...Object.keys(orderFields)) }).json,
     additionalProperties: true,
     oneOf: Object.entries(orderFields).map(([type, fields]) => s.object({ type: s.oneOf(type), ...fields }).json),

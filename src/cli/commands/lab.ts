@@ -1,8 +1,8 @@
 /** `regent lab`: steps through a consensus protocol in the terminal, or model-checks it and its mutants. */
 import { UsageError } from '../../domain/errors.ts';
-import { scenarioOf } from '../../labs/kernel/replay.ts';
-import { play, type Scenario } from '../../labs/kernel/scenario.ts';
-import { search } from '../../labs/kernel/search.ts';
+import { scenarioOf } from '../../labs/engine/replay.ts';
+import { play, type Scenario } from '../../labs/engine/scenario.ts';
+import { search } from '../../labs/engine/search.ts';
 import { protocols, type Protocol } from '../../labs/labs.ts';
 import { briefText, frameText, headText } from '../lab/render.ts';
 import type { Output } from '../../util/output.ts';

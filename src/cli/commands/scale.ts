@@ -1,5 +1,5 @@
 import { UsageError } from '../../domain/errors.ts';
-import { isSize, sizes } from '../../domain/orders.ts';
+import { isSize, sizes } from '../../domain/operator-commands.ts';
 import { isOperational } from '../../domain/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';

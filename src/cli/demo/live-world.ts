@@ -154,8 +154,8 @@ export class LiveWorld {
     return inject(faultNamed(fault), this.#world, this.#random);
   }
 
-  isWhole(): boolean {
-    return this.#world.isWhole();
+  isHealthy(): boolean {
+    return this.#world.isHealthy();
   }
 
   end(): void {

@@ -1,8 +1,8 @@
 /** Plays a lab interactively: with single keys on a terminal, or with lines from standard input. */
 import { emitKeypressEvents } from 'node:readline';
 import { createInterface } from 'node:readline/promises';
-import { back, beginPlay, choices, choose, frameAt, lengthOf, next, toTheEnd, type Player } from '../../labs/kernel/player.ts';
-import type { Scenario } from '../../labs/kernel/scenario.ts';
+import { back, beginPlay, choices, choose, frameAt, lengthOf, next, toTheEnd, type Player } from '../../labs/engine/player.ts';
+import type { Scenario } from '../../labs/engine/scenario.ts';
 import { frameText, headText, screenText } from './render.ts';
 import type { Output } from '../../util/output.ts';
 

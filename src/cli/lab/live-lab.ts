@@ -13,9 +13,9 @@ import { createRedactor } from '#inspector/plain.ts';
 import { startInspector } from '#inspector/server.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
 import { MachineError } from '../../domain/errors.ts';
-import { networkMachine, type NetworkContext } from '../../labs/kernel/network.machine.ts';
-import { beginPlay, choices, choose, frameAt, next, type Player } from '../../labs/kernel/player.ts';
-import type { Frame, Scenario } from '../../labs/kernel/scenario.ts';
+import { networkMachine, type NetworkContext } from '../../labs/engine/network.machine.ts';
+import { beginPlay, choices, choose, frameAt, next, type Player } from '../../labs/engine/player.ts';
+import type { Frame, Scenario } from '../../labs/engine/scenario.ts';
 import { messageRow, moveRows } from './traffic.ts';
 
 export interface LiveLab {

@@ -1,6 +1,6 @@
 /** Renders a lab as text: each step, its effects, and the state of every node. */
-import type { Frame, Scenario } from '../../labs/kernel/scenario.ts';
-import { frameAt, lengthOf, type Choice, type Player } from '../../labs/kernel/player.ts';
+import type { Frame, Scenario } from '../../labs/engine/scenario.ts';
+import { frameAt, lengthOf, type Choice, type Player } from '../../labs/engine/player.ts';
 import { table } from '../../util/output.ts';
 
 /**

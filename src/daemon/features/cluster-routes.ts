@@ -2,13 +2,19 @@ import { waitFor } from 'xstate';
 import { getDescription, getStatus, sendOrder, tearDown } from '../../api/routes/cluster.ts';
 import { describeApi } from '../../api/openapi.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { parseOperatorCommand, type Order } from '../../domain/orders.ts';
+import { parseOperatorCommand, type OperatorCommand } from '../../domain/operator-commands.ts';
 import type { ClusterTag } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
 import type { Feature } from '../context.ts';
 
 /** These commands must survive a failover, so they are confirmed only once they are stored. */
-const storedOrders: readonly Order['type'][] = ['cluster.pause', 'cluster.resume', 'cluster.scale', 'agent.drain', 'agent.undrain'];
+const storedOrders: readonly OperatorCommand['type'][] = [
+  'cluster.pause',
+  'cluster.resume',
+  'cluster.scale',
+  'agent.drain',
+  'agent.undrain',
+];
 
 export const clusterRoutes: Feature = ({ api, actor, status }) => {
   const waitWhile = async (tag: ClusterTag): Promise<void> => {

@@ -3,12 +3,12 @@
  * messages to the infra etcd, and its effects on containers complete when the lab sends `jupyter.done`.
  */
 import { enqueueActions, initialTransition, setup, transition, type AnyMachineSnapshot, type EventObject } from 'xstate';
-import type { Exposure } from '../../domain/exposure.ts';
-import { closing, jupyterPort, opening } from '../../domain/exposure.ts';
+import type { JupyterRoute } from '../../domain/jupyter-route.ts';
+import { closing, jupyterPort, opening } from '../../domain/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import { gatewayMachine } from '../../machines/gateway.machine.ts';
 import type { GatewayContext as CoreContext } from '../../machines/gateway/setup.ts';
-import { runningTimers } from '../kernel/world.ts';
+import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
 import { speech, type ExposureMessage, type MessageOf, type Outcome } from './messages.ts';
 import { servingSteps } from './rules.ts';
@@ -95,7 +95,7 @@ function requestOf(
   input: unknown,
   addressed: { readonly from: string; readonly to: string; readonly given: number },
 ): ExposureMessage {
-  const { expected, target, epoch } = input as { expected: Exposure; target: ReachableNode; epoch: number };
+  const { expected, target, epoch } = input as { expected: JupyterRoute; target: ReachableNode; epoch: number };
   switch (slot) {
     case 'closeExposure':
       return { type: 'replace', ...addressed, expected, next: closing(expected) };

@@ -1,7 +1,7 @@
 /** The routing lab with containers that prove their serving lease, so that the gateway can enter failsafe mode. */
-import { isFailsafe } from '../../domain/exposure-follower.ts';
-import type { Property } from '../kernel/lab.ts';
-import type { World } from '../kernel/world.ts';
+import { isFailsafe } from '../../domain/route-follower.ts';
+import type { Property } from '../engine/lab.ts';
+import type { World } from '../engine/world.ts';
 import { containersId, containersMachine, listenerAt, proofAt, type ContainersContext } from './containers.machine.ts';
 import type { DaemonContext } from './daemon.machine.ts';
 import type { GatewayContext } from './gateway.machine.ts';

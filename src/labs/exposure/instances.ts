@@ -1,7 +1,7 @@
 /** Bounded instances of the routing lab for exhaustive search, for the production code and for each mutant. */
-import type { LabMutant } from '../kernel/mutant.ts';
-import type { Instance } from '../kernel/search.ts';
-import type { Message, World } from '../kernel/world.ts';
+import type { LabMutant } from '../engine/mutant.ts';
+import type { Instance } from '../engine/search.ts';
+import type { Message, World } from '../engine/world.ts';
 import { isWaiting, type DaemonContext } from './daemon.machine.ts';
 import { failsafeLab } from './failsafe.ts';
 import type { GatewayContext } from './gateway.machine.ts';

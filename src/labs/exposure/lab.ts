@@ -1,9 +1,9 @@
 /** The routing lab: its nodes (daemons, the infra etcd and gateways), their invariants, and how their state is displayed. */
 import type { AnyMachineSnapshot } from 'xstate';
-import { isFailsafe } from '../../domain/exposure-follower.ts';
-import type { Exposure } from '../../domain/exposure.ts';
-import type { Lab, Property } from '../kernel/lab.ts';
-import { everyNode, type Move, type World } from '../kernel/world.ts';
+import { isFailsafe } from '../../domain/route-follower.ts';
+import type { JupyterRoute } from '../../domain/jupyter-route.ts';
+import type { Lab, Property } from '../engine/lab.ts';
+import { everyNode, type Move, type World } from '../engine/world.ts';
 import { containersId, type ContainersContext } from './containers.machine.ts';
 import { actsOn, daemonMachine, isWaiting, type Core, type DaemonContext, type DaemonEvent } from './daemon.machine.ts';
 import { gatewayNode, isAsking, isDue, type GatewayContext, type GatewayEvent } from './gateway.machine.ts';
@@ -18,13 +18,13 @@ export interface ExposureOptions {
   /** Set by `failsafeLab`, which adds the containers' node. */
   readonly hasContainers?: boolean;
   /** The initial route. */
-  readonly exposure?: Exposure;
+  readonly exposure?: JupyterRoute;
 }
 
 export const store = 'infra etcd';
 export const storeOf = (world: World): StoreContext => world.nodes[store]?.context as StoreContext;
 export const containers = ['a', 'b'] as const;
-const openAtA: Exposure = { epoch: 1, container: 'a', address: 'a', port: 8888 };
+const openAtA: JupyterRoute = { epoch: 1, container: 'a', address: 'a', port: 8888 };
 
 const named = (role: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, k) => (count === 1 ? role : `${role} ${k + 1}`));
@@ -49,7 +49,7 @@ export interface ExposureLab extends Lab<null> {
 interface DaemonView {
   readonly id: string;
   readonly isSure: boolean;
-  readonly exposure: Exposure;
+  readonly exposure: JupyterRoute;
   /** Whether the gateways have confirmed its closure of the route, and it has not opened another since. */
   readonly isFollowed: boolean;
   readonly takesForExposed: boolean;
@@ -205,7 +205,7 @@ function movesOfGateway(gateway: AnyMachineSnapshot): readonly Outside[] {
   ];
 }
 
-const formatRoute = ({ epoch, container }: Exposure): string => `${epoch}: ${container ?? 'closed'}`;
+const formatRoute = ({ epoch, container }: JupyterRoute): string => `${epoch}: ${container ?? 'closed'}`;
 
 function stateText(value: unknown): string {
   return typeof value === 'string'
@@ -277,7 +277,7 @@ function labelOf(message: ExposureMessage): string {
     case 'awaitGateways':
       return `awaitGateways ${way} (epoch ${message.epoch})`;
     case 'news':
-      return `news ${way} (${formatRoute(JSON.parse(message.value) as Exposure)})`;
+      return `news ${way} (${formatRoute(JSON.parse(message.value) as JupyterRoute)})`;
     default:
       return `${message.type} ${way}`;
   }

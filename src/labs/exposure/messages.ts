@@ -1,6 +1,6 @@
 /** The messages of the routing lab. */
-import type { FollowerCommand, FollowerInput } from '../../domain/exposure-follower.ts';
-import type { Exposure } from '../../domain/exposure.ts';
+import type { FollowerCommand, FollowerInput } from '../../domain/route-follower.ts';
+import type { JupyterRoute } from '../../domain/jupyter-route.ts';
 import type { LeaseProof } from '../../domain/lease-proof.ts';
 
 /** A gateway can have two requests pending: `ask` for its lease or the route, and `put` for its report. */
@@ -24,12 +24,12 @@ interface Bodies {
   readonly startJupyter: { readonly container: string };
   readonly stopJupyter: { readonly container: string };
   readonly takeCharge: object;
-  readonly charged: { readonly exposure: Exposure };
-  readonly replace: { readonly given: number; readonly expected: Exposure; readonly next: Exposure };
+  readonly charged: { readonly exposure: JupyterRoute };
+  readonly replace: { readonly given: number; readonly expected: JupyterRoute; readonly next: JupyterRoute };
   readonly readExposure: { readonly given: number };
   readonly awaitGateways: { readonly given: number; readonly epoch: number };
   /** A successful response. `exposure` is the route that was written or read, or `null` for `awaitGateways`. */
-  readonly done: { readonly given: number; readonly exposure: Exposure | null };
+  readonly done: { readonly given: number; readonly exposure: JupyterRoute | null };
   readonly refused: { readonly given: number; readonly why: string };
 }
 

@@ -1,6 +1,6 @@
 /** The production functions that the lab's nodes use. A mutant replaces one of them. */
-import { initialFollowerState, follow, isOverdue, trustMarginMs } from '../../domain/exposure-follower.ts';
-import { isClosureConfirmed, mayReplace, parseRoute } from '../../domain/exposure.ts';
+import { initialFollowerState, follow, isOverdue, trustMarginMs } from '../../domain/route-follower.ts';
+import { isClosureConfirmed, mayReplace, parseRoute } from '../../domain/jupyter-route.ts';
 import { isProofFor } from '../../domain/lease-proof.ts';
 
 /** The length of the serving lease in time steps. */

@@ -1,6 +1,6 @@
 /** The named scenarios of the routing lab. Tests assert what each one shows. */
-import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../kernel/scenario.ts';
-import { everyNode } from '../kernel/world.ts';
+import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
+import { everyNode } from '../engine/world.ts';
 import { exposureLab, store } from './lab.ts';
 
 const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });

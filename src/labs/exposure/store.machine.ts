@@ -1,7 +1,7 @@
 /** The infra etcd as a lab node: the route, the active daemon, and the gateways' leases and reports. */
 import { enqueueActions, setup } from 'xstate';
-import type { FollowerInput } from '../../domain/exposure-follower.ts';
-import { isSameRoute, type Exposure, type GatewayReport } from '../../domain/exposure.ts';
+import type { FollowerInput } from '../../domain/route-follower.ts';
+import { isSameRoute, type JupyterRoute, type GatewayReport } from '../../domain/jupyter-route.ts';
 import { speech, type ExposureMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseSteps, leaseTtlMs, shippedRules, type Rules } from './rules.ts';
 
@@ -13,7 +13,7 @@ interface LeasedReport {
 export interface StoreContext {
   readonly id: string;
   readonly gateways: readonly string[];
-  readonly exposure: Exposure;
+  readonly exposure: JupyterRoute;
   readonly inCharge: string | null;
   /** Standby daemons, in the order in which they will become active. */
   readonly waiting: readonly string[];
@@ -36,7 +36,7 @@ export type StoreEvent =
   | { readonly type: 'charge.ends' }
   | { readonly type: 'time.passes' };
 
-const valueOf = (exposure: Exposure): string => JSON.stringify(exposure);
+const valueOf = (exposure: JupyterRoute): string => JSON.stringify(exposure);
 
 /**
  * Executes a gateway's request.

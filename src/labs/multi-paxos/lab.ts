@@ -1,7 +1,7 @@
 /** The Multi-Paxos lab: two proposers and three acceptors agree on one value per slot. */
 import type { AnyMachineSnapshot } from 'xstate';
-import type { Lab } from '../kernel/lab.ts';
-import type { Move, World } from '../kernel/world.ts';
+import type { Lab } from '../engine/lab.ts';
+import type { Move, World } from '../engine/world.ts';
 import { majorityOf } from '../paxos/rules.ts';
 import { multiAcceptorMachine, type MultiAcceptorContext } from './acceptor.machine.ts';
 import { leaderMachine, type LeaderContext } from './leader.machine.ts';

@@ -1,5 +1,5 @@
 /** The scenario of Multi-Paxos with a stable leader. It is listed with those of single-decree Paxos. */
-import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../kernel/scenario.ts';
+import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { multiPaxosLab, type MultiGhost } from './lab.ts';
 
 const command = (k: number, value: string): Wanted => happens(`proposer ${k}`, { type: 'command', value } as { type: 'command' });

@@ -1,6 +1,6 @@
 /** Bounded instances of Paxos for exhaustive search, for the correct protocol and for each mutant. */
-import type { LabMutant } from '../kernel/mutant.ts';
-import type { Instance } from '../kernel/search.ts';
+import type { LabMutant } from '../engine/mutant.ts';
+import type { Instance } from '../engine/search.ts';
 import { paperAcceptor, withoutStableStorage, type AcceptorRules } from './acceptor.machine.ts';
 import { paxosLab, type PaxosOptions } from './lab.ts';
 import type { PaxosGhost } from './properties.ts';

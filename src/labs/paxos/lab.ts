@@ -1,7 +1,7 @@
 /** The single-decree Paxos lab: clients, proposers, acceptors and learners, and how their state is displayed. */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import type { Lab } from '../kernel/lab.ts';
-import type { LabNode, Move, World } from '../kernel/world.ts';
+import type { Lab } from '../engine/lab.ts';
+import type { LabNode, Move, World } from '../engine/world.ts';
 import { acceptor, type AcceptorContext, type AcceptorRules } from './acceptor.machine.ts';
 import { clientMachine, type ClientContext } from './client.machine.ts';
 import { learnerMachine, type LearnerContext } from './learner.machine.ts';

@@ -1,6 +1,6 @@
 /** The safety properties of Paxos (Lamport 2001, section 2.1), checked after every step. */
-import type { Property } from '../kernel/lab.ts';
-import type { World } from '../kernel/world.ts';
+import type { Property } from '../engine/lab.ts';
+import type { World } from '../engine/world.ts';
 import type { AcceptorContext } from './acceptor.machine.ts';
 import type { LearnerContext } from './learner.machine.ts';
 import type { ProposerContext } from './proposer.machine.ts';

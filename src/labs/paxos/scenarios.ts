@@ -1,5 +1,5 @@
 /** The named Paxos scenarios. Tests assert what each one shows. */
-import { deliver, deliverAll, happens, timer, type Beat, type Scenario, type Wanted } from '../kernel/scenario.ts';
+import { deliver, deliverAll, happens, timer, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { withoutStableStorage, type AcceptorRules } from './acceptor.machine.ts';
 import { paxosLab } from './lab.ts';
 import type { PaxosGhost } from './properties.ts';

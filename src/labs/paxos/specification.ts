@@ -4,9 +4,9 @@
  * published for that specification, which validates the search itself.
  */
 import { setup, type EventObject } from 'xstate';
-import type { Lab } from '../kernel/lab.ts';
-import type { Instance } from '../kernel/search.ts';
-import type { Message, World } from '../kernel/world.ts';
+import type { Lab } from '../engine/lab.ts';
+import type { Instance } from '../engine/search.ts';
+import type { Message, World } from '../engine/world.ts';
 import { acceptor } from './acceptor.machine.ts';
 import { speech, type PaxosMessage } from './messages.ts';
 import { majorityOf, valueToPropose, type Proposal } from './rules.ts';

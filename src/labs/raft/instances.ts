@@ -1,6 +1,6 @@
 /** Bounded instances of Raft for exhaustive search, for the correct protocol and for each mutant. */
-import type { LabMutant } from '../kernel/mutant.ts';
-import type { Instance } from '../kernel/search.ts';
+import type { LabMutant } from '../engine/mutant.ts';
+import type { Instance } from '../engine/search.ts';
 import { raftLab, type RaftOptions } from './lab.ts';
 import { paperRules, type Rules } from './node.machine.ts';
 import { nodesOf, type RaftGhost } from './properties.ts';

@@ -1,6 +1,6 @@
 /** The Raft lab: its nodes, their invariants, and how their state is displayed. */
-import type { Lab } from '../kernel/lab.ts';
-import type { Move, World } from '../kernel/world.ts';
+import type { Lab } from '../engine/lab.ts';
+import type { Move, World } from '../engine/world.ts';
 import { raftNode, type RaftContext, type RaftEvent, type RaftInput, type RaftMessage, type Rules } from './node.machine.ts';
 import { nodesOf, noHistory, raftProperties, remember, type RaftGhost } from './properties.ts';
 

@@ -1,6 +1,6 @@
 /** Raft's five safety properties (Ongaro and Ousterhout 2014, figure 3), checked after every step. */
-import type { Property } from '../kernel/lab.ts';
-import type { World } from '../kernel/world.ts';
+import type { Property } from '../engine/lab.ts';
+import type { World } from '../engine/world.ts';
 import type { RaftContext } from './node.machine.ts';
 import type { Entry } from './rules.ts';
 

@@ -1,5 +1,5 @@
 /** The named Raft scenarios. Tests assert what each one shows. */
-import { deliver, deliverAll, dropAll, happens, timer, type Beat, type Scenario, type Wanted } from '../kernel/scenario.ts';
+import { deliver, deliverAll, dropAll, happens, timer, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { raftLab } from './lab.ts';
 import type { RaftGhost } from './properties.ts';
 

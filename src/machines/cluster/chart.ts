@@ -2,7 +2,7 @@
 import { isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { isSameRoster } from '../../domain/kernel-lease.ts';
-import { avoidedAgents } from '../../domain/launch-troubles.ts';
+import { avoidedAgents } from '../../domain/launch-failures.ts';
 import { canLose, isMajorityDead, quorum } from '../../domain/membership.ts';
 import { reasonOf } from '../slots.ts';
 import { containersActions } from './containers.actions.ts';

@@ -1,16 +1,16 @@
 /** The context of the cluster statechart, and values derived from it. */
-import { initialRoute } from '../../domain/exposure.ts';
+import { initialRoute } from '../../domain/jupyter-route.ts';
 import { type Addresses } from '../../domain/addresses.ts';
 import { possibleMembers, presentContainers, presentNodes, reportOfTask, type ContainerReports } from '../../domain/container-reports.ts';
 import { renderHostsTable } from '../../domain/hosts-table.ts';
 import type { Roster } from '../../domain/kernel-lease.ts';
 import type { KernelPlacement, PlannedCause } from '../../domain/kernels.ts';
-import type { LaunchFailuresByAgent } from '../../domain/launch-troubles.ts';
+import type { LaunchFailuresByAgent } from '../../domain/launch-failures.ts';
 import type { Leader } from '../../domain/leadership.ts';
 import { initialMembersAfterLoss, type ListedMember } from '../../domain/membership.ts';
 import { emptyNames, holderOf, nextNames, resizeNames, type NameTable } from '../../domain/naming.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
-import { defaultOrders, type Order, type Orders } from '../../domain/orders.ts';
+import { defaultCommands, type OperatorCommand, type StoredCommands } from '../../domain/operator-commands.ts';
 import type { InverseOffer, Need, PlacementOffer } from '../../domain/placement.ts';
 import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
 import type { ContainerSpec } from '../../domain/container-spec.ts';
@@ -87,7 +87,7 @@ export interface ClusterContext {
   shortage: string;
   /** Recent launch failures, by agent id. */
   troubles: LaunchFailuresByAgent;
-  orders: Orders;
+  orders: StoredCommands;
   /** The rollout as it was last stored. */
   rollout: Rollout | undefined;
   /** The container that the rollout wants replaced. */
@@ -120,7 +120,7 @@ export type ClusterEvent =
   | { type: 'rollout.wait'; kernelWaitMs?: number | undefined }
   | EvacuationToCluster
   | { type: 'daemon.egress'; egress: string }
-  | Order
+  | OperatorCommand
   | { type: 'member.unresponsive'; taskId: string }
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };
@@ -156,7 +156,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     onQuorumLoss,
     placement,
     frameworkId: null,
-    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), exposure: initialRoute, orders: defaultOrders },
+    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), exposure: initialRoute, orders: defaultCommands },
     reports: {},
     names: emptyNames(size),
     addresses: {},
@@ -173,7 +173,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     leaving: [],
     shortage: '',
     troubles: {},
-    orders: defaultOrders,
+    orders: defaultCommands,
     rollout: undefined,
     retiring: null,
     removal: null,

@@ -2,7 +2,7 @@
 import { assertEvent } from 'xstate';
 import { etcdEndpoints, possibleMembers } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { type Rebuilt } from '../../domain/membership.ts';
+import { type RecoveryResult } from '../../domain/membership.ts';
 import { emptyNames } from '../../domain/naming.ts';
 import { retryState } from '../delays.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
@@ -15,8 +15,11 @@ import { type Survivors } from './setup.ts';
 const bootstrapAgain = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
 const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
 
-const hasOnlyLearners = ({ event }: { event: { output: Rebuilt } }): boolean => event.output.kind === 'voteless';
-const killStrandedLearners = { type: 'killStrandedLearners', params: ({ event }: { event: { output: Rebuilt } }) => event.output } as const;
+const hasOnlyLearners = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
+const killStrandedLearners = {
+  type: 'killStrandedLearners',
+  params: ({ event }: { event: { output: RecoveryResult } }) => event.output,
+} as const;
 
 export const membership = chart.createStateConfig({
   initial: 'forming',

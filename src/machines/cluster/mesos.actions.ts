@@ -1,8 +1,8 @@
 /** Actions for Mesos: using or declining offers, and routing status updates to the container actors. */
-import { afterAssignment, assignOffers } from '../../domain/allotment.ts';
+import { afterAssignment, assignOffers } from '../../domain/offer-assignment.ts';
 import { reportOfTask } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
-import { avoidedAgents, penaltyOf, noteOutcome, agentAvoidedEvent } from '../../domain/launch-troubles.ts';
+import { avoidedAgents, penaltyOf, noteOutcome, agentAvoidedEvent } from '../../domain/launch-failures.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import { isOnTrial } from '../../domain/rollout.ts';
 import { limits } from '../limits.ts';

@@ -1,9 +1,9 @@
 /** The types that the cluster's statechart and its actions share, and the actors that it invokes. */
 import { assign, emit, enqueueActions, setup } from 'xstate';
 import { createEvent, type EventFields, type RegentEvent } from '../../domain/events/catalog.ts';
-import type { Rebuilt } from '../../domain/membership.ts';
+import type { RecoveryResult } from '../../domain/membership.ts';
 import type { NameTable } from '../../domain/naming.ts';
-import type { Orders } from '../../domain/orders.ts';
+import type { StoredCommands } from '../../domain/operator-commands.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { OnQuorumLoss } from '../../domain/quorum-recovery.ts';
 import type { StoredCluster } from '../../ports/cluster-store.ts';
@@ -70,23 +70,23 @@ export const cluster = setup({
     publishNames: promiseSlot<Published, { names: NameTable; table: string; nodes: readonly ReachableNode[] }>('publishNames'),
     forgetNames: promiseSlot<void, { names: NameTable }>('forgetNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
-    rebuildEtcd: promiseSlot<Rebuilt, Survivors>('rebuildEtcd'),
-    recoverEtcd: promiseSlot<Rebuilt, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
+    rebuildEtcd: promiseSlot<RecoveryResult, Survivors>('rebuildEtcd'),
+    recoverEtcd: promiseSlot<RecoveryResult, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
       'recoverEtcd',
     ),
-    saveOrders: promiseSlot<void, { orders: Orders }>('saveOrders'),
+    saveOrders: promiseSlot<void, { orders: StoredCommands }>('saveOrders'),
     handOver: promiseSlot<void, { leader: ReachableNode; avoid: readonly string[] }>('handOver'),
   },
   actions: {
     report: emit((_, event: RegentEvent) => reported(event)),
-    reportForced: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
-    reportRecovered: emit((_, rebuilt: Rebuilt) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
-    reportNotForced: emit((_, rebuilt: Rebuilt) => {
+    reportForced: emit((_, rebuilt: RecoveryResult) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
+    reportRecovered: emit((_, rebuilt: RecoveryResult) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
+    reportNotForced: emit((_, rebuilt: RecoveryResult) => {
       const reason = required('why' in rebuilt ? rebuilt.why : null, 'the reason why no cluster was forced');
       return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
     }),
     /** Kills the learners that remain after all voters have died. They can never be promoted, and they block a new bootstrap. */
-    killStrandedLearners: enqueueActions(({ context, enqueue }, rebuilt: Rebuilt) => {
+    killStrandedLearners: enqueueActions(({ context, enqueue }, rebuilt: RecoveryResult) => {
       if (rebuilt.kind !== 'voteless') return;
       for (const taskId of rebuilt.taskIds) {
         const target = containerOf(context, taskId);
@@ -148,7 +148,7 @@ export function assignWith<Params>(
   return cluster.assign(update as never) as ActionWith<Params>;
 }
 
-function survivorOf(rebuilt: Rebuilt): EventFields<'quorum.forced'> {
+function survivorOf(rebuilt: RecoveryResult): EventFields<'quorum.forced'> {
   const { taskId, revision } = required(rebuilt.kind === 'alone' ? rebuilt : null, 'a survivor');
   return { taskId, revision };
 }

@@ -2,7 +2,7 @@
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { backoffMs } from '../../domain/backoff.ts';
 import { createEvent, type RegentEvent } from '../../domain/events/catalog.ts';
-import { hostOf, type Exposure, type OpenRoute } from '../../domain/exposure.ts';
+import { hostOf, type JupyterRoute, type OpenRoute } from '../../domain/jupyter-route.ts';
 import type { Roster } from '../../domain/kernel-lease.ts';
 import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode } from '../../domain/observations.ts';
 import { delaysOf } from '../delays.ts';
@@ -14,11 +14,11 @@ import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../labels.ts';
 
 export interface GatewayInput {
-  readonly exposure: Exposure;
+  readonly exposure: JupyterRoute;
 }
 
 export interface GatewayContext {
-  exposure: Exposure;
+  exposure: JupyterRoute;
   /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
   leader: ReachableNode | null;
   /** The container in which a Jupyter may be running. That Jupyter must stop or be fenced before another one starts. */
@@ -84,9 +84,9 @@ export const gateway = setup({
     meta: {} as StateMeta,
   },
   actors: {
-    closeExposure: promiseSlot<Exposure, { expected: Exposure; drain: boolean }>('closeExposure'),
-    readExposure: promiseSlot<Exposure, Record<string, never>>('readExposure'),
-    openExposure: promiseSlot<OpenRoute, { expected: Exposure; target: ReachableNode }>('openExposure'),
+    closeExposure: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeExposure'),
+    readExposure: promiseSlot<JupyterRoute, Record<string, never>>('readExposure'),
+    openExposure: promiseSlot<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>('openExposure'),
     gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
     /** Whether the container's etcd member responds and follows another leader. */
     probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
@@ -232,7 +232,7 @@ export const onLeaderChange = (target: string) => ({
 });
 
 /** The container in which a Jupyter may still be running, even if the route is closed. */
-function hostNode(exposure: Exposure): ReachableNode | null {
+function hostNode(exposure: JupyterRoute): ReachableNode | null {
   const host = hostOf(exposure);
   return host === null ? null : { taskId: host.container, address: host.address };
 }

@@ -1,5 +1,5 @@
 /** Daemon faults (crashes, freezes, concurrent daemons) and operator commands. */
-import { drain, sizes, undrain } from '../../domain/orders.ts';
+import { drain, sizes, undrain } from '../../domain/operator-commands.ts';
 import type { SimWorld } from '../world.ts';
 import { forAWhile, type Fault } from './fault.ts';
 
@@ -31,7 +31,7 @@ export const daemonFaults: readonly Fault[] = [
       const sends = random.int(1, 60);
       const afterMs = random.int(1, 4_000);
       world.daemons.killBeforeSend(place, sends, () => {
-        world.tell('fault', `SIGKILL to ${place} in the middle of an operation, started again after ${afterMs} ms`, { forMs: afterMs });
+        world.log('fault', `SIGKILL to ${place} in the middle of an operation, started again after ${afterMs} ms`, { forMs: afterMs });
         restartAfter(world, afterMs);
       });
       return `${place} will be killed before its ${sends}th message from now`;
@@ -113,7 +113,7 @@ export const daemonFaults: readonly Fault[] = [
       world.clock.setTimeout(() => {
         const [newest] = world.containers.snapshots;
         if (newest === undefined || !world.daemons.order(world.daemonPlace, { type: 'etcd.restore', file: newest })) return;
-        world.tell('fault', `an operator restores the etcd snapshot ${newest}`);
+        world.log('fault', `an operator restores the etcd snapshot ${newest}`);
       }, afterMs);
       return { did: `an operator takes a snapshot, and restores the newest after ${afterMs} ms`, forMs: afterMs };
     },

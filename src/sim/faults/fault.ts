@@ -21,7 +21,7 @@ export function inject(fault: Fault, world: SimWorld, random: Random): string | 
   const outcome = fault.strike(world, random);
   if (outcome === null) return null;
   const { did, ...details } = typeof outcome === 'string' ? { did: outcome } : outcome;
-  world.tell('fault', did, details);
+  world.log('fault', did, details);
   return did;
 }
 

@@ -36,7 +36,7 @@ export function loseHost(world: SimWorld, random: Random, agentId: Place, failur
   world.reconsider();
   return () => {
     for (const place of guests) network.place(place, null);
-    network.mend(agentId);
+    network.heal(agentId);
     mesos.agentTimeoutsMs.delete(agentId);
     gateway.start();
     world.daemons.away -= daemons.length;

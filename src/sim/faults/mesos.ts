@@ -31,7 +31,7 @@ export const mesosFaults: readonly Fault[] = [
         random,
         [500, 30_000],
         () => world.network.cut(agentId),
-        () => world.network.mend(agentId),
+        () => world.network.heal(agentId),
       );
       return { did: `the machine of ${agentId} is cut off, with all its containers, for ${forMs} ms`, forMs };
     },

@@ -13,7 +13,7 @@ function partition(world: SimWorld, random: Random, a: string, b: string): Tempo
     random,
     [200, 8_000],
     () => (oneWay ? world.network.cutOneWay(b, a) : world.network.cut(a, b)),
-    () => world.network.mend(a, b),
+    () => world.network.heal(a, b),
   );
   return { did: `${a} and ${b} are cut off from each other${oneWay ? ', one way,' : ''} for ${forMs} ms`, forMs };
 }
@@ -30,7 +30,7 @@ export const networkFaults: readonly Fault[] = [
         random,
         [300, 12_000],
         () => world.network.cut(victim),
-        () => world.network.mend(victim),
+        () => world.network.heal(victim),
       );
       return { did: `${victim} is cut off for ${forMs} ms`, forMs };
     },
@@ -132,7 +132,7 @@ export const networkFaults: readonly Fault[] = [
         random,
         [200, 8_000],
         () => each((a, b) => world.network.cut(a, b)),
-        () => each((a, b) => world.network.mend(a, b)),
+        () => each((a, b) => world.network.heal(a, b)),
       );
       return { did: `${here.join(', ')} do not reach the others for ${forMs} ms`, forMs };
     },

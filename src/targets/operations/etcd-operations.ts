@@ -1,12 +1,12 @@
 /** Starts operations on the containers' etcd, and follows them by their event codes. */
 import type { ApiClient } from '../../api/client.ts';
 import { unknownOutcome } from '../../api/errors.ts';
-import { eventsSince } from '../../domain/decisions.ts';
+import { eventsSince } from '../../domain/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
 import type { EventCode } from '../../domain/events/catalog.ts';
-import type { Order } from '../../domain/orders.ts';
+import type { OperatorCommand } from '../../domain/operator-commands.ts';
 import type { Snapshot } from '../../domain/snapshots.ts';
-import type { ClusterStatus, Decision } from '../../domain/status.ts';
+import type { ClusterStatus, EventLogEntry } from '../../domain/status.ts';
 import type { Countdown } from './deadline.ts';
 
 const finalSnapshotDeadline = { timeoutMs: 180_000 };
@@ -42,7 +42,7 @@ export async function saveKeys(api: ApiClient, { state, leader, containers }: Cl
 }
 
 /** Resolves to the events that report the result, once all members have joined again. */
-export async function forceNewCluster(api: ApiClient, taskId: string | null, countdown: Countdown): Promise<readonly Decision[]> {
+export async function forceNewCluster(api: ApiClient, taskId: string | null, countdown: Countdown): Promise<readonly EventLogEntry[]> {
   const isDone = ({ state }: ClusterStatus): boolean => state.includes('membership.whole');
   const events = await perform(api, { type: 'etcd.recover', taskId }, ['quorum.recovery_failed'], countdown, isDone);
   if (events === null) throw unknownOutcome();
@@ -50,8 +50,8 @@ export async function forceNewCluster(api: ApiClient, taskId: string | null, cou
 }
 
 /** Resolves to the event that reports the result. */
-export async function restoreSnapshot(api: ApiClient, file: string, countdown: Countdown): Promise<readonly Decision[]> {
-  const isResult = ({ code, fields }: Decision): boolean => code === 'snapshot.restored' && fields.file === file;
+export async function restoreSnapshot(api: ApiClient, file: string, countdown: Countdown): Promise<readonly EventLogEntry[]> {
+  const isResult = ({ code, fields }: EventLogEntry): boolean => code === 'snapshot.restored' && fields.file === file;
   const failures = ['snapshot.failed', 'snapshot.restore_failed'] as const;
   const events = await perform(api, { type: 'etcd.restore', file }, failures, countdown, (_, since) => since.some(isResult));
   if (events === null) throw unknownOutcome();
@@ -65,11 +65,11 @@ export async function restoreSnapshot(api: ApiClient, file: string, countdown: C
  */
 async function perform(
   api: ApiClient,
-  order: Order,
+  order: OperatorCommand,
   failures: readonly EventCode[],
   countdown: Countdown,
-  isDone: (status: ClusterStatus, events: readonly Decision[]) => boolean,
-): Promise<readonly Decision[] | null> {
+  isDone: (status: ClusterStatus, events: readonly EventLogEntry[]) => boolean,
+): Promise<readonly EventLogEntry[] | null> {
   const before = await api.status();
   // Only the daemon's clock is used, because a workstation's may differ.
   const sinceMs = (before.decisions.at(-1)?.atMs ?? 0) + 1;

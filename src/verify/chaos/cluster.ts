@@ -1,5 +1,5 @@
 /** How `chaos` injects faults into a cluster and observes the recovery. Only a local cluster implements it. */
-import type { Exposure } from '../../domain/exposure.ts';
+import type { JupyterRoute } from '../../domain/jupyter-route.ts';
 import type { PartKind, PartState } from '../../domain/part-state.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
@@ -16,7 +16,7 @@ export interface ChaosCluster extends Required<ClusterView> {
   /** Disconnects a part of the cluster. Resolves to a function that restores the network. */
   cutOff(cut: Cut | BlackHole): Promise<() => Promise<void>>;
   /** The current route. */
-  exposure(): Promise<Exposure>;
+  exposure(): Promise<JupyterRoute>;
   close(): Promise<void>;
 }
 

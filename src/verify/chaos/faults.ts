@@ -1,5 +1,5 @@
 /** The faults of `chaos`: how each is injected, and how to detect that it has taken effect. */
-import { eventsSince } from '../../domain/decisions.ts';
+import { eventsSince } from '../../domain/event-log.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { settledLeader, type Leader } from '../../domain/leadership.ts';
 import { quorum } from '../../domain/membership.ts';

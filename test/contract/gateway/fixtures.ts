@@ -3,7 +3,7 @@ import { createServer, request as plainRequest, type IncomingHttpHeaders, type I
 import { request as secureRequest, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { WebSocketServer } from 'ws';
-import { parseGatewayReport, type Exposure, type GatewayReport } from '../../../src/domain/exposure.ts';
+import { parseGatewayReport, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import { TcpProxy, freePort, listening, start, type TestEtcd, type Program } from '../servers.ts';
 import { until } from '../../patience.ts';
 import { signedFor, signer } from './signer.ts';
@@ -97,7 +97,7 @@ export class Upstream {
     });
   }
 
-  under(epoch: number): Exposure {
+  under(epoch: number): JupyterRoute {
     return { epoch, container: this.name, address: '127.0.0.1', port: this.link.port };
   }
 
@@ -163,7 +163,7 @@ export class Gateway {
     }
   }
 
-  async expose(exposure: Exposure): Promise<void> {
+  async expose(exposure: JupyterRoute): Promise<void> {
     await this.write(signedFor(this.cluster, exposure));
   }
 
@@ -177,7 +177,7 @@ export class Gateway {
   }
 
   /** Writes a route, and waits until the gateway confirms it. */
-  async follow(exposure: Exposure): Promise<void> {
+  async follow(exposure: JupyterRoute): Promise<void> {
     await this.expose(exposure);
     await this.confirmed(exposure.epoch, exposure.container === null ? 'closed' : 'open');
   }

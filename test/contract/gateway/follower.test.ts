@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { BlockList, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { listening } from '../servers.ts';
 import { until } from '../../patience.ts';
 import { FakeEtcd } from './fake-etcd.ts';
@@ -16,13 +16,13 @@ loopback.addSubnet('127.0.0.0', 8);
 const reportKey = '/regent/c/gateway/g';
 /** The port of a fake Jupyter that gives no proof of its serving lease. */
 const jupyterPort = await listening(createServer((socket) => socket.destroy()).unref());
-const open = (epoch: number): Exposure => ({ epoch, container: `c${epoch}`, address: '127.0.0.1', port: jupyterPort });
+const open = (epoch: number): JupyterRoute => ({ epoch, container: `c${epoch}`, address: '127.0.0.1', port: jupyterPort });
 
 describe("the gateway's route follower", () => {
   let etcd: FakeEtcd;
   let follower: RouteFollower;
   /** Each applied route, with the report stored in etcd and the number of etcd requests at that moment. */
-  let acted: { readonly exposure: Exposure; readonly report: string | null; readonly asked: number }[];
+  let acted: { readonly exposure: JupyterRoute; readonly report: string | null; readonly asked: number }[];
   let logged: string[];
   const start = (endpoints: readonly string[] = [etcd.url]): void => {
     follower = new RouteFollower({

@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { connect, Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
 import { until, within } from '../../patience.ts';
@@ -49,7 +49,7 @@ async function proxied(t: TestContext, options: Partial<ProxyOptions> = {}) {
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${upgrade}\r\ngreeting`);
   });
   const open = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
-  const state: { route: Exposure } = { route: open };
+  const state: { route: JupyterRoute } = { route: open };
   const proxy = new Proxy({
     waitMs: 600_000,
     maxWaiting: 1,
@@ -66,7 +66,7 @@ async function proxied(t: TestContext, options: Partial<ProxyOptions> = {}) {
   /** The gateway's side of each client's connection. */
   const accepted: Socket[] = [];
   proxy.server.on('connection', (socket: Socket) => accepted.push(socket));
-  const move = (route: Exposure): void => ((state.route = route), proxy.moved());
+  const move = (route: JupyterRoute): void => ((state.route = route), proxy.moved());
   t.after(() => {
     for (const socket of sockets) socket.destroy();
     for (const server of [jupyter, proxy.server]) server.close();
@@ -170,7 +170,7 @@ test('a save that could not be sent goes to the next Jupyter, or fails at its de
   await impatient.send(put(1, 'x')).receives(/ 502 /);
 
   let asked = 0;
-  const patient = await proxied(t, { exposure: (): Exposure => ((asked += 1) < 4 ? refusing : { ...patient.open, epoch: 3 }) });
+  const patient = await proxied(t, { exposure: (): JupyterRoute => ((asked += 1) < 4 ? refusing : { ...patient.open, epoch: 3 }) });
   patient.send(put(1, 'x'));
   assert.equal(await bodyOf(await patient.next()), 'x');
 });
@@ -388,7 +388,7 @@ test('a refused connection is retried after a pause under the same route, and at
 
 test('a request is not sent if its route ends while the gateway connects', async (t) => {
   let reads = 0;
-  const context = await proxied(t, { exposure: (): Exposure => ((reads += 1) === 1 ? context.open : { epoch: 2, container: null }) });
+  const context = await proxied(t, { exposure: (): JupyterRoute => ((reads += 1) === 1 ? context.open : { epoch: 2, container: null }) });
   context.send(put(0, ''));
   await until('it waits for the next route', () => context.proxy.waiting === 1);
   assert.deepEqual(context.requests, []);

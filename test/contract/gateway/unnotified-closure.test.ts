@@ -4,15 +4,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { Proxy } from '../../../src/gateway/proxy.ts';
 import { listening } from '../servers.ts';
 import { within } from '../../patience.ts';
 
 describe('a route that closed without the proxy being notified', () => {
   const received: string[] = [];
-  let exposure: Exposure;
-  let open: Exposure;
+  let exposure: JupyterRoute;
+  let open: JupyterRoute;
   /** Called when Jupyter accepts a WebSocket. */
   let onAccept: () => void = () => undefined;
   const jupyter = createServer();

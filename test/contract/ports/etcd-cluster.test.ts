@@ -259,7 +259,7 @@ function simulated(): World {
   const random = new Random(1);
   const network = new Network(clock, random);
   const etcd = new SimEtcd(clock, random, network, {
-    founding: () => undefined,
+    bootstrapping: () => undefined,
     rebuilding: () => undefined,
     restored: () => undefined,
     beforeChange: () => undefined,

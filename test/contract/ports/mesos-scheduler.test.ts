@@ -309,7 +309,7 @@ async function simulated(): Promise<World> {
     random,
     network,
     new SimEtcd(clock, random, network, {
-      founding: () => undefined,
+      bootstrapping: () => undefined,
       rebuilding: () => undefined,
       restored: () => undefined,
       beforeChange: () => undefined,

@@ -333,7 +333,7 @@ async function simulated(): Promise<World> {
   const random = new Random(1);
   const network = new Network(clock, random);
   const etcd = new SimEtcd(clock, random, network, {
-    founding: () => undefined,
+    bootstrapping: () => undefined,
     rebuilding: () => undefined,
     restored: () => undefined,
     beforeChange: () => undefined,

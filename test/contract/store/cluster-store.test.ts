@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { createServer, request } from 'node:http';
 import { describe, test, type TestContext } from 'node:test';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/exposure.ts';
-import { defaultOrders } from '../../../src/domain/orders.ts';
+import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter-route.ts';
+import { defaultCommands } from '../../../src/domain/operator-commands.ts';
 import { rolloutPhases } from '../../../src/domain/rollout.ts';
 import { until, within } from '../../patience.ts';
 import { noEtcd, listening } from '../servers.ts';
@@ -16,7 +16,7 @@ const spec = { image: 'node:1', cpusMillis: 1, memMillis: 1 };
 const rollout = { id: 1, from: spec, to: spec, superseded: [], phase: rolloutPhases[0], reason: '' };
 const orders = { isPaused: true, drained: ['agent1'], size: 3 };
 const open = opening(initialRoute, { container: 't', address: '10.0.0.1', port: 8888 });
-const empty = { frameworkId: null, names: [], orders: defaultOrders, intents: [], exposure: initialRoute };
+const empty = { frameworkId: null, names: [], orders: defaultCommands, intents: [], exposure: initialRoute };
 const corrupt = { code: 'REGENT_STORE_CORRUPT' };
 const deposed = { code: 'REGENT_DEPOSED' };
 
@@ -71,7 +71,7 @@ describe('the cluster store', { skip: noEtcd }, () => {
   test('a standby loads and peeks at what is stored, or at the defaults', async (t) => {
     const { store, fill } = await cluster(t);
     assert.deepEqual(await store.load(), { generation: '0', ...empty });
-    assert.deepEqual(await store.peek(), { exposure: initialRoute, orders: defaultOrders, intents: [] });
+    assert.deepEqual(await store.peek(), { exposure: initialRoute, orders: defaultCommands, intents: [] });
     await fill();
     const peeked = { exposure: open, orders, intents: [intent] };
     assert.deepEqual(await store.load(), { generation: '0', frameworkId: 'id', names: ['t'], rollout, ...peeked });

@@ -9,7 +9,7 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { forgetContainers } from '../../../src/adapters/store/forget-containers.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
-import { closing, type GatewayReport } from '../../../src/domain/exposure.ts';
+import { closing, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
 import { until } from '../../patience.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';

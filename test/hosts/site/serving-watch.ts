@@ -1,7 +1,7 @@
 /** Finds serving Jupyters through the kernel's process table, which works across partitions and does not depend on Regent. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { jupyterPort } from '../../../src/domain/exposure.ts';
+import { jupyterPort } from '../../../src/domain/jupyter-route.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { readIfAlive } from './container-processes.ts';
 import type { Server, Site } from './site.ts';

@@ -7,7 +7,7 @@ import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
 import { Outside } from '../../../src/adapters/outside.ts';
 import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
-import { closing, opening, type Exposure } from '../../../src/domain/exposure.ts';
+import { closing, opening, type JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
@@ -65,7 +65,7 @@ function containerPath(first: unknown, ...others: readonly unknown[]): Pick<Path
 
 /** The gateway chart's transitions when Jupyter moves to the next leader. */
 function move(): readonly string[] {
-  const open: Exposure = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
+  const open: JupyterRoute = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
   const closed = closing(open, true);
   const next = opening(closed, { container: 'b', address: '10.0.0.2', port: 8888 });
   return modelled(

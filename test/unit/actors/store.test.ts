@@ -8,12 +8,12 @@ import {
   defineOpenRouteActor,
   defineSaveFrameworkIdActor,
 } from '../../../src/actors/store.actors.ts';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
 import { ask, follow, recordingPort } from './actors.ts';
 
-const open: Exposure = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
-const closed: Exposure = { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } };
+const open: JupyterRoute = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
+const closed: JupyterRoute = { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } };
 
 test('the route closes under the next epoch, replacing the expected route', async () => {
   const { port, calls } = recordingPort<ClusterStore>();

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import type { ClusterStore } from '../../../src/ports/cluster-store.ts';
-import { closing, opening, type Exposure } from '../../../src/domain/exposure.ts';
+import { closing, opening, type JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 
 interface StoredValue {
   readonly value: string;
@@ -127,7 +127,7 @@ async function withStore(ttlSeconds: number, use: (store: ClusterStore, etcd: Sl
 test('a delayed write of the route has no effect once the daemon has read the route', async () => {
   await withStore(60, async (store, etcd) => {
     const beginning = await store.readExposure();
-    const open: Exposure = opening(beginning, { container: 'a', address: '10.0.0.1', port: 8888 });
+    const open: JupyterRoute = opening(beginning, { container: 'a', address: '10.0.0.1', port: 8888 });
     await store.replaceExposure(beginning, open);
 
     etcd.isHeld = () => true;

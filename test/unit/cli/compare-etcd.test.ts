@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareEtcd, comparisonText, killIn } from '../../../src/targets/local/chaos/compare-etcd.ts';
-import type { Scenario } from '../../../src/labs/kernel/scenario.ts';
+import type { Scenario } from '../../../src/labs/engine/scenario.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { FakeCluster } from './fake-world.ts';
 

@@ -1,8 +1,8 @@
 /** A cluster in memory, as `verify` and `chaos` look at one. */
 import { type RegentEvent } from '../../../src/domain/events/catalog.ts';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { MemberStatus } from '../../../src/domain/leadership.ts';
-import type { Decision } from '../../../src/domain/status.ts';
+import type { EventLogEntry } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { Outside } from '../../../src/adapters/outside.ts';
 import type { BlackHole, Cut } from '../../../src/verify/chaos/cluster.ts';
@@ -21,7 +21,7 @@ export class FakeCluster {
   containers: FakeContainer[] = [1, 2, 3].map((k) => fakeContainer(k));
   /** Task ids; the k-th carries NAME-k. */
   names: string[] = this.containers.map(({ taskId }) => taskId);
-  exposed: Exposure = { epoch: 1, container: 't1', address: '10.9.0.1', port: 8888 };
+  exposed: JupyterRoute = { epoch: 1, container: 't1', address: '10.9.0.1', port: 8888 };
   clusterIds: Record<string, string> = {};
   /** Goes on with each election. */
   raftTerm = 1;
@@ -45,7 +45,7 @@ export class FakeCluster {
   /** Masters, agents and ZooKeeper servers. */
   mesos: (PartState & { readonly kind: PartKind; readonly pid: number })[] = [];
   frameworkId = 'F';
-  decisions: Decision[] = [];
+  decisions: EventLogEntry[] = [];
   onSignal: (pid: number, signal: string) => void = () => undefined;
   onCut: (cut: Cut | BlackHole) => void = () => undefined;
   onMend: () => void = () => undefined;
@@ -125,7 +125,7 @@ export class FakeCluster {
         signal: (pid, signal) => this.onSignal(pid, signal),
         daemon: () => {
           const pid = this.daemons.find((daemon) => !this.frozen.includes(daemon));
-          const told = this.story.map((event): Decision => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
+          const told = this.story.map((event): EventLogEntry => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
           const decisions = [...told, ...this.decisions];
           const { frameworkId } = this;
           return Promise.resolve(pid === undefined ? null : { pid, state: 'serving; session.subscribed', frameworkId, decisions });

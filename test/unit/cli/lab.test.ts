@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { lab } from '../../../src/cli/commands/lab.ts';
 import { screenText } from '../../../src/cli/lab/render.ts';
 import { createOutput } from '../../../src/util/output.ts';
-import { beginPlay, frameAt, toTheEnd } from '../../../src/labs/kernel/player.ts';
+import { beginPlay, frameAt, toTheEnd } from '../../../src/labs/engine/player.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 
 const silent = createOutput({ json: false, quiet: true, redraw: false }, { write: () => true }, { write: () => true });

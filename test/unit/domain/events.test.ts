@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pino } from 'pino';
-import { recordEvent } from '../../../src/domain/decisions.ts';
+import { recordEvent } from '../../../src/domain/event-log.ts';
 import { catalog, createEvent, eventCodes, logEvent } from '../../../src/domain/events/catalog.ts';
 import { fromLegacySentence } from '../../../src/domain/events/legacy.ts';
 import { reported } from '../../../src/machines/report.ts';

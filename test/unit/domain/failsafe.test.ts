@@ -9,8 +9,8 @@ import {
   wakeAtMs,
   type FollowerInput,
   type Following,
-} from '../../../src/domain/exposure-follower.ts';
-import { parseRoute } from '../../../src/domain/exposure.ts';
+} from '../../../src/domain/route-follower.ts';
+import { parseRoute } from '../../../src/domain/jupyter-route.ts';
 import { parseLeaseProof } from '../../../src/domain/lease-proof.ts';
 
 const route = { epoch: 1, container: 'a', address: '10.0.0.1', port: 8888 };

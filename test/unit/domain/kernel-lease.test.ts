@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isFenced, isNewerVersion, isSameRoster, mayRunKernels, runsUntilMs, type Roster } from '../../../src/domain/kernel-lease.ts';
-import { defaultOrders, parseOperatorCommand, withKernelWait } from '../../../src/domain/orders.ts';
+import { defaultCommands, parseOperatorCommand, withKernelWait } from '../../../src/domain/operator-commands.ts';
 import { servingLeaseMs } from '../../../src/domain/right-to-serve.ts';
 
 const roster: Roster = { placement: 'leader', hosts: [{ taskId: 'a', address: '10.0.0.1', accepts: false }] };
@@ -34,9 +34,9 @@ test('a roster differs by placement, hosts and whether they accept kernels', () 
 });
 
 test('each kind of removal has its own wait for kernels, which a command without one resets', () => {
-  const both = withKernelWait(withKernelWait(defaultOrders, 'drain', 5), 'rollout', 0);
+  const both = withKernelWait(withKernelWait(defaultCommands, 'drain', 5), 'rollout', 0);
   assert.deepEqual(both.kernelWaitsMs, { drain: 5, rollout: 0 });
-  assert.deepEqual(withKernelWait(withKernelWait(both, 'drain', undefined), 'rollout', undefined), defaultOrders);
+  assert.deepEqual(withKernelWait(withKernelWait(both, 'drain', undefined), 'rollout', undefined), defaultCommands);
 });
 
 test('a wait that no timer can hold is refused', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { chooseOffer, chooseOffers, fits, type Distrust, type Need, type PlacementOffer } from '../../../src/domain/placement.ts';
+import { chooseOffer, chooseOffers, fits, type AgentPenalty, type Need, type PlacementOffer } from '../../../src/domain/placement.ts';
 import { law } from '../laws.ts';
 
 /** Few distinct values, so that offers often tie. */
@@ -49,7 +49,7 @@ describe('placement', () => {
       loads,
       fc.dictionary(fc.constantFrom('agent0', 'agent1', 'agent2'), fc.nat(3)),
       (list, need, load, weights) => {
-        const distrust: Distrust = (agentId) => weights[agentId] ?? 0;
+        const distrust: AgentPenalty = (agentId) => weights[agentId] ?? 0;
         const chosen = chooseOffer(list, need, load, distrust);
         const fitting = list.filter((offer) => fits(offer, need));
         assert.equal(chosen === null, fitting.length === 0);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { jupyterPort } from '../../../src/domain/exposure.ts';
+import { jupyterPort } from '../../../src/domain/jupyter-route.ts';
 import { servingLeasePollMs, servingLeaseKey, servingLeaseMs, servesUntilMs, fencingDelayMs } from '../../../src/domain/right-to-serve.ts';
 import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 import { skipUnless } from '../../prerequisites.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import type { Exposure } from '../../../src/domain/exposure.ts';
+import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
 import { listening } from '../../contract/servers.ts';
 import { until, within } from '../../patience.ts';
@@ -27,7 +27,7 @@ test('Jupyter is probed once per route and second, on a connection that is close
     socket.once('data', () => socket.write(`HTTP/1.1 ${status} X\r\nContent-Length: 9\r\n\r\n`));
   });
   t.after(() => jupyter.close());
-  let route: Exposure = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
+  let route: JupyterRoute = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
   const probe = createReadinessProbe(() => route);
   const reason = async (): Promise<string | null> => (await within('the probe', probe())).reason;
   assert.deepEqual([await reason(), await reason()], [null, null]);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ContainerReport } from '../../../src/domain/container-reports.ts';
-import { defaultOrders } from '../../../src/domain/orders.ts';
+import { defaultCommands } from '../../../src/domain/operator-commands.ts';
 import { createClusterFacts, statePath, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
 import { handClock } from './parts.ts';
 
@@ -50,7 +50,7 @@ function snapshotOf(
       frameworkId: 'fw',
       shortage: '',
       troubles: {},
-      orders: defaultOrders,
+      orders: defaultCommands,
       heldOffers: [],
       healthy: ['c-s0-g1-i1', 'c-s1-g1-i1'],
       names: ['c-s0-g1-i1', 'c-s1-g1-i1', null],

@@ -1,7 +1,7 @@
 /** Shorthands for the code that manages a local cluster, which expects that the daemon may be down. */
 import { ApiClient } from '../../../api/client.ts';
 import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
-import type { Order } from '../../../domain/orders.ts';
+import type { OperatorCommand } from '../../../domain/operator-commands.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
 import { completeStatus } from './earlier-release.ts';
 
@@ -25,6 +25,6 @@ export function tearDown(socket: string): Promise<boolean> {
 }
 
 /** Sends an operator command to the daemon. @throws {RegentError} `REGENT_NOT_NOW` or `REGENT_NO_DAEMON` */
-export function giveOrder(socket: string, order: Order): Promise<void> {
+export function giveOrder(socket: string, order: OperatorCommand): Promise<void> {
   return clientAt(socket).order(order);
 }

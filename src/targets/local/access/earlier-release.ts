@@ -2,14 +2,16 @@
 import { RegentError } from '../../../domain/errors.ts';
 import { fromLegacySentence } from '../../../domain/events/legacy.ts';
 import { hint } from '../../../domain/hint.ts';
-import type { ClusterStatus, Decision } from '../../../domain/status.ts';
+import type { ClusterStatus, EventLogEntry } from '../../../domain/status.ts';
 import { readConfig } from './cluster-files.ts';
 
 type AddedFields = 'electionTimes' | 'snapshots' | 'starved';
 
 /** The status as a daemon of any release reports it. */
 export type ReportedStatus = Omit<ClusterStatus, AddedFields | 'decisions'> &
-  Partial<Pick<ClusterStatus, AddedFields>> & { readonly decisions: readonly (Pick<Decision, 'atMs' | 'sentence'> & Partial<Decision>)[] };
+  Partial<Pick<ClusterStatus, AddedFields>> & {
+    readonly decisions: readonly (Pick<EventLogEntry, 'atMs' | 'sentence'> & Partial<EventLogEntry>)[];
+  };
 
 /** Fills in the fields that an earlier daemon does not report. */
 export function completeStatus(reported: ReportedStatus): ClusterStatus {
@@ -25,7 +27,7 @@ export function completeStatus(reported: ReportedStatus): ClusterStatus {
           firstMs: decision.atMs,
           ...(decision.code === undefined && fromLegacySentence(decision.sentence)),
           ...decision,
-        }) as Decision,
+        }) as EventLogEntry,
     ),
   };
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { notationOf, variablesOf } from '../../../../src/inspector/web/lab-cards.ts';
-import { beginPlay, frameAt, next } from '../../../../src/labs/kernel/player.ts';
+import { beginPlay, frameAt, next } from '../../../../src/labs/engine/player.ts';
 import { protocols } from '../../../../src/labs/labs.ts';
 
 function cardsAfter(name: string, steps: number) {

@@ -1,7 +1,7 @@
 import { isKernelWaitMs, type KernelPlacement, type PlannedCause } from './kernels.ts';
 
 /** The operator commands that stay in effect until they are reverted. They are stored, so that the next daemon applies them too. */
-export interface Orders {
+export interface StoredCommands {
   /** While paused, Regent makes no changes or repairs, and running containers keep running. */
   readonly isPaused: boolean;
   /** Hostnames of agents on which no container may run. */
@@ -22,7 +22,7 @@ export interface Orders {
 export const sizes = { least: 3, most: 9 } as const;
 
 /** An operator command, as an event for the cluster statechart. */
-export type Order =
+export type OperatorCommand =
   | { readonly type: 'cluster.pause' }
   | { readonly type: 'cluster.resume' }
   | { readonly type: 'agent.drain'; readonly hostname: string; readonly kernelWaitMs?: number }
@@ -38,7 +38,7 @@ export type Order =
 export type SnapshotCommand = { readonly type: 'etcd.snapshot' } | { readonly type: 'etcd.restore'; readonly file: string };
 
 /** Parses a command from JSON; returns `null` if it is invalid. */
-export function parseOperatorCommand(text: string): Order | null {
+export function parseOperatorCommand(text: string): OperatorCommand | null {
   try {
     const { type, hostname, taskId, file, size, kernelWaitMs } = (JSON.parse(text) ?? {}) as Readonly<Record<string, unknown>>;
     if (kernelWaitMs !== undefined && !isKernelWaitMs(kernelWaitMs)) return null;
@@ -55,22 +55,26 @@ export function parseOperatorCommand(text: string): Order | null {
   }
 }
 
-export const defaultOrders: Orders = { isPaused: false, drained: [], size: null };
+export const defaultCommands: StoredCommands = { isPaused: false, drained: [], size: null };
 
 export function isSize(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= sizes.least && (value as number) <= sizes.most;
 }
 
-export function drain(orders: Orders, hostname: string): Orders {
+export function drain(orders: StoredCommands, hostname: string): StoredCommands {
   return orders.drained.includes(hostname) ? orders : { ...orders, drained: [...orders.drained, hostname].toSorted() };
 }
 
 /** @param waitMs `undefined` restores the default */
-export function withKernelWait({ kernelWaitsMs, ...orders }: Orders, cause: PlannedCause, waitMs: number | undefined): Orders {
+export function withKernelWait(
+  { kernelWaitsMs, ...orders }: StoredCommands,
+  cause: PlannedCause,
+  waitMs: number | undefined,
+): StoredCommands {
   const waits = Object.entries({ ...kernelWaitsMs, [cause]: waitMs }).filter(([, ms]) => ms !== undefined);
   return waits.length === 0 ? orders : { ...orders, kernelWaitsMs: Object.fromEntries(waits) };
 }
 
-export function undrain(orders: Orders, hostname: string): Orders {
+export function undrain(orders: StoredCommands, hostname: string): StoredCommands {
   return { ...orders, drained: orders.drained.filter((each) => each !== hostname) };
 }

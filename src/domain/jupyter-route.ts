@@ -1,5 +1,5 @@
 /**
- * The route (`Exposure` in stored data): one key that names the Jupyter to which gateways forward. Only the active daemon writes it, always
+ * The route (`exposure` in stored data): one key that names the Jupyter to which gateways forward. Only the active daemon writes it, always
  * with the next epoch. A closure is written and confirmed before the next route opens, so routes are totally ordered.
  */
 
@@ -14,11 +14,11 @@ export const drainTimeoutMs = 5_000;
  * Jupyter may still be running, for a daemon that takes over before it has stopped. With `drain`, gateways finish their requests in flight
  * before they confirm the closure.
  */
-export type Exposure =
+export type JupyterRoute =
   | { readonly epoch: number; readonly container: string; readonly address: string; readonly port: number }
   | { readonly epoch: number; readonly container: null; readonly last?: Host; readonly drain?: true };
 
-export type OpenRoute = Extract<Exposure, { container: string }>;
+export type OpenRoute = Extract<JupyterRoute, { container: string }>;
 
 /** A container that runs, or may still run, Jupyter. */
 export interface Host {
@@ -34,28 +34,28 @@ export interface GatewayReport {
 }
 
 /** The route before the first write. */
-export const initialRoute: Exposure = { epoch: 0, container: null };
+export const initialRoute: JupyterRoute = { epoch: 0, container: null };
 
 /** Returns the closed route that follows `current`. Closing again cancels a drain. */
-export function closing(current: Exposure, drain = false): Exposure {
+export function closing(current: JupyterRoute, drain = false): JupyterRoute {
   const last = hostOf(current);
   return { epoch: current.epoch + 1, container: null, ...(last !== null && { last }), ...(drain && { drain }) };
 }
 
 /** Returns the container whose Jupyter must have stopped before another route opens; `null` if there is none. */
-export function hostOf(exposure: Exposure): Host | null {
+export function hostOf(exposure: JupyterRoute): Host | null {
   if (exposure.container === null) return exposure.last ?? null;
   return { container: exposure.container, address: exposure.address };
 }
 
 /** Returns the route that opens to `target`. Throws if `current` is still open, because a closure must come first. */
-export function opening(current: Exposure, target: { container: string; address: string; port: number }): OpenRoute {
+export function opening(current: JupyterRoute, target: { container: string; address: string; port: number }): OpenRoute {
   if (current.container !== null) throw new Error(`epoch ${current.epoch} still exposes ${current.container}: close it first`);
   return { epoch: current.epoch + 1, container: target.container, address: target.address, port: target.port };
 }
 
 /** Whether `next` may replace the stored route: its epoch must be exactly one higher, and only a closed route can be opened. */
-export function mayReplace(standing: Exposure, next: Exposure): boolean {
+export function mayReplace(standing: JupyterRoute, next: JupyterRoute): boolean {
   if (next.epoch !== standing.epoch + 1) return false;
   return next.container === null || standing.container === null;
 }
@@ -69,14 +69,14 @@ export function isClosureConfirmed(epoch: number, reports: readonly GatewayRepor
 }
 
 /** Compares epoch and target. The `last` and `drain` fields of a closed route are ignored. */
-export function isSameRoute(one: Exposure, other: Exposure): boolean {
+export function isSameRoute(one: JupyterRoute, other: JupyterRoute): boolean {
   if (one.epoch !== other.epoch) return false;
   if (one.container === null || other.container === null) return one.container === other.container;
   return one.container === other.container && one.address === other.address && one.port === other.port;
 }
 
 /** Parses the route key's value; returns `null` if it is malformed, has an empty address or has an invalid port. */
-export function parseRoute(text: string): Exposure | null {
+export function parseRoute(text: string): JupyterRoute | null {
   const { epoch, container, address, port, last, drain } = parseObject(text);
   if (!isEpoch(epoch)) return null;
   if (container === null) {

@@ -7,7 +7,7 @@ import {
   noteOutcome,
   agentAvoidedEvent,
   type LaunchFailuresByAgent,
-} from '../../../src/domain/launch-troubles.ts';
+} from '../../../src/domain/launch-failures.ts';
 
 type Phase = ContainerReport['phase'];
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { afterAssignment, assignOffers } from '../../../src/domain/allotment.ts';
+import { afterAssignment, assignOffers } from '../../../src/domain/offer-assignment.ts';
 import type { ContainerReport, ContainerReports } from '../../../src/domain/container-reports.ts';
 import { fits, type PlacementOffer } from '../../../src/domain/placement.ts';
 import { law } from '../laws.ts';

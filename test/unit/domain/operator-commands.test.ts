@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drain, defaultOrders, parseOperatorCommand, undrain } from '../../../src/domain/orders.ts';
+import { drain, defaultCommands, parseOperatorCommand, undrain } from '../../../src/domain/operator-commands.ts';
 
 test('draining an agent is idempotent, and undraining reverts it', () => {
-  const drained = drain(drain(drain(defaultOrders, 'agent2'), 'agent1'), 'agent2');
-  assert.deepEqual(drained, { ...defaultOrders, drained: ['agent1', 'agent2'] });
+  const drained = drain(drain(drain(defaultCommands, 'agent2'), 'agent1'), 'agent2');
+  assert.deepEqual(drained, { ...defaultCommands, drained: ['agent1', 'agent2'] });
   assert.deepEqual(undrain(undrain(drained, 'agent1'), 'agent3').drained, ['agent2']);
 });
 

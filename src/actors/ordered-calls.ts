@@ -7,7 +7,7 @@ import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 
 /** Wraps the store so that each write waits until the previous write to the same record has succeeded or failed. */
-export function inTurn(store: ClusterStore): ClusterStore {
+export function withOrderedWrites(store: ClusterStore): ClusterStore {
   const queues = new Queues();
   return {
     ...store,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inTurn, listedAfterChanges } from '../../../src/actors/in-turn.ts';
+import { withOrderedWrites, listedAfterChanges } from '../../../src/actors/ordered-calls.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
 import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 
@@ -35,7 +35,7 @@ function slowStore() {
     saveNames: write('names'),
     saveFrameworkId: write('id'),
   };
-  return { calls, pending, store: inTurn(store as Partial<ClusterStore> as ClusterStore) };
+  return { calls, pending, store: withOrderedWrites(store as Partial<ClusterStore> as ClusterStore) };
 }
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

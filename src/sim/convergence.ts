@@ -15,7 +15,7 @@ const maxOfferAgeMs = 30_000;
 const maxProbeFileAgeMs = 100_000;
 
 /** Describes what a teardown left behind; `null` if nothing. */
-export function leftBehind(world: SimWorld): string | null {
+export function leakedResources(world: SimWorld): string | null {
   const living = world.containers.livingOf(world.name).map(({ taskId }) => taskId);
   if (living.length > 0) return `the teardown left containers running: ${living.join(', ')}`;
   const frameworks = world.mesos.frameworksLeft();
@@ -26,7 +26,7 @@ export function leftBehind(world: SimWorld): string | null {
 }
 
 /** Describes the first convergence check that fails; `null` if the cluster is healthy. */
-export function notYet(world: SimWorld): string | null {
+export function failedCheck(world: SimWorld): string | null {
   const { isPaused, drained } = world.store.orders;
   if (isPaused || drained.length > 0) return 'a cancelled pause or drain is still in effect';
   const living = world.containers.livingOf(world.name);
@@ -88,5 +88,5 @@ export function notYet(world: SimWorld): string | null {
   const kept = world.mesos.offersKept(world.store.frameworkId, maxOfferAgeMs);
   if (kept > 0) return `${kept} offers are neither accepted nor declined`;
   const server = world.containers.all.get(leader);
-  return (server && world.kernels.notYet(server)) ?? unfinishedRollout(world);
+  return (server && world.kernels.failedCheck(server)) ?? unfinishedRollout(world);
 }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { keptDecisions, recordEvent, formatEventLogEntry } from '../../../src/domain/decisions.ts';
+import { eventLogCapacity, recordEvent, formatEventLogEntry } from '../../../src/domain/event-log.ts';
 import { createEvent, type RegentEvent } from '../../../src/domain/events/catalog.ts';
-import type { Decision } from '../../../src/domain/status.ts';
+import type { EventLogEntry } from '../../../src/domain/status.ts';
 
 const note = (text: string): RegentEvent => createEvent('daemon.note', { text });
-const after = (sentences: readonly string[]): readonly Decision[] =>
-  sentences.reduce<readonly Decision[]>((all, sentence, k) => recordEvent(all, note(sentence), k * 1_000), []);
+const after = (sentences: readonly string[]): readonly EventLogEntry[] =>
+  sentences.reduce<readonly EventLogEntry[]>((all, sentence, k) => recordEvent(all, note(sentence), k * 1_000), []);
 
 describe('the event log', () => {
   test('keeps one entry with a count for a repeated event, however many others come between', () => {
@@ -24,7 +24,7 @@ describe('the event log', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(80).map(String), { minLength: 1, maxLength: 300 }), (sentences) => {
         const kept = after(sentences);
-        assert.ok(kept.length <= keptDecisions);
+        assert.ok(kept.length <= eventLogCapacity);
         assert.equal(new Set(kept.map(({ sentence }) => sentence)).size, kept.length);
         assert.equal(kept.at(-1)?.sentence, sentences.at(-1));
         assert.deepEqual(

@@ -1,5 +1,5 @@
 import type { ContainerReport, ContainerReports } from './container-reports.ts';
-import { chooseOffers, fits, type Distrust, type Need, type PlacementOffer } from './placement.ts';
+import { chooseOffers, fits, type AgentPenalty, type Need, type PlacementOffer } from './placement.ts';
 import { loadOf } from './spreading.ts';
 
 /** The outcome of matching Mesos offers to pending containers. Each offer is either used or declined. */
@@ -18,7 +18,7 @@ export function assignOffers(
   reports: ContainerReports,
   need: Need,
   offers: readonly PlacementOffer[],
-  distrust?: Distrust,
+  distrust?: AgentPenalty,
 ): OfferAssignment {
   const waiting = Object.values(reports).filter(({ phase }) => phase === 'wanted');
   const offered = chooseOffers(offers, need, loadOf(reports), waiting.length, distrust);

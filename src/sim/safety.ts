@@ -4,7 +4,7 @@ import { parseHostsTable } from '../domain/hosts-table.ts';
 import { quorum } from '../domain/membership.ts';
 import { nameAt } from '../domain/naming.ts';
 import type { SimContainer } from './containers.ts';
-import type { ClusterRules } from './ground.ts';
+import type { ClusterRules } from './infrastructure.ts';
 import type { SimTask } from './mesos.ts';
 import type { Place } from './network.ts';
 import { secondCanary } from './rollouts.ts';
@@ -15,7 +15,7 @@ const raceWindowMs = 1_000;
 /** How long a fault can go undetected: the daemon's interval for polling etcd's members, plus the duration of a poll. */
 const detectionDelayMs = 3_000;
 
-export class NeverAllowed {
+export class SafetyChecker {
   readonly #world: SimWorld;
   readonly #broken: (sentence: string) => void;
   /** Number of membership changes in progress, by daemon. */
@@ -45,7 +45,7 @@ export class NeverAllowed {
   /** The callbacks through which containers, etcd and Mesos report this cluster's effects to the checker. */
   rules(): Omit<ClusterRules, 'etcdDied' | 'restored'> {
     return {
-      founding: (initialMember) => this.#found(initialMember),
+      bootstrapping: (initialMember) => this.#bootstrapped(initialMember),
       rebuilding: (survivor, { running, voters, revision }) => {
         if (running >= quorum(voters))
           this.#broken(`a new cluster is forced from ${survivor} while ${running} of ${voters} voters are running`);
@@ -188,7 +188,7 @@ export class NeverAllowed {
   }
 
   /** A new etcd cluster lacks the old one's data, so none may be bootstrapped while an old member is running. */
-  #found(initialMember: string): void {
+  #bootstrapped(initialMember: string): void {
     const living = this.#world.etcd.livingMembers(this.#world.name);
     if (living.length > 0)
       this.#broken(`${initialMember} bootstraps a new etcd cluster while old members are running: ${living.join(', ')}`);

@@ -15,7 +15,7 @@ export interface ClusterRules extends EtcdRules, ContainerRules, MesosRules {
   readonly etcdDied: (taskId: string, why: string) => void;
 }
 
-export class SimGround {
+export class SimInfrastructure {
   readonly clock = new VirtualClock();
   readonly random: Random;
   readonly network: Network;
@@ -29,7 +29,7 @@ export class SimGround {
     this.network = new Network(this.clock, this.random);
     const of = (name: string): ClusterRules | undefined => this.#clusters.get(clusterOf(name));
     this.etcd = new SimEtcd(this.clock, this.random, this.network, {
-      founding: (initialMember, keys) => of(initialMember)?.founding(initialMember, keys),
+      bootstrapping: (initialMember, keys) => of(initialMember)?.bootstrapping(initialMember, keys),
       rebuilding: (survivor, rebuilding) => of(survivor)?.rebuilding(survivor, rebuilding),
       restored: (member, keys) => of(member)?.restored(member, keys),
       beforeChange: (asked, ...rest) => of(asked)?.beforeChange(asked, ...rest),

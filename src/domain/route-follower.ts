@@ -17,7 +17,7 @@
  * A round runs every quarter of the lease TTL: it reads the key, then renews the lease. A gateway that cannot read the key therefore lets
  * its lease expire, and the next read detects a stalled watch.
  */
-import { drainTimeoutMs, isSameRoute, initialRoute, type Exposure, type GatewayReport, type OpenRoute } from './exposure.ts';
+import { drainTimeoutMs, isSameRoute, initialRoute, type JupyterRoute, type GatewayReport, type OpenRoute } from './jupyter-route.ts';
 import { isProofFor, type LeaseProof } from './lease-proof.ts';
 
 /** The gateway treats a lease as expired this long before its actual expiry, to allow for scheduling delays and clock drift. */
@@ -38,7 +38,7 @@ const proveAgainMs = 250;
 type LeaseProgress = 'unreported' | 'reported' | 'known';
 
 /** Parses and verifies the key's value; returns `null` for one that no daemon of this cluster can have written. */
-export type RouteReader = (value: string) => Exposure | null;
+export type RouteReader = (value: string) => JupyterRoute | null;
 
 export interface Following {
   readonly id: string;
@@ -55,9 +55,9 @@ export interface Following {
   readonly trustedUntilMs: number;
   readonly standing: LeaseProgress;
   /** The newest route that the gateway has seen in etcd. */
-  readonly known: Exposure;
+  readonly known: JupyterRoute;
   /** The route that the proxy currently applies. */
-  readonly acted: Exposure;
+  readonly acted: JupyterRoute;
   /** When the drain of `acted` ends at the latest; `null` if it is not draining. */
   readonly drainUntilMs: number | null;
   readonly isWatching: boolean;
@@ -105,7 +105,7 @@ export type FollowerInput =
 
 export type FollowerCommand =
   /** Forward only to this route. It must take effect before the next command runs. */
-  | { readonly type: 'act'; readonly exposure: Exposure }
+  | { readonly type: 'act'; readonly exposure: JupyterRoute }
   /** Hold new requests until the next `act`, and answer with `requests.drained`. */
   | { readonly type: 'drain'; readonly epoch: number }
   /** Request a proof of the serving lease at this route's address. */
@@ -348,7 +348,7 @@ function observeRoute(
   return exposure === null || exposure.epoch < state.known.epoch ? state : withRoute(state, exposure);
 }
 
-function withRoute(state: Following, known: Exposure): Following {
+function withRoute(state: Following, known: JupyterRoute): Following {
   return { ...state, known, provenUntilMs: isSameRoute(known, state.known) ? state.provenUntilMs : Number.NEGATIVE_INFINITY };
 }
 
@@ -356,7 +356,7 @@ function withRoute(state: Following, known: Exposure): Following {
 function applyRoute(state: Following, nowMs: number, commands: FollowerCommand[]): Step {
   const mayOpen = state.phase !== 'ended' && state.lease !== null && state.standing === 'known' && nowMs < state.trustedUntilMs;
   const mayForward = mayOpen || nowMs < state.provenUntilMs;
-  const exposure: Exposure = mayForward && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
+  const exposure: JupyterRoute = mayForward && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
   let next = state;
   if (mayOpen && mayDrain(state, nowMs)) {
     if (state.drainUntilMs === null) {

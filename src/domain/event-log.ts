@@ -1,8 +1,8 @@
 import { eventKey, type RegentEvent } from './events/catalog.ts';
-import type { Decision } from './status.ts';
+import type { EventLogEntry } from './status.ts';
 
 /** The number of event log entries kept for `status`. */
-export const keptDecisions = 50;
+export const eventLogCapacity = 50;
 
 /**
  * Appends an event to the event log, which is ordered oldest first. A repeated event keeps one entry, with its latest time and a count, so
@@ -10,22 +10,30 @@ export const keptDecisions = 50;
  *
  * @param atMs milliseconds since the epoch
  */
-export function recordEvent(decisions: readonly Decision[], event: RegentEvent, atMs: number): readonly Decision[] {
+export function recordEvent(entries: readonly EventLogEntry[], event: RegentEvent, atMs: number): readonly EventLogEntry[] {
   const key = eventKey(event);
-  const before = decisions.find((decision) => eventKey(decision) === key);
+  const before = entries.find((entry) => eventKey(entry) === key);
   // An event that a statechart emitted also has a `type`, which is not part of the log.
   const { code, severity, fields, sentence } = event;
-  const now = { atMs, code, severity, fields, sentence, times: (before?.times ?? 0) + 1, firstMs: before?.firstMs ?? atMs } as Decision;
-  return [...decisions.filter((decision) => decision !== before), now].slice(-keptDecisions);
+  const now = {
+    atMs,
+    code,
+    severity,
+    fields,
+    sentence,
+    times: (before?.times ?? 0) + 1,
+    firstMs: before?.firstMs ?? atMs,
+  } as EventLogEntry;
+  return [...entries.filter((entry) => entry !== before), now].slice(-eventLogCapacity);
 }
 
 /** The events that last occurred at or after a time, in milliseconds since the epoch. */
-export function eventsSince(decisions: readonly Decision[], sinceMs: number): readonly Decision[] {
-  return decisions.filter(({ atMs }) => atMs >= sinceMs);
+export function eventsSince(entries: readonly EventLogEntry[], sinceMs: number): readonly EventLogEntry[] {
+  return entries.filter(({ atMs }) => atMs >= sinceMs);
 }
 
 /** Formats an entry as one line: UTC time, code, message and, if it was repeated, the count and the first occurrence. */
-export function formatEventLogEntry({ atMs, code, sentence, times, firstMs }: Decision): string {
+export function formatEventLogEntry({ atMs, code, sentence, times, firstMs }: EventLogEntry): string {
   return `${formatUtcTime(atMs)}  ${code}: ${sentence}${times === 1 ? '' : ` (${times} times since ${formatUtcTime(firstMs)})`}`;
 }
 

@@ -10,9 +10,9 @@ import {
   opening,
   parseRoute,
   parseGatewayReport,
-  type Exposure,
+  type JupyterRoute,
   type GatewayReport,
-} from '../../../src/domain/exposure.ts';
+} from '../../../src/domain/jupyter-route.ts';
 import { law } from '../laws.ts';
 
 const targets = fc.record(
@@ -20,9 +20,9 @@ const targets = fc.record(
   { noNullPrototype: true },
 );
 const epochs = fc.nat(3);
-const exposures: fc.Arbitrary<Exposure> = fc.oneof(
-  epochs.map((epoch): Exposure => ({ epoch, container: null })),
-  fc.tuple(epochs, targets).map(([epoch, target]): Exposure => ({ epoch, ...target })),
+const exposures: fc.Arbitrary<JupyterRoute> = fc.oneof(
+  epochs.map((epoch): JupyterRoute => ({ epoch, container: null })),
+  fc.tuple(epochs, targets).map(([epoch, target]): JupyterRoute => ({ epoch, ...target })),
 );
 
 describe('routes', () => {
@@ -60,7 +60,7 @@ describe('routes', () => {
   law(
     'compare equal regardless of field order',
     fc.property(exposures, exposures, (one, other) => {
-      const reversed = Object.fromEntries(Object.entries(one).toReversed()) as unknown as Exposure;
+      const reversed = Object.fromEntries(Object.entries(one).toReversed()) as unknown as JupyterRoute;
       assert.ok(isSameRoute(one, reversed));
       assert.equal(isSameRoute(one, other), JSON.stringify(one) === JSON.stringify(other));
     }),
@@ -149,20 +149,20 @@ describe('gateway reports', () => {
  * any delay. A gateway is assumed to close before its lease can expire.
  */
 class Model {
-  key: Exposure = initialRoute;
+  key: JupyterRoute = initialRoute;
   activeDaemon = 0;
-  readonly daemons = [0, 1].map(() => ({ seen: initialRoute as Exposure, closedAt: null as number | null }));
+  readonly daemons = [0, 1].map(() => ({ seen: initialRoute as JupyterRoute, closedAt: null as number | null }));
   readonly gateways = [0, 1, 2].map((k) => ({
     id: String(k),
     runs: false,
-    acts: initialRoute as Exposure,
+    acts: initialRoute as JupyterRoute,
     report: null as GatewayReport | null,
   }));
   /** The requests that gateways forwarded, in order. */
   readonly served: { readonly container: string; readonly epoch: number }[] = [];
 
   /** Models the store's transaction, which checks the daemon's lease, the previous route and the epoch order. */
-  #write(daemon: number, expected: Exposure, next: Exposure): void {
+  #write(daemon: number, expected: JupyterRoute, next: JupyterRoute): void {
     if (daemon !== this.activeDaemon || !isSameRoute(this.key, expected) || !mayReplace(this.key, next)) return;
     assert.ok(next.epoch > this.key.epoch, 'epochs only increase');
     this.key = next;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { closing, initialRoute, parseRoute, type Exposure, type GatewayReport } from '../../../src/domain/exposure.ts';
+import { closing, initialRoute, parseRoute, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import {
   askAgainMs,
   initialFollowerState,
@@ -15,13 +15,13 @@ import {
   type FollowerCommand,
   type FollowerInput,
   type Following,
-} from '../../../src/domain/exposure-follower.ts';
+} from '../../../src/domain/route-follower.ts';
 import { law } from '../laws.ts';
 
 const ttlMs = 3_000;
-const open = (epoch: number): Exposure => ({ epoch, container: `c${epoch}`, address: '10.0.0.1', port: 8888 });
-const closed = (epoch: number): Exposure => ({ epoch, container: null });
-const text = (exposure: Exposure): string => JSON.stringify(exposure);
+const open = (epoch: number): JupyterRoute => ({ epoch, container: `c${epoch}`, address: '10.0.0.1', port: 8888 });
+const closed = (epoch: number): JupyterRoute => ({ epoch, container: null });
+const text = (exposure: JupyterRoute): string => JSON.stringify(exposure);
 
 /** A follower whose etcd responses the test supplies. It requests no proofs: see failsafe.test.ts. */
 class TestFollower {
@@ -53,7 +53,7 @@ class TestFollower {
     return this.take({ type: 'report.taken', lease, report: this.state.sending?.report ?? this.report });
   }
 
-  read(exposure: Exposure | null, report: GatewayReport | null = this.report, atMs = this.nowMs): readonly FollowerCommand[] {
+  read(exposure: JupyterRoute | null, report: GatewayReport | null = this.report, atMs = this.nowMs): readonly FollowerCommand[] {
     return this.take({ type: 'key.read', value: exposure === null ? null : text(exposure), revision: '7', report }, atMs);
   }
 
@@ -273,7 +273,7 @@ describe("the route follower's state machine", () => {
 
   test('accepts another target under the same epoch', () => {
     const follower = TestFollower.opened();
-    const other: Exposure = { epoch: 1, container: 'c1', address: '10.0.0.2', port: 8888 };
+    const other: JupyterRoute = { epoch: 1, container: 'c1', address: '10.0.0.2', port: 8888 };
     follower.take({ type: 'key.changed', value: text(other) });
     assert.deepEqual(follower.state.acted, other);
   });
@@ -303,7 +303,7 @@ describe("the route follower's state machine", () => {
  * the route, waits for the gateway if that has a report, and opens the next epoch.
  */
 class Model {
-  key: Exposure = initialRoute;
+  key: JupyterRoute = initialRoute;
   /** The epoch of the latest closure that the daemon considers confirmed. No earlier route may be served. */
   confirmed = 0;
   nowMs = 0;
