@@ -234,7 +234,6 @@ test('a leader whose ZooKeeper connections hang exits when its session times out
 
 test('a master skips an unresponsive ZooKeeper server within its session timeout', async (t) => {
   const [unresponsive, zookeeper] = [await new FakeZooKeeper('/mesos', {}).start(), await new FakeZooKeeper('/mesos', {}).start()];
-  t.after(() => Promise.all([unresponsive.stop(), zookeeper.stop()]));
   unresponsive.intercept = () => true;
   const servers = [unresponsive.address, zookeeper.address];
   const sessionMs = 8_000;
@@ -249,7 +248,9 @@ test('a master skips an unresponsive ZooKeeper server within its session timeout
       lost: (why) => reject(new Error(why)),
     },
   );
+  // The election closes first, because it would otherwise keep retrying the stopped servers.
   t.after(() => election.close());
+  t.after(() => Promise.all([unresponsive.stop(), zookeeper.stop()]));
   assert.equal(await leads, true);
   assert.ok(performance.now() - startMs < sessionMs, 'an existing session would have expired');
 });
