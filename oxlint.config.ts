@@ -32,6 +32,7 @@ const mayImportPaths: Record<string, string> = {
   protocols: 'util/ipv4.ts',
   embedded: 'adapters/clients',
   gateway: 'adapters/clients',
+  targets: 'sim/random.ts',
 };
 /** The modules that may import the inspector package. */
 const knowInspector = ['inspector', 'daemon', 'cli'];
