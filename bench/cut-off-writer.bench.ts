@@ -6,7 +6,7 @@ import { allPass } from '../src/verify/chaos/quick-check.ts';
 import { execIn } from '../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../src/targets/local/chaos/cluster.ts';
-import { wholeMachine } from '../src/verify/chaos/cluster.ts';
+import { fullPartition } from '../src/verify/chaos/cluster.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
@@ -35,7 +35,7 @@ async function blockedMs(world: ChaosCluster, file: string): Promise<number> {
   if (!isHealthy || agent === undefined) throw new Error('the cluster is not healthy');
   const writing = execIn(world, writer.id, `while echo old; do sleep 0.01; done > ${file}`, { timeoutMs: 60_000 });
   await execIn(world, leader.id, `until [ -s ${file} ]; do sleep 0.1; done; sleep 1`);
-  const reconnect = await world.cutOff(wholeMachine(agent));
+  const reconnect = await world.cutOff(fullPartition(agent));
   const startMs = performance.now();
   const { stdout, stderr } = await execIn(world, leader.id, `echo new > ${file} && cat ${file}`, { timeoutMs: 60_000 });
   const tookMs = performance.now() - startMs;

@@ -7,7 +7,7 @@ import { globSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellQuote } from '../src/util/shell.ts';
 import { waitUntil } from '../src/util/wait.ts';
-import { readCluster } from '../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../src/targets/local/access/cluster-files.ts';
 import { agentFolders } from '../src/targets/local/agent-mounts.ts';
 import { isMountPoint } from '../src/targets/local/mounts.ts';
 import { baseLocks, cacheDirectory } from '../src/provision/image/image.ts';
@@ -59,14 +59,14 @@ assert pandas.__file__.startswith("${prefix}"); print((time.perf_counter() - t) 
 }
 
 async function listingRows(name: string): Promise<readonly Row[]> {
-  const { rig } = readCluster(name);
+  const { cluster } = readClusterFiles(name);
   const { containers } = JSON.parse(regent('status', '--name', name, '--json')) as { containers: { name: string; agent: string }[] };
-  const agent = rig.agents.find((each) => each.name === containers.find((container) => container.name === `${name}-0`)?.agent);
+  const agent = cluster.agents.find((each) => each.name === containers.find((container) => container.name === `${name}-0`)?.agent);
   if (agent === undefined) throw new Error('the leader has no agent');
   inLeader(name, `mkdir /shared/notebooks/many && cd /shared/notebooks/many && seq -f %g.csv ${files} | xargs -P4 -n500 touch`);
 
   // A mount below the share propagates into the container.
-  const mount = join(agentFolders(rig, agent).share, 'released');
+  const mount = join(agentFolders(cluster, agent).share, 'released');
   mkdirSync(mount);
   const volume = [`--volfile-server=${agent.address}`, '--volfile-id=/share', mount];
   const command = [`--net=${agent.netns}`, 'glusterfs', '--no-daemon', '--log-file=/dev/null', ...releasedMountOptions, ...volume];

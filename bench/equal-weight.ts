@@ -1,7 +1,7 @@
 /** A local cluster has the highest CPU weight. A baseline without it would lose on a busy machine for that reason alone. Needs root. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containersCgroup, favour, hierarchies, removeCgroups, rigCgroup } from '../src/targets/local/cgroups.ts';
+import { containersCgroup, prioritizeCpu, hierarchies, removeCgroups, clusterCgroup } from '../src/targets/local/cgroups.ts';
 import { deferCleanup } from './cleanup.ts';
 
 /** Gives this process and those that it starts the same weight, and returns the control group for a baseline's containers. */
@@ -15,9 +15,9 @@ export function takeEqualWeight(): Disposable & { readonly cgroupParent: string 
   };
   const cleanup = deferCleanup(() => {
     moveTo(original);
-    removeCgroups(rigCgroup(name));
+    removeCgroups(clusterCgroup(name));
   });
-  favour(name, ['services', 'containers']);
-  moveTo(`${rigCgroup(name)}/services`);
+  prioritizeCpu(name, ['services', 'containers']);
+  moveTo(`${clusterCgroup(name)}/services`);
   return { ...cleanup, cgroupParent: containersCgroup(name) };
 }

@@ -1,12 +1,12 @@
 /** Five minutes without the infra etcd under 50 requests per second. The target is no failed request. */
-import { Outside } from '../src/adapters/outside.ts';
+import { GatewayClient } from '../src/adapters/gateway-client.ts';
 import { infraOutage } from './infra-outage.ts';
 import { withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name, jupyterUrl, token }) => {
-    const gateway = new Outside(new URL(jupyterUrl).host);
+    const gateway = new GatewayClient(new URL(jupyterUrl).host);
     const result = await infraOutage(gateway, { name, token, durationMs: 300_000, perSecond: 50 }).finally(() => void gateway.close());
     const { requests, failures, slowestMs } = result;
     const isKept = result.keptKernel && result.keptWebSocket;

@@ -4,9 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { waitUntil } from '../src/util/wait.ts';
 import { runCell } from '../src/verify/jupyter-probe.ts';
-import type { Outside } from '../src/adapters/outside.ts';
+import type { GatewayClient } from '../src/adapters/gateway-client.ts';
 import { ApiClient } from '../src/api/client.ts';
-import { readCluster, socketPath } from '../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
 import { isOperational } from '../src/domain/status.ts';
 import { servicesFolder } from '../src/targets/local/description.ts';
 import { servicePid } from '../src/targets/local/services.ts';
@@ -28,7 +28,7 @@ interface OutageResult extends LoadResult {
 async function freezeAndRecover({ name, durationMs }: Outage): Promise<void> {
   const api = new ApiClient({ socket: socketPath(name) });
   const before = await api.status();
-  const pid = servicePid(servicesFolder(readCluster(name).rig), 'infra-etcd');
+  const pid = servicePid(servicesFolder(readClusterFiles(name).cluster), 'infra-etcd');
   if (pid === null) throw new Error('the infra etcd is not running');
   {
     using _thaw = deferCleanup(() => void process.kill(pid, 'SIGCONT'));
@@ -44,7 +44,7 @@ async function freezeAndRecover({ name, durationMs }: Outage): Promise<void> {
 }
 
 /** The load continues until a new daemon has adopted the cluster. */
-export async function infraOutage(gateway: Outside, outage: Outage): Promise<OutageResult> {
+export async function infraOutage(gateway: GatewayClient, outage: Outage): Promise<OutageResult> {
   const headers = { authorization: `token ${outage.token}` };
   const { id } = (await (await gateway.ask('/api/kernels', { method: 'POST', headers })).json()) as { id: string };
   const url = `${gateway.socketUrl}/api/kernels/${id}/channels`;

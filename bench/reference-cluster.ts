@@ -57,15 +57,18 @@ async function installCalico(host: TestHost, folder: string): Promise<readonly s
 }
 
 /** Returns the flags for `up`. */
-async function startMesos(host: TestHost, folder: string, rig: Rig): Promise<readonly string[]> {
+async function startMesos(host: TestHost, folder: string, local: Rig): Promise<readonly string[]> {
   const prefix = '/opt/mesos';
   await copyTo(host, folder, prefix);
   const libraries = join(prefix, 'lib');
   const run = ['systemd-run', `--setenv=LD_LIBRARY_PATH=${libraries}`, `--setenv=PATH=${prefix}/sbin:${prefix}/bin:/usr/sbin:/usr/bin`];
   const agentFlags = [`--launcher_dir=${prefix}/libexec/mesos`, `--executor_environment_variables={"LD_LIBRARY_PATH":"${libraries}"}`];
   // The allocation interval is that of a deployment.
-  const programs = [[...rig.masterCommand, '--allocation_interval=250ms'], ...rig.agents.map((agent) => [...agent.command, ...agentFlags])];
+  const programs = [
+    [...local.masterCommand, '--allocation_interval=250ms'],
+    ...local.agents.map((agent) => [...agent.command, ...agentFlags]),
+  ];
   for (const program of programs) await host.sh(shellLine([...run, '--property=Delegate=yes', 'env', ...program]));
-  await host.sh(`curl --silent --retry 60 --retry-delay 1 --retry-connrefused http://${rig.master}/health`);
-  return ['--mesos', `http://${rig.master}`];
+  await host.sh(`curl --silent --retry 60 --retry-delay 1 --retry-connrefused http://${local.master}/health`);
+  return ['--mesos', `http://${local.master}`];
 }

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Outside } from '../src/adapters/outside.ts';
+import { GatewayClient } from '../src/adapters/gateway-client.ts';
 import { spread, withCluster } from './own-cluster.ts';
 import type { Row } from './run.ts';
 import { steadyLoad } from './steady-load.ts';
@@ -11,7 +11,7 @@ const launcher = join(import.meta.dirname, '../regent');
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name, jupyterUrl, token }) => {
-    const gateway = new Outside(new URL(jupyterUrl).host);
+    const gateway = new GatewayClient(new URL(jupyterUrl).host);
     const load = steadyLoad(gateway, token, 50);
     const tookMs: number[] = [];
     try {

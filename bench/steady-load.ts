@@ -1,6 +1,6 @@
 /** An open-loop load on Jupyter: requests start at a fixed rate, however slow the responses are, and none is retried. */
 import type { RequestInit } from 'undici';
-import type { Outside } from '../src/adapters/outside.ts';
+import type { GatewayClient } from '../src/adapters/gateway-client.ts';
 
 export interface LoadResult {
   readonly requests: number;
@@ -9,7 +9,7 @@ export interface LoadResult {
 }
 
 /** Of every 25 requests, one saves a new file, one reads the last acknowledged file back, and the others ask for the user. */
-export function steadyLoad(gateway: Outside, token: string, perSecond: number): { stop(): Promise<LoadResult> } {
+export function steadyLoad(gateway: GatewayClient, token: string, perSecond: number): { stop(): Promise<LoadResult> } {
   const requests: Promise<void>[] = [];
   const failures: string[] = [];
   let slowestMs = 0;

@@ -75,7 +75,7 @@ export function defineRenewCertificatesActor(shell: NodeShell, store: ClusterSto
 export function defineFollowReportsActor(shell: NodeShell) {
   return fromCallback<AnyEventObject, { node: ReachableNode }, AnyEventObject>(({ input, sendBack }) => {
     const watch = shell.watch(input.node, (event) => {
-      if (event.kind === 'died') sendBack({ type: 'service.died', service: event.service, wanted: event.wanted });
+      if (event.kind === 'died') sendBack({ type: 'service.died', service: event.service, wanted: event.isRequested });
       else if (event.kind === 'kernelEnded') sendBack({ type: 'kernel.ended', notebook: event.notebook, outOfMemory: event.outOfMemory });
       else if (event.kind === 'kernels') sendBack({ type: 'kernels.listed', kernels: event.kernels });
       else sendBack({ type: 'connection.lost', why: event.why });

@@ -1,13 +1,13 @@
 /** Reads the files that settings name. A problem with one is a usage error that names the flag. */
 import { readFileSync, statSync } from 'node:fs';
-import { UsageError, wordsOf } from '../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../domain/errors.ts';
 
 /** @throws {UsageError} if the file is unreadable */
 export function readSettingFile(file: string, flag: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw new UsageError(`${flag}: ${wordsOf(cause)}`, {
+    throw new UsageError(`${flag}: ${errorMessageOf(cause)}`, {
       cause,
       next: 'Give the path of a file that can be read.',
     });

@@ -3,7 +3,7 @@ import { request, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { MachineError, RegentError, wordsOf } from '../domain/errors.ts';
+import { MachineError, RegentError, errorMessageOf } from '../domain/errors.ts';
 import type { OperatorCommand } from '../domain/operator-commands.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { decodeError, hasCode, unknownOutcome, unsupportedByDaemon } from './errors.ts';
@@ -166,7 +166,7 @@ export class ApiClient {
       return new RegentError('REGENT_NO_DAEMON', `the server at ${at} does not serve TLS`, {
         next: "Use the port of the daemon's api-listen setting.",
       });
-    return new RegentError('REGENT_NO_DAEMON', `the daemon at ${at} is not responding: ${wordsOf(error).trim() || code}`, {
+    return new RegentError('REGENT_NO_DAEMON', `the daemon at ${at} is not responding: ${errorMessageOf(error).trim() || code}`, {
       next: this.#options.adviceIfDown ?? 'Check that it is running, and read its log.',
     });
   }

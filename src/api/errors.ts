@@ -1,5 +1,5 @@
 /** How errors cross the API. */
-import { RegentError, wordsOf } from '../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import * as s from './schema.ts';
 
 export const errorSchema = s.object({
@@ -26,7 +26,7 @@ const httpStatuses: Readonly<Record<string, number>> = {
 export const httpStatusOf = ({ error }: ErrorBody): number => httpStatuses[error.code] ?? 500;
 
 export function encodeError(error: unknown): ErrorBody {
-  if (!(error instanceof RegentError)) return { error: { code: 'REGENT_UNEXPECTED', message: wordsOf(error) } };
+  if (!(error instanceof RegentError)) return { error: { code: 'REGENT_UNEXPECTED', message: errorMessageOf(error) } };
   return { error: { code: error.code, message: error.message, ...(error.next !== undefined && { next: error.next }) } };
 }
 

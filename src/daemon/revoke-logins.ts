@@ -3,7 +3,7 @@
  * every daemon corrects a Jupyter that rejects the stored token, before it opens a route and at each health check.
  */
 import type { TokenCommands } from '../adapters/ssh/jupyter-token.ts';
-import { RegentError, wordsOf } from '../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { retry } from '../util/wait.ts';
 import type { StoredNode } from './stored-nodes.ts';
 import type { Tokens } from './tokens.ts';
@@ -40,9 +40,13 @@ export async function revokeLogins({ tokens, shell, readNodes, timeoutMs = 30_00
   };
   const updateAll = async (): Promise<unknown> => Promise.all((await readNodes()).filter(({ taskId }) => !updated.has(taskId)).map(update));
   await retry(updateAll, timeoutMs, retryMs).catch((cause: unknown) => {
-    throw new RegentError('REGENT_ROTATION_PENDING', `the new token is stored, but Jupyter has not confirmed it: ${wordsOf(cause)}`, {
-      cause,
-      next: 'The old token may work until the daemon reaches Jupyter. Check `./regent status`, then repeat the command.',
-    });
+    throw new RegentError(
+      'REGENT_ROTATION_PENDING',
+      `the new token is stored, but Jupyter has not confirmed it: ${errorMessageOf(cause)}`,
+      {
+        cause,
+        next: 'The old token may work until the daemon reaches Jupyter. Check `./regent status`, then repeat the command.',
+      },
+    );
   });
 }

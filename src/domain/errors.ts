@@ -30,7 +30,7 @@ export class MachineError extends RegentError {
 }
 
 /** Returns an error's message for an operator. Aborts and timeouts get one fixed message instead of a library's own wording. */
-export function wordsOf(error: unknown): string {
+export function errorMessageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.name === 'AbortError' || error.name === 'TimeoutError' ? 'no answer in time' : error.message;
 }

@@ -29,7 +29,7 @@ export function isForeign({ headers }: IncomingMessage, { protocol, host }: Orig
   return from === undefined || (from !== originOf(`${protocol}://${host}`) && !allowed.includes(from));
 }
 
-export const foreign =
+export const crossOriginMessage =
   'Pages of other origins may not use this Jupyter. --allow-origin allows one; --trusted-proxy names a proxy in front.\n';
 
 function originOf(url: string | undefined): string | undefined {

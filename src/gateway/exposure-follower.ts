@@ -17,7 +17,7 @@ import {
 } from '../domain/route-follower.ts';
 import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../adapters/clients/etcd-json.ts';
 import { readSigned } from '../protocols/signed-json.ts';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 import { requestLeaseProof } from './lease-proof.ts';
 
 export interface FollowerOptions {
@@ -117,7 +117,7 @@ export class RouteFollower {
         const { lease, report } = command;
         this.#etcd.put(this.#reportKey, JSON.stringify(report), lease).then(
           () => this.#take({ type: 'report.taken', lease, report }),
-          (error: unknown) => this.#take({ type: 'report.failed', lease, why: wordsOf(error) }),
+          (error: unknown) => this.#take({ type: 'report.failed', lease, why: errorMessageOf(error) }),
         );
         return;
       }
@@ -131,7 +131,7 @@ export class RouteFollower {
   #dispatchResult<T>(result: Promise<T>, toInput: (result: T) => FollowerInput): void {
     result.then(
       (value) => this.#take(toInput(value)),
-      (error: unknown) => this.#take({ type: 'ask.failed', why: wordsOf(error) }),
+      (error: unknown) => this.#take({ type: 'ask.failed', why: errorMessageOf(error) }),
     );
   }
 

@@ -4,14 +4,14 @@ import { isClusterName } from '../domain/settings.ts';
 
 const inheritedOptions = ['etcd', 'etcd-ca', 'etcd-cert', 'etcd-key', 'etcd-login', 'signer', 'pool'] as const;
 
-export interface LocalCluster {
+export interface InheritedOptions {
   readonly options: Partial<Record<(typeof inheritedOptions)[number], string>>;
   /** Whether it was started by a release that does not sign routes (state format 1). */
   readonly isUnsigned: boolean;
 }
 
 /** `null` unless a cluster of that name runs on this machine and `etcd` is its infra etcd. */
-export function findLocalCluster(name: string, etcd: string): LocalCluster | null {
+export function findLocalCluster(name: string, etcd: string): InheritedOptions | null {
   if (!isClusterName(name)) return null;
   try {
     const read = (file: string): string => readFileSync(`/run/regent/${name}/${file}`, 'utf8');

@@ -15,7 +15,7 @@ import { gatewayMetrics } from './metrics.ts';
 import { Proxy } from './proxy.ts';
 import { startRelay } from './relay.ts';
 import { hint } from '../domain/hint.ts';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 
 restartIfCompiled();
 
@@ -64,7 +64,7 @@ function parse() {
       },
     }).values;
   } catch (error) {
-    return refuse(wordsOf(error));
+    return refuse(errorMessageOf(error));
   }
 }
 
@@ -130,7 +130,7 @@ function readTls(): TlsFiles | null {
   try {
     return certFile === undefined || keyFile === undefined ? null : new TlsFiles(certFile, keyFile);
   } catch (error) {
-    return refuse(`--tls-cert, --tls-key: ${wordsOf(error)}`);
+    return refuse(`--tls-cert, --tls-key: ${errorMessageOf(error)}`);
   }
 }
 

@@ -19,7 +19,7 @@ import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter-route.
 import { isProofFor } from '../domain/lease-proof.ts';
 import { readinessPath, type Readiness } from '../domain/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
-import { foreign, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
+import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
 import { Exchanges, type Exchange } from './exchanges.ts';
 import {
@@ -385,7 +385,7 @@ function rejectionOf(
 ): readonly [status: number, message: string] | null {
   if (incoming.headers.host === undefined && incoming.httpVersion !== '1.0') return [400, noHost];
   if (headLength(incoming, sentHeaders(incoming, original)) > maxHeadBytes) return [431, tooLarge];
-  return isForeign(incoming, original, origins) ? [403, foreign] : null;
+  return isForeign(incoming, original, origins) ? [403, crossOriginMessage] : null;
 }
 
 function sentHeaders(incoming: IncomingMessage, original: OriginalRequest): string[] {

@@ -6,7 +6,7 @@ import {
   type NonReducibleUnknown,
   type PromiseActorLogic,
 } from 'xstate';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 
 /** A placeholder for a promise actor. It rejects with its own name, so that a forgotten `provide()` fails the first test. */
 export function promiseSlot<Output, Input extends NonReducibleUnknown>(name: string): PromiseActorLogic<Output, Input> {
@@ -22,6 +22,6 @@ export function callbackSlot<Input extends NonReducibleUnknown>(name: string): C
 
 /** The first line of an error, for the `reason` of an event. */
 export function reasonOf(error: unknown): string {
-  const text = wordsOf(error);
+  const text = errorMessageOf(error);
   return text.split('\n', 1)[0] ?? text;
 }

@@ -44,7 +44,7 @@ export interface EtcdStart {
 /** An event from a container's supervisor, or the loss of the connection to it. */
 export type NodeEvent =
   /** A service exited. This is also reported for etcd if the whole container was killed: the connection broke and its port refuses. */
-  | { readonly kind: 'died'; readonly service: string; readonly wanted: boolean }
+  | { readonly kind: 'died'; readonly service: string; readonly isRequested: boolean }
   /** A kernel was killed rather than shut down by its user. `outOfMemory` is `null` if the container cannot determine the cause. */
   | { readonly kind: 'kernelEnded'; readonly notebook: string; readonly outOfMemory: boolean | null }
   /** All of its kernels, at the start of a watch and at each change. */

@@ -1,5 +1,5 @@
 /** Simulated containers, each with sshd, etcd and Jupyter, and the `NodeShell` port through which a daemon reaches them. */
-import { RegentError, wordsOf } from '../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { isNewerVersion, type RosterVersion, type VersionedRoster } from '../domain/kernel-lease.ts';
 import type { Kernel } from '../domain/kernels.ts';
 import type { LeaseProof } from '../domain/lease-proof.ts';
@@ -223,7 +223,7 @@ export class SimContainers {
     if (container === undefined || container.jupyter !== 'up' || container.frozen) return;
     container.jupyter = 'down';
     // A process that is killed by a signal has no exit status to report.
-    this.#report(container, { kind: 'died', service: 'jupyter', wanted: false });
+    this.#report(container, { kind: 'died', service: 'jupyter', isRequested: false });
   }
 
   reportKernels(container: SimContainer): void {
@@ -331,7 +331,7 @@ export class SimContainers {
             container.isMember = true;
             this.#etcd.start(container.taskId, container.address, start, snapshot?.log);
           } catch (error) {
-            this.#report(container, { kind: 'died', service: 'etcd', wanted: false });
+            this.#report(container, { kind: 'died', service: 'etcd', isRequested: false });
             // The supervisor accepted the command, so the call succeeds. The daemon sees etcd's exit later, when the container dies.
             this.#clock.setTimeout(() => this.#onEtcdDeath(container.taskId, String(error)), 20);
           }
@@ -403,7 +403,7 @@ export class SimContainers {
           try {
             await this.share.probe(container.agentId, () => container.alive);
           } catch (error) {
-            throw new RegentError('REGENT_NODE_FAILED', `probing the storage in ${container.taskId} failed: ${wordsOf(error)}`);
+            throw new RegentError('REGENT_NODE_FAILED', `probing the storage in ${container.taskId} failed: ${errorMessageOf(error)}`);
           }
         }),
       tend: (node, { mayServe }, signal) =>
@@ -438,7 +438,7 @@ export class SimContainers {
             clock.setTimeout(() => {
               // The connection resets come from the agent's host, so the daemon sees them only if that host is reachable.
               if (container === undefined || stopped || !this.#network.reaches(container.agentId, from)) return;
-              if (container.isMember) onEvent({ kind: 'died', service: 'etcd', wanted: false });
+              if (container.isMember) onEvent({ kind: 'died', service: 'etcd', isRequested: false });
               disconnect('the command ended');
             }, deathDetectionMs);
           },
@@ -498,7 +498,7 @@ export class SimContainers {
 
   #breakDown(container: SimContainer): void {
     container.jupyter = 'down';
-    this.#report(container, { kind: 'died', service: 'jupyter', wanted: false });
+    this.#report(container, { kind: 'died', service: 'jupyter', isRequested: false });
   }
 
   #serve(container: SimContainer): void {
@@ -568,7 +568,7 @@ export class SimContainers {
       else if (nowMs < untilMs) untilMs = servesUntilMs(untilMs, nowMs, this.#etcd.rightToldBy(taskId), taskId);
       if (nowMs < untilMs) return;
       container.jupyter = 'down';
-      this.#report(container, { kind: 'died', service: 'jupyter', wanted: false });
+      this.#report(container, { kind: 'died', service: 'jupyter', isRequested: false });
     };
     const poll = (): unknown => {
       container.lookAtRight();
@@ -583,7 +583,7 @@ export class SimContainers {
   #endJupyter(container: SimContainer): void {
     if (container.jupyter === 'down') return;
     container.jupyter = 'down';
-    this.#report(container, { kind: 'died', service: 'jupyter', wanted: true });
+    this.#report(container, { kind: 'died', service: 'jupyter', isRequested: true });
   }
 
   #report(container: SimContainer, event: NodeEvent): void {

@@ -7,7 +7,7 @@ import { fileSource, sourcesOf } from '../config/sources.ts';
 import { UsageError } from '../domain/errors.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
 import { completeStatus } from './local/access/earlier-release.ts';
-import { readRig, rigPaths } from './local/description.ts';
+import { readDescription, clusterPaths } from './local/description.ts';
 import { notForDeployment } from './operations/misplaced.ts';
 import { selectCluster, type Selection } from './selection.ts';
 import type { Cluster, Target } from './target.ts';
@@ -44,7 +44,7 @@ export async function targetForLogs(options: Options): Promise<Target> {
       () => false,
       (error: unknown) => hasCode(error, 'REGENT_NO_DAEMON'),
     );
-  const isLocal = readRig(name) !== null || (existsSync(rigPaths(name).state) && (await isDaemonDown()));
+  const isLocal = readDescription(name) !== null || (existsSync(clusterPaths(name).state) && (await isDaemonDown()));
   return isLocal ? targetOf({ kind: 'local', name }, options) : target;
 }
 
@@ -55,7 +55,7 @@ export function targetToStop(options: Options, warn: (message: string) => void):
   const hasAddress = ['config', 'socket', 'endpoint'].some((flag) => options[flag] !== undefined);
   if (kind === 'local' || kind === 'deployed' || hasAddress) return targetOf(selection, options);
   const hasNameOption = options['name'] !== undefined && options['name'] !== process.env['REGENT_NAME'];
-  if (hasNameOption && options['purge'] !== true && !existsSync(rigPaths(name).state)) return targetOf(selection, options);
+  if (hasNameOption && options['purge'] !== true && !existsSync(clusterPaths(name).state)) return targetOf(selection, options);
   warn('this acts on the local cluster only; to stop a cluster of `run`, pass --config, --socket or --endpoint');
   return targetOf({ kind: 'local', name }, options);
 }

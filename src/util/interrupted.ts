@@ -1,5 +1,5 @@
 /** On SIGINT or SIGTERM, prints a hint on how to resume, and exits. */
-export function sayWhenInterrupted(print: (text: string) => void, hint: string): void {
+export function exitOnInterrupt(print: (text: string) => void, hint: string): void {
   for (const [signal, status] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],

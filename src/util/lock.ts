@@ -10,7 +10,7 @@ import { removeIfEmpty } from './files.ts';
 import { programEnvironment } from './program-environment.ts';
 
 /** How long `up` and `down` wait for the cluster's lock, which the upkeep service holds during a repair. */
-export const upkeepMs = 3_000;
+export const upkeepLockWaitMs = 3_000;
 
 /** The host-wide lock, which guards address allocation and resources shared by all clusters. It is not a valid cluster name. */
 export const machineLock = 'the whole machine';

@@ -1,7 +1,7 @@
 /** Serves `GET /metrics` on a TCP port of its own. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 
 export interface MetricsServerOptions {
   readonly address: string;
@@ -24,7 +24,7 @@ export function serveMetrics({ address, ports, scrape, onListenError }: MetricsS
     else
       scrape().then(
         (text) => response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }).end(text),
-        (error: unknown) => response.writeHead(500, { 'content-type': 'text/plain' }).end(`${wordsOf(error)}\n`),
+        (error: unknown) => response.writeHead(500, { 'content-type': 'text/plain' }).end(`${errorMessageOf(error)}\n`),
       );
   });
   server.maxConnections = maxConnections;
@@ -42,7 +42,7 @@ export function serveMetrics({ address, ports, scrape, onListenError }: MetricsS
         failure = error;
       }
     }
-    if (retry === undefined) onListenError(wordsOf(failure));
+    if (retry === undefined) onListenError(errorMessageOf(failure));
     retry = setTimeout(() => void listen(), retryMs);
   };
   void listen();

@@ -1,4 +1,4 @@
-import { RegentError, wordsOf } from '../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { withCommandName } from './installation.ts';
 import { nameHints, nameHintsInJson } from '../domain/hint.ts';
 
@@ -139,7 +139,7 @@ export function exitStatusOf(error: unknown): number {
 /** Formats an error for the terminal: message, cause and next step. */
 export function describeError(error: unknown): string {
   if (!(error instanceof RegentError)) {
-    const message = wordsOf(error);
+    const message = errorMessageOf(error);
     // Any other error is a bug in Regent: REGENT_TRACE=1 shows where.
     const stack = process.env['REGENT_TRACE'] === '1' && error instanceof Error ? `\n${error.stack ?? ''}` : '';
     return `regent: unexpected error: ${message}${stack}\n  Run the command again with REGENT_TRACE=1 and report the output.\n`;
@@ -153,7 +153,7 @@ export function describeError(error: unknown): string {
 export function errorDocument(error: unknown): string {
   const because = error instanceof Error && error.cause instanceof Error ? error.cause.message : undefined;
   const known = error instanceof RegentError ? { code: error.code, next: error.next } : { code: 'REGENT_UNEXPECTED' };
-  return `${JSON.stringify({ error: { message: wordsOf(error), because, ...known } })}\n`;
+  return `${JSON.stringify({ error: { message: errorMessageOf(error), because, ...known } })}\n`;
 }
 
 /** Columns padded to their widest cell. */

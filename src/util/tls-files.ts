@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, watch } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 
 /** A certificate chain and its private key, in PEM. */
 export interface TlsPair {
@@ -54,8 +54,8 @@ export class TlsFiles {
         if (this.#reload()) onReload(this.pair);
         rejection = null;
       } catch (error) {
-        if (rejection !== wordsOf(error)) onReject(wordsOf(error));
-        rejection = wordsOf(error);
+        if (rejection !== errorMessageOf(error)) onReject(errorMessageOf(error));
+        rejection = errorMessageOf(error);
       }
     };
     let pending: NodeJS.Timeout | undefined;

@@ -1,9 +1,9 @@
 /** The view of a cluster that the conditions use: container engine, Mesos, Calico's datastore, etcd and the cluster's URL. */
 import type { ContainerEngine, ExecResult } from '../ports/container-engine.ts';
 import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
-import type { Outside } from '../adapters/outside.ts';
+import type { GatewayClient } from '../adapters/gateway-client.ts';
 import type { PartState } from '../domain/part-state.ts';
-import { wordsOf } from '../domain/errors.ts';
+import { errorMessageOf } from '../domain/errors.ts';
 
 /** A running container, as the container engine reports it. */
 export interface ObservedContainer {
@@ -46,7 +46,7 @@ export interface ClusterView {
   /** One or more networks in CIDR notation, separated by commas. */
   readonly pool: string;
   /** Where Jupyter is served. */
-  readonly outside: Outside;
+  readonly outside: GatewayClient;
   readonly token: string;
   readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
   readonly etcd: EtcdCluster;
@@ -98,7 +98,7 @@ export async function execIn(cluster: ClusterView, id: string, script: string, o
   try {
     return await cluster.engine.exec(id, ['sh', '-c', script], options);
   } catch (error) {
-    return { exitCode: -1, stdout: '', stderr: wordsOf(error) };
+    return { exitCode: -1, stdout: '', stderr: errorMessageOf(error) };
   }
 }
 

@@ -1,6 +1,6 @@
 /** The acceptance conditions C1–C9. Each inspects the running cluster and counts its probes. */
 import { isWithin } from '../util/ipv4.ts';
-import { RegentError, wordsOf } from '../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../domain/errors.ts';
 import { settledLeader } from '../domain/leadership.ts';
 import { parseHostsTable } from '../domain/hosts-table.ts';
 import { jupyterPort } from '../domain/jupyter-route.ts';
@@ -320,5 +320,5 @@ function lastLine(text: string, prefix: string): string {
 /** Appends the cause to a library's error message. A `RegentError`'s message is meant to stand alone. */
 function messageOf(error: unknown): string {
   const isComplete = error instanceof RegentError || !(error instanceof Error) || error.cause === undefined;
-  return isComplete ? wordsOf(error) : `${wordsOf(error)}: ${wordsOf(error.cause)}`;
+  return isComplete ? errorMessageOf(error) : `${errorMessageOf(error)}: ${errorMessageOf(error.cause)}`;
 }

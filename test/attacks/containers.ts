@@ -12,14 +12,14 @@ import { createMesosContainers } from '../../src/adapters/mesos-containerizer/en
 import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
 import { hierarchies } from '../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
-import { endGreediest } from '../../src/targets/local/keep-disk.ts';
-import { makeStorage } from '../../src/targets/local/storage.ts';
+import { evictLargestWriter } from '../../src/targets/local/disk-guard.ts';
+import { createStorage } from '../../src/targets/local/storage.ts';
 import { until } from '../patience.ts';
-import { asNobody, asRoot, attackedRig, engineId, follower, inside, leader, status } from './shells.ts';
+import { asNobody, asRoot, attackedCluster, engineId, follower, inside, leader, status } from './shells.ts';
 import { name, regent } from '../rig/test-cluster.ts';
 
 const firstAgent = () => {
-  const [agent] = attackedRig().agents;
+  const [agent] = attackedCluster().agents;
   assert.ok(agent !== undefined);
   return agent;
 };
@@ -27,7 +27,7 @@ const firstAgent = () => {
 export function containerAttacks(): void {
   describe('from a container', () => {
     test('a setuid program and a device on the share make no user root', async () => {
-      const { share, brick } = agentFolders(attackedRig(), firstAgent());
+      const { share, brick } = agentFolders(attackedCluster(), firstAgent());
       const id = await leader();
       // A container's root can create a setuid file, and a GlusterFS client also a device. The program must run on the host too.
       assert.equal((await inside(id, 'touch /shared/become && chmod 4755 /shared/become', '0')).status, 0);
@@ -68,7 +68,7 @@ export function containerAttacks(): void {
       try {
         await put(victim);
         // Only the storage step of `up`: the rest would wait for a healthy cluster, which this link prevents.
-        await makeStorage(attackedRig(), servicesFolder(attackedRig()));
+        await createStorage(attackedCluster(), servicesFolder(attackedCluster()));
         assert.deepEqual([statSync(victim).uid, statSync(victim).mode & 0o777], [0, 0o700]);
         await back();
         await put('/etc/regent');
@@ -85,7 +85,7 @@ export function containerAttacks(): void {
 
     test('exec in a container of the Mesos containerizer runs none of its programs with privileges', async () => {
       const id = await engineId(await follower());
-      const pid = await createDockerEngine(attackedRig().dockerHost).pid(id);
+      const pid = await createDockerEngine(attackedCluster().dockerHost).pid(id);
       const parent = Number(/^PPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
       // An agent's response to GET_CONTAINERS.
       const containers = [{ container_id: { value: id }, container_status: { executor_pid: parent } }];
@@ -165,10 +165,10 @@ print(len(made))`;
     });
 
     test("notebooks cannot use the reserve of the host's disk", async () => {
-      const rig = attackedRig();
+      const cluster = attackedCluster();
       const gluster = (...args: readonly string[]): Promise<unknown> =>
-        asRoot(`${agentFolders(rig, firstAgent()).enterGluster} gluster --mode=script volume ${args.join(' ')}`);
-      const { out } = await asRoot(`${agentFolders(rig, firstAgent()).enterGluster} gluster volume get share storage.reserve`);
+        asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster --mode=script volume ${args.join(' ')}`);
+      const { out } = await asRoot(`${agentFolders(cluster, firstAgent()).enterGluster} gluster volume get share storage.reserve`);
       const reserve = /storage\.reserve +(\d+MB)/.exec(out)?.[1];
       assert.ok(reserve !== undefined, out);
       const id = await leader();
@@ -188,12 +188,12 @@ print(len(made))`;
 
   describe('by filling the disk outside the share', () => {
     test('on a full disk, the container that wrote most is evicted and replaced', async () => {
-      const rig = attackedRig();
+      const cluster = attackedCluster();
       const id = await follower();
       const short = (await engineId(id)).slice(0, 12);
       await inside(id, 'head -c 300000000 /dev/zero > /tmp/big');
-      assert.equal(await endGreediest(rig, 1), null, 'none is evicted while enough space is free');
-      const killed = await endGreediest(rig, Number.MAX_SAFE_INTEGER);
+      assert.equal(await evictLargestWriter(cluster, 1), null, 'none is evicted while enough space is free');
+      const killed = await evictLargestWriter(cluster, Number.MAX_SAFE_INTEGER);
       assert.equal(killed?.code === 'disk.container_killed' && killed.fields.containerId, short);
       const isReplaced = async (): Promise<boolean> => {
         const { whole, containers } = await status();
@@ -210,14 +210,14 @@ print(len(made))`;
     });
 
     test('it reads no notebook, no log and no setting', async () => {
-      const rig = attackedRig();
+      const cluster = attackedCluster();
       await inside(await leader(), 'echo mine > /shared/notebooks/private.txt');
-      const { brick, share } = agentFolders(rig, firstAgent());
+      const { brick, share } = agentFolders(cluster, firstAgent());
       for (const path of [
         `${share}/notebooks/private.txt`,
         `${brick}/data/notebooks/private.txt`,
-        `${rig.runDir}/rig.json`,
-        `${rig.logDir}/daemon/current`,
+        `${cluster.runDir}/rig.json`,
+        `${cluster.logDir}/daemon/current`,
       ]) {
         assert.equal((await asRoot(`cat ${path}`)).status, 0, `${path} is there`);
         assert.match((await asNobody(`cat ${path}`)).err, /Permission denied/);

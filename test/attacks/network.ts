@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/adapters/clients/etcd-json.ts';
-import { readOwn } from '../../src/embedded/mesos/credentials.ts';
+import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
 import { tableOf } from '../../src/targets/local/firewall.ts';
 import { controlListeners } from '../../src/targets/local/listeners.ts';
 import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
@@ -12,7 +12,7 @@ import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
-import { asNobody, asRoot, attackedRig, inside, leader, status, type Result } from './shells.ts';
+import { asNobody, asRoot, attackedCluster, inside, leader, status, type Result } from './shells.ts';
 import { name } from '../rig/test-cluster.ts';
 
 /** A script that prints the `address:port` targets that accept a connection. */
@@ -30,10 +30,14 @@ const answered = ({ out }: Result): readonly string[] =>
 
 /** The listeners that give control of the host: GlusterFS' management and bricks, Mesos and the infra etcd. */
 async function controlPlane(): Promise<readonly string[]> {
-  const rig = attackedRig();
-  const own = [rig.hostAddress, ...rig.agents.map(({ address }) => address)];
-  const found = (await controlListeners(rig)).map(({ address, port }) => `${address}:${port}`);
-  for (const needed of [`${rig.hostAddress}:2379`, `${rig.hostAddress}:5050`, ...[24_007, 5_051].map((port) => `${own[1]}:${port}`)])
+  const cluster = attackedCluster();
+  const own = [cluster.hostAddress, ...cluster.agents.map(({ address }) => address)];
+  const found = (await controlListeners(cluster)).map(({ address, port }) => `${address}:${port}`);
+  for (const needed of [
+    `${cluster.hostAddress}:2379`,
+    `${cluster.hostAddress}:5050`,
+    ...[24_007, 5_051].map((port) => `${own[1]}:${port}`),
+  ])
     assert.ok(found.includes(needed), `${needed} does not listen`);
   return found.toSorted();
 }
@@ -68,7 +72,7 @@ export function networkAttacks(): void {
   describe('from a container into the control plane', () => {
     test('no port of an agent or the host is reachable, and the host stays closed without Felix', async () => {
       const targets = await controlPlane();
-      const { hostAddress, agents } = attackedRig();
+      const { hostAddress, agents } = attackedCluster();
       const id = await leader();
       assert.deepEqual(answered(await inside(id, probe(targets))), []);
       for (const { netns } of agents) await asRoot(`nsenter --net=${netns} nft delete table ip calico`);
@@ -97,7 +101,7 @@ export function networkAttacks(): void {
     });
 
     test('Mesos requires a secret, even without the packet rules', async () => {
-      const { mesosMaster, runDir } = attackedRig();
+      const { mesosMaster, runDir } = attackedCluster();
       const ask = (authorization: string): string => `python3 -I -c '
 import sys, urllib.request
 headers = {"Content-Type": "application/json", "Accept": "application/json", "Authorization": sys.argv[2]}
@@ -105,7 +109,7 @@ call = urllib.request.Request(sys.argv[1] + "/api/v1", data=b"{\\"type\\":\\"GET
 print(urllib.request.urlopen(call, timeout=4).status)' ${mesosMaster} ${shellQuote(authorization)}`;
       try {
         assert.match((await asNobodyWithoutRules(ask(''))).err, /HTTP Error 401/);
-        const { authorization = '' } = readOwn(mesosCredentials(runDir).agent);
+        const { authorization = '' } = readAuthHeaders(mesosCredentials(runDir).agent);
         assert.equal((await asNobodyWithoutRules(ask(authorization))).out, '200\n', 'control: it accepts the secret');
       } finally {
         await awaitRules();
@@ -113,7 +117,7 @@ print(urllib.request.urlopen(call, timeout=4).status)' ${mesosMaster} ${shellQuo
     });
 
     test('the infra etcd requires a certificate and a login, even without the packet rules', async () => {
-      const { infraEtcd, stateDir } = attackedRig();
+      const { infraEtcd, stateDir } = attackedCluster();
       const [endpoint = ''] = endpointsOf(infraEtcd);
       const { cert = '' } = accessOf(infraEtcd);
       const write = (certificate: string, login = ''): string => `python3 -I -c '
@@ -149,7 +153,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
 
     test('a route that root forges is not followed, and is reported and reverted', async () => {
       const key = `/regent/${name}/exposure`;
-      const etcd = createEtcdJsonClient(attackedRig().infraEtcd);
+      const etcd = createEtcdJsonClient(attackedCluster().infraEtcd);
       const original = (await etcd.get(key))?.value ?? '';
       const forged = { ...(JSON.parse(original) as object), epoch: 1_000_000, address: '127.0.0.1', port: 1 };
       await etcd.put(key, JSON.stringify(forged));
@@ -159,7 +163,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
           ({ code, fields }) => code === 'store.keys_restored' && fields.paths.some((path) => path.includes(key)),
         );
       await until('the forgery is reported', isReported, 20_000, 250);
-      const log = (await asRoot(`cat ${attackedRig().logDir}/gateway/current`)).out;
+      const log = (await asRoot(`cat ${attackedCluster().logDir}/gateway/current`)).out;
       assert.match(log, /refused: the route is not signed/);
       const opened = log
         .split('\n')
@@ -196,7 +200,7 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
 
   describe('from a neighbouring host', () => {
     test("a route to the cluster's networks reaches nothing there", async () => {
-      const { subnet, pool } = attackedRig();
+      const { subnet, pool } = attackedCluster();
       const { containers } = await status();
       const targets = [...(await controlPlane()), ...containers.map(({ address }) => `${address}:22`)].toSorted();
       const netns = `${name}-neighbour`;

@@ -4,7 +4,7 @@ import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
+import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { name } from '../rig/test-cluster.ts';
 
 export interface Result {
@@ -22,10 +22,10 @@ function run(program: string, args: readonly string[], timeoutMs = 60_000): Prom
   });
 }
 
-export function attackedRig(): RigDescription {
-  const rig = readRig(name);
-  if (rig === null) throw new Error(`no cluster called ${name} is up`);
-  return rig;
+export function attackedCluster(): LocalCluster {
+  const cluster = readDescription(name);
+  if (cluster === null) throw new Error(`no cluster called ${name} is up`);
+  return cluster;
 }
 
 /** The daemon's status. Rejects if the daemon does not respond within 3 s. */
@@ -37,13 +37,13 @@ export async function status(): Promise<ClusterStatus> {
 
 /** Runs a shell script in a container, by default as the notebook user. */
 export async function inside(containerId: string, script: string, user = '1000:1000', timeoutMs = 60_000): Promise<Result> {
-  const { dockerHost } = attackedRig();
+  const { dockerHost } = attackedCluster();
   return run('docker', ['-H', dockerHost, 'exec', '-u', user, await engineId(containerId), 'sh', '-c', script], timeoutMs);
 }
 
 /** Docker's id for a Mesos container id. */
 export async function engineId(containerId: string): Promise<string> {
-  const found = (await createDockerEngine(attackedRig().dockerHost).list()).find(
+  const found = (await createDockerEngine(attackedCluster().dockerHost).list()).find(
     ({ id, names }) => id === containerId || names.includes(`mesos-${containerId}`),
   );
   if (found === undefined) throw new Error(`no container ${containerId} runs`);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Finding } from '../../src/provision/checks/result.ts';
-import { rigPaths } from '../../src/targets/local/description.ts';
+import { clusterPaths } from '../../src/targets/local/description.ts';
 import { resourcesOf } from '../../src/protocols/calico/resources.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
 import { Cluster } from './mesos/cluster.ts';
@@ -48,7 +48,7 @@ test('all problems of a host are reported at once, each with its fix, and nothin
   assert.match(report, /error backup: .*password/);
   assert.match(report, /error restic: missing/);
   assert.match(report, /error listen: .*in use -> .*--listen/);
-  assert.deepEqual(Object.values(rigPaths(name)).filter(existsSync), []);
+  assert.deepEqual(Object.values(clusterPaths(name)).filter(existsSync), []);
 });
 
 test('a backup schedule without a repository gets a warning', async () => {

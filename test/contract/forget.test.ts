@@ -8,7 +8,7 @@ import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { initialRoute, opening } from '../../src/domain/jupyter-route.ts';
 import type { ClusterStore } from '../../src/ports/cluster-store.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { forgetTheDead } from '../../src/targets/local/forget.ts';
+import { deleteStaleRecords } from '../../src/targets/local/stale-records.ts';
 import { stopEtcdProcess, eventually, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 
@@ -66,7 +66,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
     const title = corrupted === null ? 'are forgotten, and the route is closed' : `are forgotten even if ${corrupted} is corrupt`;
     test(`${title}; secrets stay`, async () => {
       if (corrupted !== null) await client.put(`/regent/${name}/${corrupted}`, 'rubbish');
-      await forgetTheDead({ name, stateDir, infraEtcd, mesos: 'embedded' });
+      await deleteStaleRecords({ name, stateDir, infraEtcd, mesos: 'embedded' });
       assert.ok(!existsSync(marker));
       const store = await daemon();
       const { frameworkId, intents, names, exposure } = await store.load();
@@ -78,7 +78,7 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
   }
 
   test('keep their framework id if Mesos is external', async () => {
-    await forgetTheDead({ name, stateDir, infraEtcd, mesos: 'external' });
+    await deleteStaleRecords({ name, stateDir, infraEtcd, mesos: 'external' });
     const store = await daemon();
     const { frameworkId, intents } = await store.load();
     assert.deepEqual({ frameworkId, intents }, { frameworkId: 'f', intents: [] });

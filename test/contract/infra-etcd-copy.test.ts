@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { copyInfraEtcd, mendInfraEtcd } from '../../src/targets/local/infra-etcd-copy.ts';
+import { snapshotInfraEtcd, repairInfraEtcd } from '../../src/targets/local/infra-etcd-snapshot.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { stopEtcdProcess, eventually, etcdctl, spawnEtcd } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
@@ -40,7 +40,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   const put = (value: string) =>
     withEtcd(async (servers) => {
       await createEtcdJsonClient(servers).put('k', value);
-      await copyInfraEtcd(folder, servers, etcdctl);
+      await snapshotInfraEtcd(folder, servers, etcdctl);
     });
   const read = () => withEtcd(async (servers) => (await createEtcdJsonClient(servers).get('k'))?.value);
   const reboot = (): void => writeFileSync(join(folder, 'infra-etcd.boot'), 'another boot');
@@ -51,7 +51,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
     const pages = readFileSync(file).fill(0, kept);
     writeFileSync(file, pages);
   };
-  const repair = () => mendInfraEtcd(folder, peerUrl, etcdctl);
+  const repair = () => repairInfraEtcd(folder, peerUrl, etcdctl);
 
   test('keeps its data if its database is intact, even if its log is torn', async () => {
     assert.equal(await repair(), null, 'there is none yet');
@@ -93,7 +93,7 @@ describe('an infra etcd after a power loss', { skip: noEtcd }, async () => {
   test("keeps its data whatever etcdctl settings the caller's environment has, and if etcdctl cannot run", async (t) => {
     await put('one');
     reboot();
-    await assert.rejects(mendInfraEtcd(folder, peerUrl, join(folder, 'missing')), /cannot check .*ENOENT/);
+    await assert.rejects(repairInfraEtcd(folder, peerUrl, join(folder, 'missing')), /cannot check .*ENOENT/);
     process.env['ETCDCTL_API'] = '2';
     t.after(() => delete process.env['ETCDCTL_API']);
     assert.equal(await repair(), null);

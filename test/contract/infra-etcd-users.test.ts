@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { issueCertificate } from '../../src/adapters/tls/authority.ts';
 import { createEtcdJsonClient, type EtcdAccess, type EtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import { guardInfraEtcd, loginFile, makeLogins } from '../../src/targets/local/infra-etcd-users.ts';
+import { enableInfraEtcdAuth, loginFile, createLogins } from '../../src/targets/local/infra-etcd-users.ts';
 import type { InfraUser } from '../../src/provision/infra-etcd.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { within } from '../patience.ts';
@@ -40,8 +40,8 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
     access = accessAs('');
     asRoot = accessAs('root');
     await eventually(() => createEtcdJsonClient(access, 1_000).get('ready'));
-    makeLogins(stateDir);
-    await guardInfraEtcd(cluster(), etcdctl, asRoot);
+    createLogins(stateDir);
+    await enableInfraEtcdAuth(cluster(), etcdctl, asRoot);
   });
   after(async () => {
     await stopEtcdProcess(etcd);
@@ -90,9 +90,9 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
   test('lost passwords are replaced, and the data is kept', async () => {
     await as('daemon').put('/regent/demo/orders', 'kept');
     rmSync(join(stateDir, 'infra-etcd-logins'), { recursive: true });
-    makeLogins(stateDir);
+    createLogins(stateDir);
     await assert.rejects(as('daemon').get('/regent/demo/orders'), /invalid user ID or password/);
-    await guardInfraEtcd(cluster(), etcdctl, asRoot);
+    await enableInfraEtcdAuth(cluster(), etcdctl, asRoot);
     assert.equal((await as('daemon').get('/regent/demo/orders'))?.value, 'kept');
     await assert.rejects(as('gateway').get('/regent/demo/orders'), /permission denied/);
   });

@@ -7,14 +7,14 @@ import { after, before, describe, test } from 'node:test';
 import { readMesosAccess } from '../../src/adapters/mesos/access.ts';
 import { frameworkTasks } from '../../src/adapters/mesos/operator.ts';
 import { pongPath, registerPath, reportPath } from '../../src/embedded/mesos/agent-protocol.ts';
-import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { makeMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
+import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
+import { createMesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { freePort, start, type Program } from './servers.ts';
 import { until } from '../patience.ts';
 
 describe('a master with credentials', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-credentials-'));
-  const credentials = makeMesosCredentials(folder);
+  const credentials = createMesosCredentials(folder);
   let url: string;
   let master: Program;
   before(async () => {
@@ -64,7 +64,11 @@ describe('a master with credentials', () => {
   });
 
   test("accepts an agent's credential", async () => {
-    const answer = await fetch(`${url}${pongPath}`, { method: 'POST', body: '{"agentId":"a"}', headers: readOwn(credentials.agent) });
+    const answer = await fetch(`${url}${pongPath}`, {
+      method: 'POST',
+      body: '{"agentId":"a"}',
+      headers: readAuthHeaders(credentials.agent),
+    });
     assert.equal(answer.status, 202);
   });
 });

@@ -5,33 +5,33 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { servicesFolder } from '../../src/targets/local/description.ts';
 import { findProgram } from '../../src/provision/checks/host.ts';
-import { endAll, processesWorkingIn } from '../../src/targets/local/processes.ts';
+import { terminateProcesses, processesWorkingIn } from '../../src/targets/local/processes.ts';
 import { awaitReady, logTail } from '../../src/targets/local/service-logs.ts';
-import { addService, endServices, startService, superviseServices } from '../../src/targets/local/services.ts';
+import { addService, stopSupervisors, startService, superviseServices } from '../../src/targets/local/services.ts';
 import { until } from '../patience.ts';
 import { skipUnless } from '../prerequisites.ts';
 
 describe('a service that does not start', { skip: skipUnless(findProgram('runsvdir') !== undefined, 'needs runit') }, () => {
   const runDir = mkdtempSync('/var/tmp/regent-services-');
-  const rig = { runDir, logDir: join(runDir, 'logs') };
-  const services = servicesFolder(rig);
+  const cluster = { runDir, logDir: join(runDir, 'logs') };
+  const services = servicesFolder(cluster);
   const start = (service: string): Promise<void> =>
-    startService(services, service).then(() => awaitReady(rig, service, () => false, 60_000));
+    startService(services, service).then(() => awaitReady(cluster, service, () => false, 60_000));
 
   before(async () => {
     mkdirSync(services);
     writeFileSync(join(runDir, 'program'), '');
-    addService(services, rig.logDir, { name: 'script', command: ['sleep', '60'] });
-    addService(services, rig.logDir, { name: 'program', command: [join(runDir, 'program')] });
-    addService(services, rig.logDir, { name: 'crash', run: ['kill -ILL $$'] });
-    addService(services, rig.logDir, { name: 'unlogged', run: ['exit 7'] });
+    addService(services, cluster.logDir, { name: 'script', command: ['sleep', '60'] });
+    addService(services, cluster.logDir, { name: 'program', command: [join(runDir, 'program')] });
+    addService(services, cluster.logDir, { name: 'crash', run: ['kill -ILL $$'] });
+    addService(services, cluster.logDir, { name: 'unlogged', run: ['exit 7'] });
     chmodSync(join(services, 'script/run'), 0o644);
-    rmSync(join(rig.logDir, 'unlogged'), { recursive: true });
+    rmSync(join(cluster.logDir, 'unlogged'), { recursive: true });
     await superviseServices(services, []);
   });
   after(async () => {
-    await endServices(services);
-    await endAll(() => processesWorkingIn(services));
+    await stopSupervisors(services);
+    await terminateProcesses(() => processesWorkingIn(services));
     rmSync(runDir, { recursive: true });
   });
 
@@ -41,13 +41,13 @@ describe('a service that does not start', { skip: skipUnless(findProgram('runsvd
 
   test('dies without output', async () => {
     await startService(services, 'crash');
-    await until('the signal is reported', () => logTail(rig, 'crash').includes('killed by SIGILL'));
+    await until('the signal is reported', () => logTail(cluster, 'crash').includes('killed by SIGILL'));
   });
 
   test('has a logger that cannot start', async () => {
     await startService(services, 'unlogged');
     await until('both are reported', () =>
-      ['unable to open log directory', 'status 7'].every((text) => logTail(rig, 'unlogged').includes(text)),
+      ['unable to open log directory', 'status 7'].every((text) => logTail(cluster, 'unlogged').includes(text)),
     );
   });
 

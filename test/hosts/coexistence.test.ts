@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { RigDescription } from '../../src/targets/local/description.ts';
+import type { LocalCluster } from '../../src/targets/local/description.ts';
 import { until } from '../patience.ts';
 import { TestHost, type Launcher } from './test-host.ts';
 
@@ -27,7 +27,7 @@ const lines = async (script: string): Promise<readonly string[]> => (await host.
 const user = (action: string): Promise<readonly string[]> => lines(`'${join(import.meta.dirname, 'user-services.sh')}' ${action}`);
 const missingFrom = (actual: readonly string[], expected: readonly string[]): readonly string[] =>
   expected.filter((line) => !actual.includes(line));
-const readDescription = (): RigDescription => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
+const readDescription = (): LocalCluster => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as LocalCluster;
 
 async function assertReachable(): Promise<void> {
   assert.deepEqual(await user('reach'), ['published port: ok', 'container to LAN: ok', 'volume: ok']);

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Finding } from '../../src/provision/checks/result.ts';
-import type { RigDescription } from '../../src/targets/local/description.ts';
+import type { LocalCluster } from '../../src/targets/local/description.ts';
 import { type CommandResult } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
@@ -97,8 +97,7 @@ describe('with firewalld', () => {
   const usersRules = 'firewall-cmd --add-port=8080/tcp; firewall-cmd --zone=block --add-interface=guests';
   let original: string;
   let jupyterUrl: string;
-  const readDescription = (): RigDescription =>
-    JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as RigDescription;
+  const readDescription = (): LocalCluster => JSON.parse(readFileSync(host.path(`/run/regent/${name}/rig.json`), 'utf8')) as LocalCluster;
   const agentReaches = async (address: string, port: number): Promise<boolean> =>
     (await host.run(['ip', 'netns', 'exec', `${name}-agent1`, 'timeout', '3', 'bash', '-c', `: >/dev/tcp/${address}/${port}`])).exitCode ===
     0;

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { Snapshot } from '../../src/domain/snapshots.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import type { RigDescription } from '../../src/targets/local/description.ts';
-import { etcdctlOptions } from '../../src/targets/local/infra-etcd-copy.ts';
+import type { LocalCluster } from '../../src/targets/local/description.ts';
+import { etcdctlOptions } from '../../src/targets/local/infra-etcd-snapshot.ts';
 import { certifiedInfraEtcdOf } from '../../src/targets/local/infra-etcd.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
@@ -66,7 +66,7 @@ for (const { commit, format } of releases) {
     /** The key file, the description, the secrets and the store's version key. */
     async function stored(): Promise<readonly string[]> {
       const description = readFileSync(host.path(`${state}/rig.json`), 'utf8');
-      const parsed = JSON.parse(description) as RigDescription;
+      const parsed = JSON.parse(description) as LocalCluster;
       const access = etcdctlOptions(format === 1 ? parsed.infraEtcd : certifiedInfraEtcdOf(parsed, 'root'));
       const get = [`${thisCheckout}/.cache/bin/etcdctl`, ...access, 'get', '--prefix'].map(shellQuote).join(' ');
       const keys = await host.sh(`${get} /regent/${name}/secrets/; ${get} /regent/${name}/format`);

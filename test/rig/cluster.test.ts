@@ -13,7 +13,7 @@ import type { ChaosCluster } from '../../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { generator } from '../../src/targets/local/chaos/rounds.ts';
 import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';
-import { readRig, type RigDescription } from '../../src/targets/local/description.ts';
+import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { leftovers } from '../../src/targets/local/down.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../src/targets/local/services.ts';
@@ -117,15 +117,15 @@ describe('a cluster from an npm installation', () => {
   let port = 0;
   let report = '';
   let first: UpAnswer;
-  let rig: RigDescription;
-  const docker = (args: string): Promise<string> => sh(`docker -H ${rig.dockerHost} ${args}`);
+  let cluster: LocalCluster;
+  const docker = (args: string): Promise<string> => sh(`docker -H ${cluster.dockerHost} ${args}`);
 
   before(async () => {
     port = await freePort();
     installation = await installRegent(folder);
     report = await runUp(port);
     first = await up(port);
-    rig = readRig(name) ?? assert.fail('there is no rig');
+    cluster = readDescription(name) ?? assert.fail('there is no rig');
   });
   after(async () => {
     if (installation !== undefined) await regent('down', '--name', name, '--purge', '--quiet');
@@ -134,7 +134,7 @@ describe('a cluster from an npm installation', () => {
 
   /** Stops the daemons meanwhile, because they would repair the damage before it is checked. */
   const withoutDaemons = async <T>(use: () => Promise<T>): Promise<T> => {
-    const daemons = daemonServices(join(rig.runDir, 'service')).map((daemon) => join(rig.runDir, 'service', daemon));
+    const daemons = daemonServices(join(cluster.runDir, 'service')).map((daemon) => join(cluster.runDir, 'service', daemon));
     await sh(`sv -w 10 down ${daemons.join(' ')}`);
     try {
       return await use();
@@ -171,7 +171,7 @@ describe('a cluster from an npm installation', () => {
   });
 
   test("the installed package uses the checkout's image, names its own command in hints, and passes doctor", async () => {
-    assert.equal(rig.image, nodeImage().tag);
+    assert.equal(cluster.image, nodeImage().tag);
     assert.match(report, / regent status --name/);
     const { exitCode, stdout } = await regent('doctor', '--name', name);
     assert.equal(exitCode, 0, stdout);
@@ -242,9 +242,9 @@ describe('a cluster from an npm installation', () => {
   };
   for (const [part, conditions] of Object.entries(parts)) {
     test(`${part} is restarted after a kill, and its conditions hold again`, async () => {
-      const pid = servicePid(join(rig.runDir, 'service'), part) ?? assert.fail(`${part} does not run`);
+      const pid = servicePid(join(cluster.runDir, 'service'), part) ?? assert.fail(`${part} does not run`);
       process.kill(pid, 'SIGKILL');
-      await until(`${part} runs again`, () => ![null, pid].includes(servicePid(join(rig.runDir, 'service'), part)), 60_000);
+      await until(`${part} runs again`, () => ![null, pid].includes(servicePid(join(cluster.runDir, 'service'), part)), 60_000);
       const isPassing = (): Promise<boolean> =>
         inWorld(async (world) => allPass(await checkConditions(world, conditions))).catch(() => false);
       await until(`${conditions.join()} hold`, isPassing, 60_000, 200);
@@ -253,7 +253,7 @@ describe('a cluster from an npm installation', () => {
 
   slowTest('an agent recovers after its link was down for eight seconds', async () => {
     const { agent } = await follower();
-    const netns = rig.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
+    const netns = cluster.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
     await sh(`nsenter --net=${netns} ip link set eth0 down`);
     await delay(8_000);
     await sh(`nsenter --net=${netns} ip link set eth0 up`);
@@ -262,10 +262,10 @@ describe('a cluster from an npm installation', () => {
 
   test('C1, C2, C5 and C7 fail for a foreign container, a blocked address, a stopped sshd and a second Jupyter', async () => {
     const { containerId, address, agent } = await follower();
-    const netns = rig.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
+    const netns = cluster.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
     const nft = (rules: string): Promise<string> => sh(`nsenter --net=${netns} nft '${rules}'`);
     await withoutDaemons(async () => {
-      const foreign = await docker(`run -d --network none --entrypoint sleep ${rig.image} 900`);
+      const foreign = await docker(`run -d --network none --entrypoint sleep ${cluster.image} 900`);
       try {
         await nft(
           `table inet blocked { chain forward { type filter hook forward priority -300; ip daddr ${address} tcp dport 9 drop; }; }`,
@@ -357,7 +357,7 @@ describe('a cluster from an npm installation', () => {
   });
 
   test('no secret is exposed in plain text, and a planted one is found', async () => {
-    const planted = join(rig.logDir, 'planted');
+    const planted = join(cluster.logDir, 'planted');
     writeFileSync(planted, `GET /lab?token=${first.token}\n`);
     assert.deepEqual((await findSecrets(name)).found, [`jupyter-token is in ${planted}`]);
     rmSync(planted);

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { rigPaths } from '../../src/targets/local/description.ts';
+import { clusterPaths } from '../../src/targets/local/description.ts';
 import { ask, Upstream } from '../contract/gateway/fixtures.ts';
 import { freePort, TestEtcd, start, type Program } from '../contract/servers.ts';
 import { until, within } from '../patience.ts';
 
 test("the gateway follows a format 1 cluster's unsigned routes, only from its etcd and into its pool", async (t) => {
   const name = `gw${process.pid.toString(36)}`;
-  const { run } = rigPaths(name);
+  const { run } = clusterPaths(name);
   const etcd = await TestEtcd.start();
   t.after(() => etcd.stop());
   const jupyter = await Upstream.start('leader');

@@ -7,21 +7,21 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
-import { keyPath, readCluster, socketPath } from '../../src/targets/local/access/cluster-files.ts';
+import { keyPath, readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
-import { readOwn } from '../../src/embedded/mesos/credentials.ts';
+import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
-import type { RigDescription } from '../../src/targets/local/description.ts';
+import type { LocalCluster } from '../../src/targets/local/description.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
 import { readInspectorUrl } from '../../src/targets/operations/inspector-url.ts';
 import { localCluster } from '../../src/targets/local/cluster.ts';
 
-async function secretsOf(name: string, rig: RigDescription): Promise<Readonly<Record<string, string>>> {
+async function secretsOf(name: string, cluster: LocalCluster): Promise<Readonly<Record<string, string>>> {
   const prefix = `/regent/${name}/secrets/`;
-  const { keys } = await createEtcdJsonClient(rig.infraEtcd).list(prefix);
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: name, keyFile: keyPath(name) });
+  const { keys } = await createEtcdJsonClient(cluster.infraEtcd).list(prefix);
+  const store = createClusterStore({ endpoints: cluster.infraEtcd, clusterName: name, keyFile: keyPath(name) });
   const secrets: Record<string, string> = { 'the key file': readFileSync(keyPath(name)).subarray(0, 32).toString('hex') };
   for (const { key } of keys) {
     const secret = key.slice(prefix.length);
@@ -39,17 +39,21 @@ function tracesOf(secret: string): readonly string[] {
   return [secret, ...lines].flatMap((text) => [text, Buffer.from(text).toString('base64').replace(/=+$/, '').slice(0, -1)]);
 }
 
-async function textsOf(name: string, rig: RigDescription): Promise<Readonly<Record<string, string>>> {
+async function textsOf(name: string, cluster: LocalCluster): Promise<Readonly<Record<string, string>>> {
   const docker = (...args: string[]): string => {
-    const { stdout, stderr } = spawnSync('docker', ['-H', rig.dockerHost, ...args], { encoding: 'utf8', maxBuffer: 1 << 28 });
+    const { stdout, stderr } = spawnSync('docker', ['-H', cluster.dockerHost, ...args], { encoding: 'utf8', maxBuffer: 1 << 28 });
     return stdout + stderr;
   };
   const containers = docker('ps', '-aq').split('\n').filter(Boolean);
   const [datastore, mesos, recording] = await Promise.all([
-    createEtcdJsonClient(rig.infraEtcd).list('/'),
-    fetch(`${await leadingMaster(rig)}/api/v1`, {
+    createEtcdJsonClient(cluster.infraEtcd).list('/'),
+    fetch(`${await leadingMaster(cluster)}/api/v1`, {
       method: 'POST',
-      headers: { ...readOwn(mesosCredentials(rig.runDir).agent), 'content-type': 'application/json', accept: 'application/json' },
+      headers: {
+        ...readAuthHeaders(mesosCredentials(cluster.runDir).agent),
+        'content-type': 'application/json',
+        accept: 'application/json',
+      },
       body: '{"type":"GET_STATE"}',
     }).then((response) => response.text()),
     readInspectorUrl(localCluster(name), 'inspector').then((url) => {
@@ -116,10 +120,10 @@ export function tracesIn(
 
 /** Returns the findings, and the number of places searched. */
 export async function findSecrets(name: string): Promise<{ readonly found: readonly string[]; readonly places: number }> {
-  const { rig } = readCluster(name);
-  const folders = [rig.logDir, rig.runDir, nodeImage().path];
-  const texts = await textsOf(name, rig);
-  return { found: tracesIn(await secretsOf(name, rig), texts, folders), places: Object.keys(texts).length + folders.length };
+  const { cluster } = readClusterFiles(name);
+  const folders = [cluster.logDir, cluster.runDir, nodeImage().path];
+  const texts = await textsOf(name, cluster);
+  return { found: tracesIn(await secretsOf(name, cluster), texts, folders), places: Object.keys(texts).length + folders.length };
 }
 
 if (import.meta.main) {

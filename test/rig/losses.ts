@@ -1,9 +1,9 @@
 /** Repeated and total losses: of followers, of power and of the Mesos framework. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { readOwn } from '../../src/embedded/mesos/credentials.ts';
-import { membersOf, removeCgroups, rigCgroup } from '../../src/targets/local/cgroups.ts';
-import { readRig, rigPaths } from '../../src/targets/local/description.ts';
+import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
+import { clusterPids, removeCgroups, clusterCgroup } from '../../src/targets/local/cgroups.ts';
+import { readDescription, clusterPaths } from '../../src/targets/local/description.ts';
 import { linksOf, namespacesOf } from '../../src/targets/local/leftovers.ts';
 import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { removeFolder, unmountUnder } from '../../src/targets/local/mounts.ts';
@@ -81,9 +81,9 @@ export function lossTests({ name, up, repaired, kill, inside, asRoot }: Cluster)
     slowTest(`a framework torn down in Mesos: a new etcd forms, and Jupyter answers again${which}`, async () => {
       const { nodes: before } = await up();
       const cluster = await etcdClusterOf(leaderOf(before));
-      const rig = readRig(name) ?? assert.fail('there is no rig');
-      const master = await leadingMaster(rig);
-      const headers = readOwn(mesosCredentials(rig.runDir).agent);
+      const local = readDescription(name) ?? assert.fail('there is no rig');
+      const master = await leadingMaster(local);
+      const headers = readAuthHeaders(mesosCredentials(local.runDir).agent);
       const { frameworks } = (await (await fetch(`${master}/frameworks`, { headers })).json()) as { frameworks: readonly { id: string }[] };
       assert.equal(frameworks.length, 1);
       const answer = await fetch(`${master}/teardown`, {
@@ -108,7 +108,7 @@ function assertAllReplaced(nodes: readonly Node[], before: readonly Node[]): voi
 /** Kills every process of the cluster and its containers, including those that are forked meanwhile. */
 export async function losePower(name: string): Promise<void> {
   const killAll = (): boolean => {
-    const left = membersOf(name);
+    const left = clusterPids(name);
     for (const pid of left) {
       try {
         process.kill(pid, 'SIGKILL');
@@ -123,10 +123,10 @@ export async function losePower(name: string): Promise<void> {
 
 /** Removes what a reboot would: the cluster's mounts, namespaces, links, cgroups and files in /run. */
 export async function rebootHost(name: string): Promise<void> {
-  const { run, state } = rigPaths(name);
+  const { run, state } = clusterPaths(name);
   for (const folder of [run, state]) await unmountUnder(folder);
   for (const namespace of namespacesOf(name)) await tryCommand('ip', ['netns', 'delete', namespace]);
   for (const link of linksOf(name)) await tryCommand('ip', ['link', 'delete', link]);
-  removeCgroups(rigCgroup(name));
+  removeCgroups(clusterCgroup(name));
   await removeFolder(run);
 }

@@ -8,7 +8,7 @@ import { createCalicoDatastore } from '../../src/adapters/calico/datastore.ts';
 import type { Verification } from '../../src/api/routes/diagnostics.ts';
 import type { Snapshot } from '../../src/domain/snapshots.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
-import { rigPaths, servicesFolder } from '../../src/targets/local/description.ts';
+import { clusterPaths, servicesFolder } from '../../src/targets/local/description.ts';
 import { stopService } from '../../src/targets/local/services.ts';
 import { command } from '../../src/util/process.ts';
 import { checkedRequest } from '../api/conformance.ts';
@@ -55,7 +55,7 @@ after(removeCluster);
 
 test('status finds the cluster by name, file, socket and endpoint, without a local description', async () => {
   assert.deepEqual(
-    Object.values(rigPaths(name)).filter((path: string) => existsSync(path)),
+    Object.values(clusterPaths(name)).filter((path: string) => existsSync(path)),
     [],
   );
   for (const selection of [['--name', name], ['--config', config], ['--socket', socket], overTls]) {

@@ -39,7 +39,7 @@ function run(program: string, args: readonly string[], options: { env?: NodeJS.P
 
 const regent = (...args: string[]): Promise<Result> => run(process.execPath, [join(root, 'src/cli/main.ts'), ...args]);
 
-interface RigAnswer {
+interface UpOutput {
   readonly network: string;
   readonly image: string;
   readonly infraEtcd: EtcdServers;
@@ -56,18 +56,18 @@ const flagOf = (command: readonly string[], flag: string): string =>
   command.find((word) => word.startsWith(`--${flag}=`))?.slice(flag.length + 3) ?? '';
 
 describe('local infrastructure for an external Mesos', () => {
-  let rig: RigAnswer;
+  let cluster: UpOutput;
   let master: Server;
   let agents: object[] = [];
   let straggler: ChildProcess;
 
   /** Runs a program in the namespaces of agent `k`, in place of mesos-agent. */
-  const asAgent = (k: number, ...command: string[]): Promise<Result> => run(rig.agents[k]?.command[0] ?? '', command);
+  const asAgent = (k: number, ...command: string[]): Promise<Result> => run(cluster.agents[k]?.command[0] ?? '', command);
 
   before(async () => {
     const result = await regent('rig', 'up', '--name', name, '--json', '--quiet');
     assert.equal(result.status, 0, result.err);
-    rig = JSON.parse(result.out) as RigAnswer;
+    cluster = JSON.parse(result.out) as UpOutput;
     master = createServer((_, response) =>
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ type: 'GET_AGENTS', get_agents: { agents } })),
     );
@@ -82,7 +82,7 @@ describe('local infrastructure for an external Mesos', () => {
 
   test("no Mesos is started, and each agent's command enters its own network and mounts", async () => {
     assert.equal((await run('pgrep', ['-f', `embedded/mesos.*${name}`])).out, '');
-    for (const [k, agent] of rig.agents.entries()) {
+    for (const [k, agent] of cluster.agents.entries()) {
       const { out } = await asAgent(
         k,
         'sh',
@@ -99,13 +99,13 @@ describe('local infrastructure for an external Mesos', () => {
   });
 
   test("the image is in the layout of Mesos' archive puller, with its entrypoint", async () => {
-    const archive = join(flagOf(rig.agents[0]?.command ?? [], 'docker_registry'), `${rig.image}.tar`);
+    const archive = join(flagOf(cluster.agents[0]?.command ?? [], 'docker_registry'), `${cluster.image}.tar`);
     const textOf = async (path: string): Promise<Record<string, unknown>> =>
       JSON.parse((await run('tar', ['--extract', '--to-stdout', '--occurrence=1', '--file', archive, path])).out) as Record<
         string,
         unknown
       >;
-    const [repository = '', tag = ''] = rig.image.split(':');
+    const [repository = '', tag = ''] = cluster.image.split(':');
     const files = (await run('tar', ['--list', '--file', archive])).out.split('\n');
     let id: unknown = ((await textOf('repositories'))[repository] as Record<string, unknown>)[tag];
     const layers: Record<string, unknown>[] = [];
@@ -121,14 +121,16 @@ describe('local infrastructure for an external Mesos', () => {
   });
 
   test("the calls of Mesos' CNI isolator wire a container, and remove its endpoint", async () => {
-    const [agent] = rig.agents;
+    const [agent] = cluster.agents;
     assert.ok(agent !== undefined);
     const plugins = flagOf(agent.command, 'network_cni_plugins_dir');
-    const config = JSON.parse(readFileSync(join(flagOf(agent.command, 'network_cni_config_dir'), `${rig.network}.conf`), 'utf8')) as object;
+    const config = JSON.parse(
+      readFileSync(join(flagOf(agent.command, 'network_cni_config_dir'), `${cluster.network}.conf`), 'utf8'),
+    ) as object;
     assert.equal((config as { cniVersion: string }).cniVersion, '0.2.0');
     const stdin = JSON.stringify({
       ...config,
-      args: { 'org.apache.mesos': { network_info: { name: rig.network, labels: { labels: [{ key: 'regent-task', value: 'x' }] } } } },
+      args: { 'org.apache.mesos': { network_info: { name: cluster.network, labels: { labels: [{ key: 'regent-task', value: 'x' }] } } } },
     });
     // Like the isolator, use a namespace handle under /run/mesos, a nested container's id, and only PATH and the CNI variables.
     const id = `${randomUUID()}.${randomUUID()}`;
@@ -155,7 +157,7 @@ describe('local infrastructure for an external Mesos', () => {
     const { ip4 } = JSON.parse(added) as { ip4: { ip: string } };
     assert.match(ip4.ip, /^\d+\.\d+\.\d+\.\d+\/32$/);
     assert.ok(inside.includes(` ${ip4.ip} `), inside);
-    const datastore = createCalicoDatastore(rig.infraEtcd);
+    const datastore = createCalicoDatastore(cluster.infraEtcd);
     assert.deepEqual(await datastore.endpoints(), []);
   });
 
@@ -175,7 +177,7 @@ describe('local infrastructure for an external Mesos', () => {
   });
 
   test("down kills processes in an agent's namespaces, also those of another session, and leaves nothing", async () => {
-    straggler = spawn(rig.agents[1]?.command[0] ?? '', ['setsid', 'sleep', seconds], { stdio: 'ignore' });
+    straggler = spawn(cluster.agents[1]?.command[0] ?? '', ['setsid', 'sleep', seconds], { stdio: 'ignore' });
     await until('it runs', async () => (await run('pgrep', ['-f', `^sleep ${seconds}$`])).out !== '');
     const result = await regent('rig', 'down', '--name', name, '--purge', '--quiet');
     assert.equal(result.status, 0, result.err);

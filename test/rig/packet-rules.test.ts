@@ -10,7 +10,7 @@ const port = 5_050;
 const machine = '10.50.0.1';
 const agent = '10.50.0.11';
 const workload = '10.60.0.5';
-const rig = {
+const cluster = {
   name: 'guarded',
   bridge: 'br0',
   hostAddress: machine,
@@ -28,7 +28,7 @@ describe("a local cluster's packet rules", { skip: process.getuid?.() === 0 ? fa
     world.beginNetwork();
     world.addNamespace(outside);
     sh('ip', ['-n', world.hub, 'link', 'add', 'out', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', outside]);
-    const lines = ['addr add 192.0.2.1/30 dev out', 'link set out up', 'link set lo up', `route add ${rig.pool} via ${agent}`];
+    const lines = ['addr add 192.0.2.1/30 dev out', 'link set out up', 'link set lo up', `route add ${cluster.pool} via ${agent}`];
     sh('ip', ['-n', world.hub, '-batch', '-'], `${lines.join('\n')}\n`);
     // The neighbour routes the cluster's networks through the host.
     sh('ip', ['-n', outside, '-batch', '-'], 'addr add 192.0.2.2/30 dev eth0\nlink set eth0 up\nroute add default via 192.0.2.1\n');
@@ -88,7 +88,7 @@ describe("a local cluster's packet rules", { skip: process.getuid?.() === 0 ? fa
   });
 
   test('with them, only the agents and root do', async () => {
-    world.in(world.hub, 'nft', ['-f', '-'], packetRules(rig));
+    world.in(world.hub, 'nft', ['-f', '-'], packetRules(cluster));
     assert.ok((await allowed()).every(Boolean));
     timeoutMs = 2_000;
     assert.deepEqual(await succeeded(), []);

@@ -9,14 +9,14 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assign, emptyBlock, stringifyExact, type Block } from '../../src/protocols/calico/ipam.ts';
-import { rigPaths, writeRig, type RigDescription } from '../../src/targets/local/description.ts';
+import { clusterPaths, writeDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { MachineError } from '../../src/domain/errors.ts';
-import { letThroughFirewall, removeNftRules, tableOf } from '../../src/targets/local/firewall.ts';
+import { ensureFirewallOpen, removeNftRules, tableOf } from '../../src/targets/local/firewall.ts';
 import { journalOf } from '../../src/targets/local/journal.ts';
 import { withLock } from '../../src/util/lock.ts';
-import { putBack } from '../../src/targets/local/keep-made.ts';
+import { repairHostResources } from '../../src/targets/local/host-reconciler.ts';
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
-import { makeNetwork } from '../../src/targets/local/network.ts';
+import { createNetwork } from '../../src/targets/local/network.ts';
 import { linkName } from '../../src/targets/local/settings.ts';
 import { isFullRun } from '../extent.ts';
 import { Deadline, until } from '../patience.ts';
@@ -25,7 +25,7 @@ import { canRun, etcdProgram, sh } from './felix/agents.ts';
 
 const name = `r${process.pid.toString(36)}`;
 const [etcdUrl = '', peerUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-const paths = rigPaths(name);
+const paths = clusterPaths(name);
 const folder = mkdtempSync(join(tmpdir(), 'regent-routes-'));
 const agents = [1, 2].map((k) => ({
   name: `agent${k}`,
@@ -35,7 +35,7 @@ const agents = [1, 2].map((k) => ({
   workDir: join(paths.run, `work${k}`),
   cniConfigDir: join(paths.run, `cni${k}`),
 }));
-const rig: RigDescription = {
+const cluster: LocalCluster = {
   name,
   runDir: paths.run,
   stateDir: paths.state,
@@ -62,7 +62,7 @@ const logged: string[] = [];
 
 const defaultRoute = (k: number): string => sh('ip', ['-n', `${name}-agent${k}`, 'route', 'show', 'default']).trim();
 const blocks = (): string =>
-  sh('ip', ['route', 'show', 'dev', rig.bridge])
+  sh('ip', ['route', 'show', 'dev', cluster.bridge])
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line.includes(' via '))
@@ -87,8 +87,8 @@ async function end(child: ChildProcess | undefined): Promise<void> {
 describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !canRun }, () => {
   before(async () => {
     mkdirSync(paths.run, { recursive: true });
-    writeRig(rig);
-    await makeNetwork(rig, journal);
+    writeDescription(cluster);
+    await createNetwork(cluster, journal);
     children.push(
       spawn(
         etcdProgram,
@@ -163,9 +163,9 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
   test(
     "the host's routes to the blocks return with the bridge",
     withClusterLock(async () => {
-      sh('ip', ['link', 'set', rig.bridge, 'down']);
+      sh('ip', ['link', 'set', cluster.bridge, 'down']);
       assert.equal(blocks(), '');
-      sh('ip', ['link', 'set', rig.bridge, 'up']);
+      sh('ip', ['link', 'set', cluster.bridge, 'up']);
       await until('the blocks are routed', () => blocks() === allRoutes);
     }),
   );
@@ -174,9 +174,9 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'the routes are complete after links have flapped faster than they can be reconciled',
     withClusterLock(async () => {
       for (let k = 0; k < 21; k++) {
-        sh('ip', ['link', 'set', rig.bridge, 'down']);
+        sh('ip', ['link', 'set', cluster.bridge, 'down']);
         if (k % 3 === 0) sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
-        sh('ip', ['link', 'set', rig.bridge, 'up']);
+        sh('ip', ['link', 'set', cluster.bridge, 'up']);
         if (k % 3 === 0) sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'up']);
       }
       await until('the blocks are routed', () => blocks() === allRoutes);
@@ -197,7 +197,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
       const namespace = statSync(agents[0]?.netns ?? '').ino;
       sh('ip', ['-n', `${name}-agent1`, 'link', 'set', 'eth0', 'down']);
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'down']);
-      await makeNetwork(rig, journal);
+      await createNetwork(cluster, journal);
       assert.equal(statSync(agents[0]?.netns ?? '').ino, namespace);
       assert.deepEqual([1, 2].map(defaultRoute), Array(2).fill('default via 10.251.9.1 dev eth0'));
       await until('both reach the host', () => [1, 2].every((k) => canReach(k)));
@@ -207,10 +207,10 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
   const removals: readonly (readonly [what: string, take: () => void, isBack: () => boolean])[] = [
     [
       "the host's address on the bridge",
-      () => sh('ip', ['addr', 'delete', '10.251.9.1/24', 'dev', rig.bridge]),
+      () => sh('ip', ['addr', 'delete', '10.251.9.1/24', 'dev', cluster.bridge]),
       () => canReach(1) && blocks() === allRoutes,
     ],
-    ['the bridge', () => sh('ip', ['link', 'delete', rig.bridge]), () => canReach(1) && canReach(2) && blocks() === allRoutes],
+    ['the bridge', () => sh('ip', ['link', 'delete', cluster.bridge]), () => canReach(1) && canReach(2) && blocks() === allRoutes],
     [
       'the table of packet rules',
       () => sh('nft', ['delete', 'table', 'ip', tableOf(name)]),
@@ -218,8 +218,8 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     ],
     [
       'forwarding on the bridge',
-      () => sh('sysctl', ['--write', `net.ipv4.conf.${rig.bridge}.forwarding=0`]),
-      () => sh('sysctl', ['--values', `net.ipv4.conf.${rig.bridge}.forwarding`]).trim() === '1',
+      () => sh('sysctl', ['--write', `net.ipv4.conf.${cluster.bridge}.forwarding=0`]),
+      () => sh('sysctl', ['--values', `net.ipv4.conf.${cluster.bridge}.forwarding`]).trim() === '1',
     ],
     ["an agent's link", () => sh('ip', ['link', 'delete', linkName(name, 'a1')]), () => canReach(1)],
     ["an agent's address", () => sh('ip', ['-n', `${name}-agent2`, 'addr', 'flush', 'dev', 'eth0']), () => canReach(2)],
@@ -251,9 +251,9 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'nothing is restored while up or down holds the lock',
     withClusterLock(async () => {
       sh('ip', ['link', 'set', linkName(name, 'a2'), 'nomaster']);
-      assert.equal(await putBack(rig, journal, new Set()), null);
+      assert.equal(await repairHostResources(cluster, journal, new Set()), null);
       assert.doesNotMatch(sh('ip', ['link', 'show', linkName(name, 'a2')]), /master/);
-      await makeNetwork(rig, journal);
+      await createNetwork(cluster, journal);
     }),
   );
 
@@ -267,7 +267,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
       spawnSync('nft', ['delete', 'table', 'inet', table]);
     }
   }
-  const drops = `iifname "${rig.bridge}" drop`;
+  const drops = `iifname "${cluster.bridge}" drop`;
   const ourRules = (): string =>
     sh('nft', ['list', 'ruleset'])
       .split('\n')
@@ -278,9 +278,9 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'a firewall that drops input is opened for the cluster, and the opening can be undone',
     withClusterLock(async () => {
       await behindFirewall(`type filter hook input priority 0; policy accept\n${drops}`, [], async () => {
-        assert.deepEqual(await letThroughFirewall(rig, journal), [`table inet rgt${process.pid}, chain first (input)`]);
+        assert.deepEqual(await ensureFirewallOpen(cluster, journal), [`table inet rgt${process.pid}, chain first (input)`]);
         assert.match(ourRules(), /2379/);
-        assert.deepEqual(await letThroughFirewall(rig, journal), []);
+        assert.deepEqual(await ensureFirewallOpen(cluster, journal), []);
         for (const entry of journalOf(name).entries) if (entry.kind === 'nftRule') await removeNftRules(entry);
         assert.equal(ourRules(), '');
       });
@@ -291,7 +291,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'a firewall that drops forwarded packets in a subchain is opened',
     withClusterLock(async () => {
       await behindFirewall('type filter hook forward priority 0; policy accept\njump second', [`chain second {\n${drops}\n}`], async () => {
-        assert.deepEqual(await letThroughFirewall(rig, journal), [`table inet rgt${process.pid}, chain first (forward)`]);
+        assert.deepEqual(await ensureFirewallOpen(cluster, journal), [`table inet rgt${process.pid}, chain first (forward)`]);
       });
     }),
   );
@@ -300,14 +300,14 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     'a firewall that rejects with a reset or drops output gets one rule, however often it is opened',
     withClusterLock(async () => {
       for (const [hook, rule] of [
-        ['forward', `iifname "${rig.bridge}" meta l4proto tcp reject with tcp reset`],
-        ['output', `oifname "${rig.bridge}" drop`],
+        ['forward', `iifname "${cluster.bridge}" meta l4proto tcp reject with tcp reset`],
+        ['output', `oifname "${cluster.bridge}" drop`],
       ])
         await behindFirewall(`type filter hook ${hook} priority 0; policy accept\n${rule}`, [], async () => {
           const opened = [`table inet rgt${process.pid}, chain first (${hook})`];
-          assert.deepEqual(await letThroughFirewall(rig, journal), opened);
+          assert.deepEqual(await ensureFirewallOpen(cluster, journal), opened);
           sh('nft', ['-f', '-'], `insert rule inet rgt${process.pid} first ${rule}`);
-          assert.deepEqual(await letThroughFirewall(rig, journal), opened);
+          assert.deepEqual(await ensureFirewallOpen(cluster, journal), opened);
           assert.equal(ourRules().split('\n').length, 1);
         });
     }),
@@ -318,7 +318,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     withClusterLock(async () => {
       await behindFirewall(`type filter hook prerouting priority -310; policy accept\n${drops}`, [], async () => {
         const soon = new Deadline(20_000);
-        await assert.rejects(letThroughFirewall(rig, journal), (error) => {
+        await assert.rejects(ensureFirewallOpen(cluster, journal), (error) => {
           assert.ok(error instanceof MachineError);
           assert.match(error.message, new RegExp(`table inet rgt${process.pid}, chain first \\(prerouting\\)`));
           assert.match(error.next ?? '', /nft insert rule inet rgt\d+ first iifname \S+ accept/);
@@ -346,7 +346,7 @@ describe("the upkeep of a local cluster's network", { concurrency: 1, skip: !can
     const untilMs = performance.now() + 5_000;
     for (; performance.now() < untilMs; await delay(1))
       await new Promise<void>((resolve) => {
-        const socket = connect({ host: rig.hostAddress, port: 5050 });
+        const socket = connect({ host: cluster.hostAddress, port: 5050 });
         socket.once('connect', () => (answered += 1)).once('error', () => undefined);
         socket.once('connect', () => socket.destroy()).once('close', () => resolve());
       });

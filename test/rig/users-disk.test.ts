@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { rigPaths } from '../../src/targets/local/description.ts';
-import { downRig, leftovers } from '../../src/targets/local/down.ts';
+import { clusterPaths } from '../../src/targets/local/description.ts';
+import { removeCluster, leftovers } from '../../src/targets/local/down.ts';
 import { journalOf } from '../../src/targets/local/journal.ts';
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
 
 const name = `d${process.pid.toString(36)}`;
-const { state } = rigPaths(name);
+const { state } = clusterPaths(name);
 
 describe("a user's disk", () => {
   test('is not assumed for a folder that Docker has bound onto itself, which is unmounted', async () => {
@@ -18,7 +18,7 @@ describe("a user's disk", () => {
     mkdirSync(folder, { recursive: true });
     await command('mount', ['--bind', folder, folder]);
     journalOf(name).note({ kind: 'folder', path: state, keep: true });
-    await downRig(name, { purge: true });
+    await removeCluster(name, { purge: true });
     assert.deepEqual([isMountPoint(folder), existsSync(state)], [false, false]);
   });
 
@@ -44,10 +44,10 @@ describe("a user's disk", () => {
       });
 
       test('stays mounted with its files, and a purge empties it', async () => {
-        await downRig(name, { purge: false });
+        await removeCluster(name, { purge: false });
         assert.ok(existsSync(written) && isMountPoint(disk));
         assert.ok(!isMountPoint(join(state, 'docker/overlay2/layer')));
-        await downRig(name, { purge: true });
+        await removeCluster(name, { purge: true });
         assert.deepEqual([isMountPoint(disk), readdirSync(disk)], [true, []]);
         assert.deepEqual(await leftovers(name), []);
       });

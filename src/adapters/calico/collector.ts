@@ -10,7 +10,7 @@ import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { addressOf, parseBlock, release, stringifyExact, type Block } from '../../protocols/calico/ipam.ts';
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 
 export interface CollectorOptions {
   /** The CNI network name, which prefixes the IPAM handles of its addresses. */
@@ -101,7 +101,7 @@ export function collectCalico(endpoints: EtcdServers, options: CollectorOptions 
       await poll();
       lastFailure = '';
     } catch (error) {
-      const reason = wordsOf(error);
+      const reason = errorMessageOf(error);
       if (reason !== lastFailure) report(createEvent('calico.collection_failed', { reason }));
       lastFailure = reason;
       // Restart the grace periods: a container may have had its link while polling failed.

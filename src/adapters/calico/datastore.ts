@@ -1,6 +1,6 @@
 /** The operations on Calico's datastore that a local cluster, the daemon and `verify` need. They write what calicoctl would write. */
 import { randomUUID } from 'node:crypto';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { overlap, routesTo } from '../../protocols/calico/ipam.ts';
 import {
   profileOf,
@@ -228,7 +228,7 @@ export function createCalicoDatastore(endpoints: EtcdServers, timeoutMs = 5_000)
 function withCalicoErrors(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonClient {
   const rethrow = (error: unknown): never => {
     if (error instanceof RegentError) throw error;
-    const reason = wordsOf(error);
+    const reason = errorMessageOf(error);
     throw new RegentError(
       'REGENT_CALICO_UNREACHABLE',
       `request to Calico's datastore (etcd at ${endpointsOf(servers).join(', ')}) failed: ${reason}`,

@@ -9,7 +9,7 @@ import { resourcesOf, type PolicySpec, type Resource, type Rule } from '../../pr
 import { hasAddress, labelEndpoints, whyUnverifiable, type AttachedContainer, type Endpoint } from './container-endpoints.ts';
 import type { CalicoService } from './datastore.ts';
 import { deletePolicy, storePolicy } from './policies.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 
 export interface ControlPlane {
   readonly services: readonly (CalicoService & { readonly of: string })[];
@@ -77,7 +77,7 @@ export function reconcileIsolation(servers: EtcdServers, enclosure: IsolationOpt
   };
   const runCheck = async (): Promise<void> => {
     clearTimeout(timer);
-    const events = await evaluate().catch((error: unknown) => [createEvent('policy.check_failed', { reason: wordsOf(error) })]);
+    const events = await evaluate().catch((error: unknown) => [createEvent('policy.check_failed', { reason: errorMessageOf(error) })]);
     if (isStopped) return;
     for (const event of events) if (!reportedKeys.includes(eventKey(event))) report(event);
     reportedKeys = events.map((event) => eventKey(event));

@@ -7,7 +7,7 @@ import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { isWithin } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 
 export interface RepairOptions {
   /**
@@ -98,7 +98,7 @@ export function startCalicoRepair(
       repairTimer = lost.size === 0 || isStopped ? undefined : setTimeout(() => void repair(), settleMs);
       lastFailure = '';
     } catch (error) {
-      const reason = wordsOf(error);
+      const reason = errorMessageOf(error);
       if (reason !== lastFailure) report(createEvent('calico.restore_failed', { reason }));
       lastFailure = reason;
       repairTimer = isStopped ? undefined : setTimeout(() => void repair(), retryMs);
@@ -119,7 +119,7 @@ export function startCalicoRepair(
     };
     const check = setTimeout(() => {
       checks.delete(check);
-      deleteIfUnused().catch((error: unknown) => report(createEvent('calico.check_failed', { path: key, reason: wordsOf(error) })));
+      deleteIfUnused().catch((error: unknown) => report(createEvent('calico.check_failed', { path: key, reason: errorMessageOf(error) })));
     }, settleMs);
     checks.add(check);
   };

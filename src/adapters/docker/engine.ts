@@ -1,7 +1,7 @@
 /** Lists the containers of a Docker engine, and runs commands in them. */
 import type { Readable } from 'node:stream';
 import { DockerClient, type DockerRequest } from '../clients/docker/client.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { ContainerEngine, ExecResult, RunningContainer } from '../../ports/container-engine.ts';
 import { readFrames } from '../../protocols/docker/frames.ts';
 import { findDescendant } from '../processes.ts';
@@ -41,7 +41,7 @@ export function createDockerEngine(dockerHost: string, requestTimeoutMs = 10_000
     try {
       return await client.call(request, timeoutMs);
     } catch (cause) {
-      throw new RegentError('REGENT_DOCKER', `the Docker engine at ${client.socketPath} failed to ${operation}: ${wordsOf(cause)}`, {
+      throw new RegentError('REGENT_DOCKER', `the Docker engine at ${client.socketPath} failed to ${operation}: ${errorMessageOf(cause)}`, {
         cause,
         next,
       });

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { getPriority, setPriority } from 'node:os';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import type { ProxyCommand, ProxyReport } from './proxy-process.ts';
 import { EgressProxy } from './proxy.ts';
 import { openTunnel } from './tunnel.ts';
@@ -33,7 +33,7 @@ process.on('message', (command: ProxyCommand, handle) => {
   const socket = (handle as Socket).once('close', () => report({ id, type: 'closed' }));
   openTunnel(socket, command.login, (client) => proxy.accept(client)).then(
     () => report({ id, type: 'done' }),
-    (error: unknown) => report({ id, type: 'failed', reason: wordsOf(error) }),
+    (error: unknown) => report({ id, type: 'failed', reason: errorMessageOf(error) }),
   );
 });
 // The daemon may have exited while the modules loaded.

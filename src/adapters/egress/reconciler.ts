@@ -1,6 +1,6 @@
 /** Reconciles the proxy and the containers with the `egress` setting. With `none`, no proxy process runs. */
 import { isProxied } from '../../domain/egress/rules.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { ProxyConfig } from './dialer.ts';
 import { ProxyProcess } from './proxy-process.ts';
@@ -82,7 +82,7 @@ export class EgressReconciler {
       this.#installed.set(node.taskId, value);
     };
     const pending = work()
-      .catch((cause: unknown) => Promise.reject(new Error(`${node.taskId}: ${wordsOf(cause)}`, { cause })))
+      .catch((cause: unknown) => Promise.reject(new Error(`${node.taskId}: ${errorMessageOf(cause)}`, { cause })))
       .finally(() => this.#pending.delete(node.taskId));
     this.#pending.set(node.taskId, pending);
     return pending;

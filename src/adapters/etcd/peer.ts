@@ -4,7 +4,7 @@
  */
 import protobuf from 'protobufjs/light.js';
 import { Agent, request } from 'undici';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Leader, MemberStatus } from '../../domain/leadership.ts';
 import { etcdNameOf, peerUrlOf } from '../../domain/membership.ts';
 import type { EtcdEndpoint } from '../../ports/etcd-cluster.ts';
@@ -43,7 +43,7 @@ export async function callElection(access: TlsAccess, voter: MemberStatus & Etcd
     const responseText = await body.text();
     if (statusCode >= 300) throw new Error(`${statusCode} ${responseText.trim()}`);
   } catch (error) {
-    throw new RegentError('REGENT_ETCD_UNREACHABLE', `cannot trigger an election on ${voter.taskId}: ${wordsOf(error)}`, {
+    throw new RegentError('REGENT_ETCD_UNREACHABLE', `cannot trigger an election on ${voter.taskId}: ${errorMessageOf(error)}`, {
       cause: error,
       next: 'No action is needed: the election timeout triggers one.',
     });

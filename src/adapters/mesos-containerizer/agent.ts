@@ -1,6 +1,6 @@
 /** HTTP requests to one Mesos agent. They use TLS if the masters do. */
 import { Agent, request, type Dispatcher } from 'undici';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { MesosAccess } from '../mesos/access.ts';
 import { loginHeader } from '../mesos/http.ts';
 
@@ -49,7 +49,7 @@ export async function queryAgent<T>(
     return read(JSON.parse(text));
   } catch (error) {
     if (error instanceof RegentError) throw error;
-    const reason = wordsOf(error);
+    const reason = errorMessageOf(error);
     throw new RegentError('REGENT_MESOS_UNREACHABLE', `cannot query the Mesos agent at ${agent} for ${what}: ${reason}`, {
       cause: error,
       next,

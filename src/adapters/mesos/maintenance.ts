@@ -10,7 +10,7 @@ export function msUntilEvacuation({ start }: Unavailability, nowMs: number): num
   return Number(start.nanoseconds) / 1e6 - leaveBeforeMs - nowMs;
 }
 
-export interface Announcer {
+export interface InverseOfferScheduler {
   /** Call this with every event of the subscription. */
   hear(event: SchedulerEvent): void;
   /** Call this when the subscription ends. Mesos resends the outstanding inverse offers on the next one. */
@@ -18,7 +18,7 @@ export interface Announcer {
 }
 
 /** @param announce called once for each inverse offer when its maintenance is near, unless it was rescinded */
-export function deferInverseOffers(announce: (offer: InverseOffer) => void): Announcer {
+export function deferInverseOffers(announce: (offer: InverseOffer) => void): InverseOfferScheduler {
   const waiting = new Map<string, NodeJS.Timeout>();
   const consider = (offer: InverseOffer): void => {
     const stayMs = msUntilEvacuation(offer.unavailability, Date.now());

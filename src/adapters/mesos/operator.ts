@@ -1,5 +1,5 @@
 /** The parts of the Mesos v1 operator API that Regent uses (Mesos documentation, "Operator HTTP API"). */
-import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { parseMasters } from '../../domain/masters.ts';
 import type { Need } from '../../domain/placement.ts';
 import { decode, encode, type Message } from '../../protocols/mesos/codec.ts';
@@ -60,7 +60,7 @@ export async function callOperator(access: string | MesosAccess, call: Message, 
         reason =
           error instanceof RegentError
             ? error
-            : new RegentError('REGENT_MESOS_UNREACHABLE', `cannot query the Mesos master at ${base}: ${wordsOf(error)}`, {
+            : new RegentError('REGENT_MESOS_UNREACHABLE', `cannot query the Mesos master at ${base}: ${errorMessageOf(error)}`, {
                 cause: error,
                 next,
               });

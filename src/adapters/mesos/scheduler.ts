@@ -7,7 +7,7 @@ import { countableOf, resourcesOf, take, toMessages, toThousandths, unreserved, 
 import { createMesosClient, type MesosClientOptions } from './client.ts';
 import { toInverseOffer, toSubscriptionEvents } from './events.ts';
 import { deferInverseOffers } from './maintenance.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 
 /** The grace period is short, because a container has nothing to save and its replacement is waiting. It lets etcd transfer leadership. */
 const killGraceMs = 1_000;
@@ -53,7 +53,7 @@ export function createMesosScheduler(options: MesosClientOptions): MesosSchedule
           if (command.type === 'offers.decline') for (const offerId of command.offerIds) offered.delete(offerId);
           const call = toCall(command);
           void subscription.call(call).catch((error: unknown) => {
-            if (!isClosed) onEvent({ type: 'mesos.callFailed', call: String(call.type), why: wordsOf(error) });
+            if (!isClosed) onEvent({ type: 'mesos.callFailed', call: String(call.type), why: errorMessageOf(error) });
           });
         },
         close() {

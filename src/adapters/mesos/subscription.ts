@@ -1,5 +1,5 @@
 /** One subscription to a Mesos master, from discovery until it ends with an error code. */
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { Masters } from '../../domain/masters.ts';
 import { isFrameworkGone } from '../../domain/observations.ts';
 import { acknowledgementOf, subscribe, type SubscribeOptions } from '../../protocols/mesos/calls.ts';
@@ -107,9 +107,13 @@ export function openSubscription(
     const response = await http
       .post(url, encodeCall(message, frameworkId, encoding), { 'mesos-stream-id': streamId })
       .catch((cause: unknown) => {
-        throw new RegentError('REGENT_MESOS_UNREACHABLE', `${url ?? 'the Mesos master'} did not accept ${callType}: ${wordsOf(cause)}`, {
-          cause,
-        });
+        throw new RegentError(
+          'REGENT_MESOS_UNREACHABLE',
+          `${url ?? 'the Mesos master'} did not accept ${callType}: ${errorMessageOf(cause)}`,
+          {
+            cause,
+          },
+        );
       });
     if (response.status !== 202 && response.status !== 200)
       throw new RegentError('REGENT_MESOS_REFUSED', `Mesos refused ${callType}: ${response.status} ${response.text}`);
@@ -202,7 +206,9 @@ export function openSubscription(
       if (error instanceof RegentError) return end(error);
       if (error instanceof RecordIoError || error instanceof CodecError) return end(broken(error.message, error));
       end(
-        new RegentError('REGENT_MESOS_UNREACHABLE', `${url ?? 'the Mesos master'} cannot be reached: ${wordsOf(error)}`, { cause: error }),
+        new RegentError('REGENT_MESOS_UNREACHABLE', `${url ?? 'the Mesos master'} cannot be reached: ${errorMessageOf(error)}`, {
+          cause: error,
+        }),
       );
     });
 

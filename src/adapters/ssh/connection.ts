@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { StringDecoder } from 'node:string_decoder';
 import { Client, type ClientChannel } from 'ssh2';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createLines } from '../lines.ts';
 
 export interface SshResult {
@@ -165,7 +165,7 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
     try {
       client.exec(script, opened);
     } catch (error) {
-      unreachable(wordsOf(error));
+      unreachable(errorMessageOf(error));
     }
   });
 }
@@ -210,7 +210,7 @@ function askOn(client: Client, host: string, socketPath: string, line: string, s
         else stream.end(`${line}\n`);
       });
     } catch (error) {
-      unreachable(wordsOf(error));
+      unreachable(errorMessageOf(error));
     }
   });
 }
@@ -249,7 +249,7 @@ function followOn(client: Client, script: string, onLine: (line: string) => void
       stream.on('close', () => end('the command ended'));
     });
   } catch (error) {
-    end(wordsOf(error));
+    end(errorMessageOf(error));
   }
   return {
     stop() {

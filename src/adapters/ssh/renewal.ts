@@ -3,7 +3,7 @@
  * interruption, another call resumes it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import type { Authority } from './authority.ts';
@@ -43,7 +43,7 @@ export async function renewKeys({ authority, shell, nodes, report, signal, withi
             updated.add(node.taskId);
             return null;
           } catch (error) {
-            return `${node.taskId}: ${wordsOf(error)}`;
+            return `${node.taskId}: ${errorMessageOf(error)}`;
           }
         }),
       );

@@ -1,5 +1,5 @@
 /** Follows the reports of a container's supervisor. */
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { clientUrlOf } from '../../domain/membership.ts';
 import type { Node, NodeEvent } from '../../ports/node-shell.ts';
 import { hasListenerExited } from '../listener.ts';
@@ -20,7 +20,7 @@ export function watchReports(pool: ConnectionPool, node: Node, onEvent: (event: 
   const reportDisconnect = async (why: string): Promise<void> => {
     const hasDied = await hasListenerExited(node.address, Number(new URL(clientUrlOf(node.address)).port), etcdExitTimeoutMs);
     if (controller.signal.aborted) return;
-    if (hasDied) onEvent({ kind: 'died', service: 'etcd', wanted: false });
+    if (hasDied) onEvent({ kind: 'died', service: 'etcd', isRequested: false });
     onEvent({ kind: 'disconnected', why });
   };
   pool.connection(node, controller.signal).then(
@@ -44,7 +44,7 @@ export function watchReports(pool: ConnectionPool, node: Node, onEvent: (event: 
         () => undefined,
       );
     },
-    (error: unknown) => onEvent({ kind: 'disconnected', why: wordsOf(error) }),
+    (error: unknown) => onEvent({ kind: 'disconnected', why: errorMessageOf(error) }),
   );
   return {
     stop() {
@@ -62,8 +62,9 @@ function parseEvent(line: string): NodeEvent | null {
       if (typeof kernelOf !== 'string') return null;
       return { kind: 'kernelEnded', notebook: printable(kernelOf), outOfMemory: typeof outOfMemory === 'boolean' ? outOfMemory : null };
     }
-    const { service, wanted } = JSON.parse(line) as { service: string; wanted: boolean };
-    return { kind: 'died', service, wanted: !wanted };
+    // In the supervisor's report, `wanted` means that the service should still be running.
+    const { service, wanted: shouldRun } = JSON.parse(line) as { service: string; wanted: boolean };
+    return { kind: 'died', service, isRequested: !shouldRun };
   } catch {
     return null;
   }

@@ -1,6 +1,6 @@
 /** Watches ZooKeeper for the leading Mesos master. */
 import { ZooKeeperSession, type ResponseHandler } from '../clients/zookeeper.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { masterNodes } from '../../protocols/mesos/leading-master.ts';
 import { errors, handshakeTimeoutFor, pathRequest, ZooKeeperWireError } from '../../protocols/zookeeper/wire.ts';
 
@@ -66,7 +66,7 @@ function followOn(
           } catch (error) {
             // The listener's own error is passed on unchanged.
             if (!(error instanceof ZooKeeperWireError)) reject(error as Error);
-            end(wordsOf(error));
+            end(errorMessageOf(error));
           }
         },
       );

@@ -5,7 +5,7 @@ import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Cluster } from '../../targets/target.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
 import { warn, type Output } from '../../util/output.ts';
 import { describePlan, followRollout, rollOut } from '../../targets/operations/rollout.ts';
@@ -23,7 +23,7 @@ export async function apply(options: ApplyOptions, output: Output): Promise<numb
   const hasChanges = plan.rolloutId !== null || differences(plan.from, plan.to).length > 0;
   if (!output.json) output.out(`${[hasChanges ? 'Plan:' : 'Nothing to change.', ...describePlan(plan)].join('\n  ')}\n`);
 
-  sayWhenInterrupted(output.err, 'A rollout that has started continues. Repeat the command, or roll back with `./regent apply --abort`.');
+  exitOnInterrupt(output.err, 'A rollout that has started continues. Repeat the command, or roll back with `./regent apply --abort`.');
   const done = isDryRun ? plan : await execute((prepared) => rollOut(cluster.api, { ...prepared, ...wait }, output));
   for (const warning of done.warnings) if (!plan.warnings.includes(warning)) warn(output, warning);
   if (output.json) output.out(`${JSON.stringify({ name: cluster.name, isDryRun, ...done, warnings: plan.warnings })}\n`);

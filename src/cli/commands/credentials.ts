@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
-import { UsageError, wordsOf } from '../../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Output } from '../../util/output.ts';
@@ -19,7 +19,9 @@ async function issue(file: string, options: CredentialsOptions, output: Output):
   try {
     writeFileSync(file, '', { mode: 0o600, flag: 'wx' });
   } catch (error) {
-    throw new UsageError(`cannot create the file: ${wordsOf(error)}`, { next: 'Give the path of a new file in an existing folder.' });
+    throw new UsageError(`cannot create the file: ${errorMessageOf(error)}`, {
+      next: 'Give the path of a new file in an existing folder.',
+    });
   }
   const { user } = options;
   const {

@@ -1,4 +1,4 @@
-import { readCluster } from '../../targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../targets/local/access/cluster-files.ts';
 import type { Options } from '../../config/options.ts';
 import { runDocker } from '../../targets/local/access/docker.ts';
 import { findLocalName } from '../../targets/find-target.ts';
@@ -12,5 +12,5 @@ export async function docker(options: Options, _: Output, args: readonly string[
   const config = args[0] === '--config' ? args[1] : /^--config=(.*)/.exec(args[0] ?? '')?.[1];
   if (config !== undefined && statSync(config, { throwIfNoEntry: false })?.isFile() === true)
     findLocalName({ config }, 'docker', onServers);
-  return runDocker(readCluster(findLocalName(options, 'docker', onServers)).rig, args);
+  return runDocker(readClusterFiles(findLocalName(options, 'docker', onServers)).cluster, args);
 }

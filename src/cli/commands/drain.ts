@@ -1,7 +1,7 @@
 import { isOperational } from '../../domain/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
 import type { Output } from '../../util/output.ts';
@@ -15,7 +15,7 @@ export async function drain(options: Options, output: Output, [agent = '']: read
   await requireKnownAgent(cluster, agent);
   await cluster.api.order({ type: 'agent.drain', hostname: agent, ...kernelWaitOf(options) });
   const undo = `\`./regent undrain ${agent}\``;
-  sayWhenInterrupted(output.err, `The drain of ${agent} continues; ${undo} cancels it.`);
+  exitOnInterrupt(output.err, `The drain of ${agent} continues; ${undo} cancels it.`);
   let shown: readonly string[] = [];
   const until = untilMoved(cluster.api, timeoutMs, output);
   await until((status) => {

@@ -54,8 +54,8 @@ const flagOf = (option: string): string => `--${option.replace('compareEtcd', 'c
 
 /** Plays the scenario, then kills the leader of the running cluster for comparison. */
 async function compare({ name }: Protocol, scenario: Scenario, options: LabOptions, output: Output): Promise<number> {
-  const { compareEtcd, comparisonText, killIn } = await import('../../targets/local/chaos/compare-etcd.ts');
-  const kill = name === 'raft' ? killIn(scenario) : null;
+  const { compareEtcd, comparisonText, firstLeaderKill } = await import('../../targets/local/chaos/compare-etcd.ts');
+  const kill = name === 'raft' ? firstLeaderKill(scenario) : null;
   if (kill === null) {
     throw new UsageError(`${name} ${scenario.name} kills no leader, so there is nothing to compare`, {
       next: 'Run: ./regent lab raft --scenario election --compare-etcd',

@@ -7,9 +7,9 @@ import { localTarget } from '../../targets/local/target.ts';
 
 export async function rigUp(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();
-  const { rig, given, master, agents } = await startInfrastructure(options, output);
+  const { cluster, given, master, agents } = await startInfrastructure(options, output);
   if (output.json) {
-    const { name, network, pool, infraEtcd, image, dockerHost, calicoBinDir } = rig;
+    const { name, network, pool, infraEtcd, image, dockerHost, calicoBinDir } = cluster;
     output.out(
       JSON.stringify({
         name,
@@ -20,7 +20,7 @@ export async function rigUp(options: Options, output: Output): Promise<number> {
         dockerHost,
         calicoBinDir,
         master,
-        masterCommand: masterCommand(rig),
+        masterCommand: masterCommand(cluster),
         agents,
         tookMs: Math.round(performance.now() - startedMs),
       }) + '\n',
@@ -32,7 +32,7 @@ export async function rigUp(options: Options, output: Output): Promise<number> {
     [
       '',
       ...(given.mesos === undefined
-        ? ['Start a master (or use any master that is reachable from the bridge):', '', `  ${shellLine(masterCommand(rig))}`, '']
+        ? ['Start a master (or use any master that is reachable from the bridge):', '', `  ${shellLine(masterCommand(cluster))}`, '']
         : []),
       'Start these agents as root, with mesos-agent on the PATH:',
       ...agents.flatMap(({ command }) => ['', `  ${shellLine(command)}`]),
@@ -40,13 +40,13 @@ export async function rigUp(options: Options, output: Output): Promise<number> {
         ? [
             '',
             'If the masters use a ZooKeeper on the bridge, pass ' +
-              `--master=zk://${rig.mesosMaster.replace(/^.*\/\/|:\d+$/g, '')}:2181/mesos to each agent instead.`,
+              `--master=zk://${cluster.mesosMaster.replace(/^.*\/\/|:\d+$/g, '')}:2181/mesos to each agent instead.`,
           ]
         : []),
       '',
       'Then:',
       '',
-      `  ./regent up${more} --mesos ${given.mesos ?? rig.mesosMaster}`,
+      `  ./regent up${more} --mesos ${given.mesos ?? cluster.mesosMaster}`,
       '',
     ].join('\n'),
   );

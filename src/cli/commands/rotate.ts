@@ -2,7 +2,7 @@ import { rotateKeys, rotateTokens } from '../../api/routes/keys.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Cluster } from '../../targets/target.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 
@@ -17,7 +17,7 @@ export async function rotate(options: RotateOptions, output: Output): Promise<nu
     options.token === true
       ? [replaceTokens, 'The old token may still be valid. Run `./regent rotate --token` again.']
       : [replaceKeys, 'Run `./regent rotate` again to continue.'];
-  sayWhenInterrupted(output.err, next);
+  exitOnInterrupt(output.err, next);
   await run(cluster, output).catch((error: unknown) => {
     throw error instanceof RegentError && error.code === 'REGENT_NO_DAEMON' ? new RegentError(error.code, error.message, { next }) : error;
   });

@@ -3,7 +3,7 @@ import { isSize, sizes } from '../../domain/operator-commands.ts';
 import { isOperational } from '../../domain/status.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import type { Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
@@ -20,7 +20,7 @@ export async function scale(options: Options, output: Output, [containers = '']:
   const { name, api, saveSize } = await findCluster(options);
   await api.order({ type: 'cluster.scale', size, ...kernelWaitOf(options) });
   saveSize(size);
-  sayWhenInterrupted(output.err, `${name} continues scaling to ${size} containers.`);
+  exitOnInterrupt(output.err, `${name} continues scaling to ${size} containers.`);
   let shown = 0;
   const until = untilMoved(api, timeoutMs, output);
   await until((status) => {

@@ -3,7 +3,7 @@ import { hint } from '../../domain/hint.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
 import { labUrl } from '../../targets/local/access/urls.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { authorityFileOf, startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
@@ -21,7 +21,7 @@ export async function up(options: Options, output: Output): Promise<number> {
       next: 'Run `./regent deploy FILE`.',
     });
   deferToRunningVersion(name, options['config'], output);
-  sayWhenInterrupted(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
+  exitOnInterrupt(output.err, `Repeat the command to continue, or run ${hint('down', name)} to stop what has started.`);
   const cluster = await startCluster(options, output);
   const { status } = cluster;
   const inspector = status.inspector === null ? null : await readInspectorUrl(localCluster(name), 'inspector');
@@ -33,7 +33,7 @@ export async function up(options: Options, output: Output): Promise<number> {
 
 function report(
   output: Output,
-  { rig, settings, status, token }: StartedCluster,
+  { cluster: local, settings, status, token }: StartedCluster,
   etcdRestore: EtcdRestore | null,
   inspector: string | null,
   tookMs: number,
@@ -46,12 +46,12 @@ function report(
       .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1));
     output.out(
       JSON.stringify({
-        name: rig.name,
+        name: local.name,
         jupyterUrl,
         token,
         authorityFile,
         inspectorUrl: inspector,
-        dockerHost: rig.dockerHost,
+        dockerHost: local.dockerHost,
         nodes,
         etcdRestore,
         tookMs,

@@ -1,6 +1,6 @@
 /** Runs scheduled and requested backups one at a time, and records their results. */
 import { nextBackupMs, type Backup, type BackupResult, type BackupStatus } from '../../domain/backups.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
 
@@ -116,9 +116,9 @@ export class BackupScheduler {
     } catch (error) {
       if (signal.aborted) report(createEvent('backup.cancelled', { repository }));
       signal.throwIfAborted();
-      report(createEvent('backup.failed', { repository, reason: wordsOf(error) }));
+      report(createEvent('backup.failed', { repository, reason: errorMessageOf(error) }));
       const code = error instanceof RegentError ? error.code : 'REGENT_UNEXPECTED';
-      if (kind !== 'adHoc') await this.#record(repository, { lastFailure: { atMs: Date.now(), code, message: wordsOf(error) } });
+      if (kind !== 'adHoc') await this.#record(repository, { lastFailure: { atMs: Date.now(), code, message: errorMessageOf(error) } });
       throw error;
     } finally {
       this.#isRunning = false;

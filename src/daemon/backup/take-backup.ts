@@ -10,7 +10,7 @@ import type { SshOptions } from '../../adapters/ssh/connection.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../../adapters/store/key-file.ts';
 import { isSameCluster, type Backup, type BackupResult, type ClusterIdentity } from '../../domain/backups.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import type { Settings } from '../../domain/settings.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
@@ -51,7 +51,7 @@ export async function takeBackup(
     const ids = await repository.expire(backup, access.location === settings.backupRepository ? String(settings.backupKeep) : 'all');
     if (ids.length > 0) daemon.emit(createEvent('backup.expired', { ids }));
   } catch (error) {
-    warn(`cannot delete old backups: ${wordsOf(error)}`);
+    warn(`cannot delete old backups: ${errorMessageOf(error)}`);
   }
   return { ...backup, warnings: [...warnings] };
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { grantLogin } from '../../adapters/ssh/operator-login.ts';
 import { getTokens, openInspectorTunnel, openSshTunnel, signSshKey } from '../../api/routes/access.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { findRunningContainer } from '../../domain/find-container.ts';
 import type { Feature } from '../context.ts';
 
@@ -31,7 +31,7 @@ export const accessRoutes: Feature = ({ api, secrets, authority, inspector, stat
       return socket;
     } catch (error) {
       socket.destroy();
-      throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot connect to ${container}: ${wordsOf(error)}`, {
+      throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot connect to ${container}: ${errorMessageOf(error)}`, {
         next: 'Run `./regent status`.',
       });
     }

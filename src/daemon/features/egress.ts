@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { EgressReconciler } from '../../adapters/egress/reconciler.ts';
 import { nodeKey } from '../../adapters/ssh/pool.ts';
 import { isProxied } from '../../domain/egress/rules.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Node } from '../../ports/node-shell.ts';
@@ -64,9 +64,9 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
         failingSinceMs ??= performance.now();
         if (performance.now() - failingSinceMs > reportAfterMs) {
           failingSinceMs = null;
-          emit(createEvent('egress.failed', { reason: wordsOf(error) }));
+          emit(createEvent('egress.failed', { reason: errorMessageOf(error) }));
         }
-        return wordsOf(error);
+        return errorMessageOf(error);
       }
     }
 

@@ -1,11 +1,12 @@
-import { startGatewayProbe, Outside } from '../../adapters/outside.ts';
+import { startGatewayProbe, GatewayClient } from '../../adapters/gateway-client.ts';
 import type { Feature } from '../context.ts';
 
 /** Probes the gateway as a client would, for the inspector. */
 export const gatewayProbe: Feature = ({ settings, gateways, onStop }) => {
   onStop(
-    startGatewayProbe(new Outside(settings.listen, settings.tlsCert, { rejectUnauthorized: false, baseUrl: settings.baseUrl }), (why) =>
-      gateways.seen(settings.listen, why),
+    startGatewayProbe(
+      new GatewayClient(settings.listen, settings.tlsCert, { rejectUnauthorized: false, baseUrl: settings.baseUrl }),
+      (why) => gateways.seen(settings.listen, why),
     ),
   );
 };

@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls';
 import { issueCertificate, makeTlsAuthority, type KeyedCertificate } from '../../adapters/tls/authority.ts';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
 import { serverName } from '../../api/transport.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { parseListen } from '../../domain/settings.ts';
 import { httpOptions } from '../api-server.ts';
@@ -42,7 +42,7 @@ export const tlsListener: Feature = (daemon) => {
     } catch (error) {
       if (signal.aborted) return;
       // On a shared host, the previous daemon may still hold the port.
-      const reason = wordsOf(error);
+      const reason = errorMessageOf(error);
       if (reason !== apiListenError) emit(createEvent('api.listen_failed', { reason }));
       apiListenError = reason;
       const timer = setTimeout(() => void restart(), retryMs);

@@ -1,7 +1,7 @@
 /** Renews the certificate of `up --tls`, and gives the inspector any renewed certificate. The gateway watches the same files. */
 import { dirname } from 'node:path';
 import { ownCertificate, renewCertificate } from '../../adapters/tls/own-certificate.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import type { Feature } from '../context.ts';
 
@@ -18,7 +18,7 @@ export const tlsRenewal: Feature = (daemon) => {
       if (renewCertificate(tlsCert, settings.name) === 'replaced')
         daemon.emit(createEvent('tls.authority_replaced', { file: ownCertificate(dirname(tlsCert)).authority }));
     } catch (error) {
-      daemon.emit(createEvent('tls.renewal_failed', { reason: wordsOf(error) }));
+      daemon.emit(createEvent('tls.renewal_failed', { reason: errorMessageOf(error) }));
     }
   };
   const watch = tls.watch({

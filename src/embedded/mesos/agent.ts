@@ -9,8 +9,8 @@ import { pongPath, readToAgent, registerPath, reportPath, type Registration, typ
 import { createCni } from './agent/cni.ts';
 import { createDocker } from './agent/docker.ts';
 import { Tasks } from './agent/tasks.ts';
-import { shown } from './amounts.ts';
-import { readOwn } from './credentials.ts';
+import { formatResources } from './amounts.ts';
+import { readAuthHeaders } from './credentials.ts';
 import { Election } from './election.ts';
 import { readFlags } from './flags.ts';
 import { log, maxBodyBytes, sendEmpty, sendJson, sendText, serve } from './http.ts';
@@ -39,7 +39,7 @@ const flags = readFlags(
   'usage: agent.ts --master URL --ip ADDRESS --hostname NAME --work-dir DIR',
 );
 
-const authHeaders = readOwn(flags.credential);
+const authHeaders = readAuthHeaders(flags.credential);
 const workDir = flags['work-dir'];
 mkdirSync(workDir, { recursive: true });
 const idFile = join(workDir, 'agent-id');
@@ -93,7 +93,7 @@ function connect(): void {
     hostname: flags.hostname,
     ip: flags.ip,
     port: Number(flags.port),
-    resources: shown(parseResources(flags.resources)),
+    resources: formatResources(parseResources(flags.resources)),
     attributes: Object.fromEntries(
       flags.attributes
         .split(';')

@@ -5,7 +5,7 @@ import { describeAmount } from '../../protocols/mesos/resources-text.ts';
 import { resourcesOf, toMessages, type Resources } from '../../protocols/mesos/resources.ts';
 
 /** Returns a message's `resources` without their allocation info. @throws {ResourceError} if they are invalid */
-export function heldBy(message: Message): Resources {
+export function resourcesInMessage(message: Message): Resources {
   return resourcesOf(
     ((message['resources'] as readonly Resource[] | undefined) ?? []).map((resource) => {
       const { allocation_info: _, ...rest } = resource;
@@ -14,14 +14,14 @@ export function heldBy(message: Message): Resources {
   );
 }
 
-export interface Showing {
+export interface ResourceFormat {
   /** The role to report in `allocation_info`. */
   readonly role?: string;
   /** Offers list ranges first; all other messages list them last. */
   readonly isRangesFirst?: boolean;
 }
 
-export function shown(resources: Resources, { role, isRangesFirst = false }: Showing = {}): readonly Resource[] {
+export function formatResources(resources: Resources, { role, isRangesFirst = false }: ResourceFormat = {}): readonly Resource[] {
   const allocation = role === undefined ? {} : { allocation_info: { role } };
   return toMessages(resources)
     .map((resource) => ({ ...resource, ...allocation }))

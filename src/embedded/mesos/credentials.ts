@@ -12,7 +12,7 @@ interface Credential {
 }
 
 /** Returns a check for `Authorization` header values, which accepts all if `file` is empty. @throws if the file is unreadable */
-export function readKnown(file: string): (authorization: string | undefined) => boolean {
+export function readAuthenticator(file: string): (authorization: string | undefined) => boolean {
   if (file === '') return () => true;
   const { credentials } = JSON.parse(readFileSync(file, 'utf8')) as { readonly credentials: readonly Credential[] };
   const known = credentials.map((credential) => digest(basic(credential)));
@@ -23,7 +23,7 @@ export function readKnown(file: string): (authorization: string | undefined) => 
 }
 
 /** Returns an agent's authentication headers, or none if `file` is empty. @throws if the file is unreadable */
-export function readOwn(file: string): Readonly<Record<string, string>> {
+export function readAuthHeaders(file: string): Readonly<Record<string, string>> {
   return file === '' ? {} : { authorization: basic(JSON.parse(readFileSync(file, 'utf8')) as Credential) };
 }
 

@@ -14,7 +14,7 @@ import {
   type ToAgent,
 } from './agent-protocol.ts';
 import { seconds } from './clock.ts';
-import { readKnown } from './credentials.ts';
+import { readAuthenticator } from './credentials.ts';
 import { readFlags } from './flags.ts';
 import { log, readBody, sendEmpty, sendJson, sendText, serve } from './http.ts';
 import { help, home } from './master/help.ts';
@@ -66,7 +66,7 @@ try {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exit(2);
 }
-const isAuthorized = readKnown(given.credentials);
+const isAuthorized = readAuthenticator(given.credentials);
 mkdirSync(given['work-dir'], { recursive: true });
 const registry = join(given['work-dir'], 'agents.json');
 

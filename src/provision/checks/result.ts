@@ -1,5 +1,5 @@
 /** The results of the checks of `doctor`, `up` and the preflight of `deploy`. */
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 
 export interface Problem {
   readonly message: string;
@@ -24,7 +24,7 @@ export const skipped = (message: string, fix: string): Result => ({ status: 'ski
 
 export function failure(cause: unknown, level = error): Result {
   return level(
-    wordsOf(cause),
+    errorMessageOf(cause),
     (cause instanceof RegentError ? cause.next : undefined) ?? 'Check that file or setting, and its permissions.',
   );
 }

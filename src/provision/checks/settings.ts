@@ -5,7 +5,7 @@ import { configuredAccess } from '../../adapters/backup/access.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { activeAgents } from '../../adapters/mesos/operator.ts';
 import { readSettingFile } from '../../adapters/setting-files.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { parseListen, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { error, failure, ok, warning, type Checks, type Result } from './result.ts';
 import { checkPortFree, checkPrograms } from './host.ts';
@@ -60,7 +60,10 @@ export function checkKeyPair(prefix: string, certFile: string | undefined, keyFi
     const message = `${certFile} ${leftMs < 0 ? 'expired' : 'expires'} on ${validToDate.toISOString().slice(0, 10)}`;
     return leftMs > renewBeforeMs ? ok(message) : (leftMs < 0 ? error : warning)(message, 'Renew the certificate.');
   } catch (cause) {
-    return error(`${certFile}: ${wordsOf(cause)}`, `Set ${prefix}-cert and ${prefix}-key to a PEM certificate and its own private key.`);
+    return error(
+      `${certFile}: ${errorMessageOf(cause)}`,
+      `Set ${prefix}-cert and ${prefix}-key to a PEM certificate and its own private key.`,
+    );
   }
 }
 
@@ -73,6 +76,6 @@ async function checkMesos({ mesos, ...settings }: Settings): Promise<Result | nu
     const message = `active agents: ${length}`;
     return length < 3 ? warning(message, 'Use three agents or more, so that etcd keeps its quorum when one fails.') : ok(message);
   } catch (cause) {
-    return error(wordsOf(cause), 'Start the Mesos masters, or correct mesos, mesos-ca, mesos-principal and mesos-secret-file.');
+    return error(errorMessageOf(cause), 'Start the Mesos masters, or correct mesos, mesos-ca, mesos-principal and mesos-secret-file.');
   }
 }

@@ -23,12 +23,12 @@ import {
   nodeImage,
   renewedFile,
   rootfsDirectory,
-  usualPackages,
+  defaultPackages,
   type NodeImage,
   type NotebookPackages,
 } from './image.ts';
 import { resolvePackages } from './packages.ts';
-import { fromSource, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
+import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
 import { fetchWheels } from './wheels.ts';
 
 /**
@@ -41,7 +41,7 @@ import { fetchWheels } from './wheels.ts';
 export async function buildImage(
   cache: string,
   log: (line: string) => void,
-  packages: NotebookPackages = usualPackages,
+  packages: NotebookPackages = defaultPackages,
   renewed?: string,
 ): Promise<NodeImage> {
   const { addedLock } = nodeImage(cache, packages, renewed);
@@ -80,7 +80,7 @@ async function buildPythonLayer(cache: string, image: NodeImage, target: string)
 async function buildBase(cache: string, wheels: string, target: string): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
     const tar = join(folder, 'base.tar');
-    await fromSource("Debian's packages (trixie)", join(imageSources, 'base.sh'), [wheels, tar], { folder, usesApt: true });
+    await runDownload("Debian's packages (trixie)", join(imageSources, 'base.sh'), [wheels, tar], { folder, usesApt: true });
     await rename(tar, target);
   });
 }
@@ -138,7 +138,7 @@ export async function main(): Promise<void> {
       : await buildImage(
           cache,
           (line) => process.stderr.write(`regent: ${line}\n`),
-          usualPackages,
+          defaultPackages,
           process.argv.includes('--renew') ? new Date().toISOString() : undefined,
         );
     process.stdout.write(`${JSON.stringify({ tag, path })}\n`);

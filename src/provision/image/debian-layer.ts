@@ -3,7 +3,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { UsageError } from '../../domain/errors.ts';
 import { imageSources } from './image.ts';
-import { fromSource, inTemporaryFolder } from './steps.ts';
+import { runDownload, inTemporaryFolder } from './steps.ts';
 
 /**
  * @throws {UsageError} if Debian has no such package, or it cannot be installed
@@ -13,7 +13,7 @@ export async function buildDebianLayer(cache: string, base: string, names: reado
   await inTemporaryFolder(cache, async (folder) => {
     const tar = join(folder, 'debian.tar');
     const script = join(imageSources, 'add-debian.sh');
-    await fromSource("Debian's packages (trixie)", script, [base, tar, ...names], { folder, usesApt: true, explain: explainApt });
+    await runDownload("Debian's packages (trixie)", script, [base, tar, ...names], { folder, usesApt: true, explain: explainApt });
     await rename(tar, target);
   });
 }

@@ -10,9 +10,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
-import { MachineError, wordsOf } from '../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../domain/errors.ts';
 import { imageSources } from './image.ts';
-import { fromSource, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
+import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
 
 type Log = (line: string) => void;
 
@@ -53,7 +53,7 @@ export async function buildEtcdLayer(cache: string, target: string, log: Log): P
       });
     } catch (error) {
       if (error instanceof SignatureError) throw error;
-      const problem = `Debian's etcd is unusable (${reasonOf(wordsOf(error))})`;
+      const problem = `Debian's etcd is unusable (${reasonOf(errorMessageOf(error))})`;
       if (existsSync(target)) return log(`${problem}; keeping the current etcd`);
       log(`${problem}; compiling etcd instead, which takes a few minutes and needs a Go module proxy (GOPROXY)`);
       await compileEtcd(folder, bin, log);
@@ -72,11 +72,11 @@ export async function compileEtcd(folder: string, bin: string, log: Log): Promis
   await timed(log, 'Go from Debian 14', () => unpack('golang-go', root, folder));
   const next = 'Set GOPROXY to a Go module proxy that this machine can reach, or set https_proxy, then repeat the command.';
   const source = 'etcd from its Go modules';
-  await timed(log, source, () => fromSource(source, script('from-source.sh'), [root, bin], { folder, log, next }));
+  await timed(log, source, () => runDownload(source, script('from-source.sh'), [root, bin], { folder, log, next }));
 }
 
 function unpack(packages: string, root: string, folder: string): Promise<void> {
-  return fromSource("Debian's packages (forky)", script('unpack.sh'), [packages, root], {
+  return runDownload("Debian's packages (forky)", script('unpack.sh'), [packages, root], {
     folder,
     usesApt: true,
     explain: explainSignature,

@@ -35,7 +35,7 @@ export function packagesOf(
   return { kind: notebook, requirements, ...(debianPackages && { debian: [...new Set(debianPackages)].toSorted() }) };
 }
 
-export const usualPackages: NotebookPackages = { kind: 'full', requirements: '' };
+export const defaultPackages: NotebookPackages = { kind: 'full', requirements: '' };
 
 /** The base's lock files, with versions and hashes: pip, JupyterLab and, for `full`, the scientific packages. */
 export function pythonLocks(kind: NotebookPackages['kind']): readonly string[] {
@@ -85,7 +85,7 @@ export const renewedFile = 'renewed';
  */
 export function nodeImage(
   cache: string = cacheDirectory(),
-  packages: NotebookPackages = usualPackages,
+  packages: NotebookPackages = defaultPackages,
   renewed: string = renewedAt(cache),
 ): NodeImage {
   const base = createHash('sha256').update(renewed);

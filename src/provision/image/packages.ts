@@ -6,7 +6,7 @@ import { MachineError, UsageError, type RegentError } from '../../domain/errors.
 import { tryCommand, type CommandResult } from '../../util/process.ts';
 import { imageSources, pythonLocks, type NotebookPackages } from './image.ts';
 import { constraintsOf } from './requirements-file.ts';
-import { keepWheels, pythonOf } from './wheels.ts';
+import { cacheWheels, pythonOf } from './wheels.ts';
 
 /**
  * Writes a lock file to `target` for the packages that the user's requirements add to the base.
@@ -40,11 +40,11 @@ export async function resolvePackages(cache: string, { kind, requirements }: Not
     if (exitCode !== 0) {
       const missing = missingRequirement(stderr);
       const isPublished = missing !== null && (await run(python, ['-I', '-m', 'pip', 'index', 'versions', nameOf(missing)])).exitCode === 0;
-      throw whyNot(stderr || `exit status ${exitCode}`, isPublished, kind);
+      throw explainPipFailure(stderr || `exit status ${exitCode}`, isPublished, kind);
     }
     await writeFile(locked, stdout);
     // The lock file does not record where a wheel came from, so the wheels cannot be downloaded from it later.
-    await keepWheels(cache, wheels, locked);
+    await cacheWheels(cache, wheels, locked);
     await mkdir(dirname(target), { recursive: true });
     await writeFile(join(folder, 'locked.txt'), stdout);
     await rename(join(folder, 'locked.txt'), target);
@@ -63,7 +63,7 @@ const nameOf = (requirement: string): string => /^[\w.-]+/.exec(requirement)?.[0
  * @param output pip's standard error
  * @param isPublished whether the index lists the missing package at all, for example only as a source distribution
  */
-export function whyNot(output: string, isPublished: boolean, kind: NotebookPackages['kind']): RegentError {
+export function explainPipFailure(output: string, isPublished: boolean, kind: NotebookPackages['kind']): RegentError {
   if (/after connection broken by|Temporary failure in name resolution|connection error/i.test(output))
     return new MachineError('cannot reach a Python package index to download the requirements', {
       next: 'Check the network and the pip configuration, then repeat the command.',

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { UsageError, wordsOf } from '../../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 
 /** pip takes constraints only from a second file, so the text carries them as comments. */
 const constraintMark = '#regent-constraint: ';
@@ -118,7 +118,10 @@ function readText(path: string, place: string): string {
     if (statSync(path).isCharacterDevice() && !['/dev/stdin', '/dev/null'].includes(path)) throw new Error('it is a device');
     bytes = readFileSync(path);
   } catch (cause) {
-    throw new UsageError(`${place}: ${path} cannot be read (${wordsOf(cause)})`, { cause, next: 'Pass a file with one package per line.' });
+    throw new UsageError(`${place}: ${path} cannot be read (${errorMessageOf(cause)})`, {
+      cause,
+      next: 'Pass a file with one package per line.',
+    });
   }
   const [first, second] = bytes;
   const isBigEndian = first === 0 || (first === 0xfe && second === 0xff);

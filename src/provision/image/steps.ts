@@ -41,7 +41,7 @@ interface DownloadOptions extends StepOptions {
 }
 
 /** Runs a step that downloads from `source`, and retries it. @throws {MachineError} after the last attempt */
-export async function fromSource(source: string, program: string, args: string[], options: DownloadOptions = {}): Promise<void> {
+export async function runDownload(source: string, program: string, args: string[], options: DownloadOptions = {}): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await run(program, args, options);

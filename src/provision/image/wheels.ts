@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { copyFile, readFile, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { imageSources } from './image.ts';
-import { fromSource } from './steps.ts';
+import { runDownload } from './steps.ts';
 
 /** A Python with pip; the launcher installs one if the machine has none. */
 export function pythonOf(cache: string): string {
@@ -19,7 +19,7 @@ async function folderOf(cache: string, locks: readonly string[]): Promise<string
 }
 
 /** Moves a folder with a lock file and its wheels into the cache. */
-export async function keepWheels(cache: string, folder: string, lock: string): Promise<void> {
+export async function cacheWheels(cache: string, folder: string, lock: string): Promise<void> {
   const target = await folderOf(cache, [lock]);
   await rm(target, { recursive: true, force: true });
   await rename(folder, target);
@@ -32,7 +32,7 @@ export async function fetchWheels(cache: string, locks: readonly string[]): Prom
 
   // After an interruption, pip reuses the complete files in it.
   const partial = `${target}.partial`;
-  await fromSource('PyPI (JupyterLab and its dependencies)', pythonOf(cache), [
+  await runDownload('PyPI (JupyterLab and its dependencies)', pythonOf(cache), [
     // Isolated: nothing is imported from the working directory.
     '-I',
     join(imageSources, 'download_wheels.py'),

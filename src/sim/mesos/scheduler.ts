@@ -1,5 +1,5 @@
 /** The client side of the scheduler API: a subscription with heartbeats, and the calls that require it. */
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { SubscriptionCommand, SubscriptionEvent } from '../../domain/observations.ts';
 import type { MesosScheduler, TaskInfo } from '../../ports/mesos.ts';
 import type { Network, Place } from '../network.ts';
@@ -72,7 +72,7 @@ export function schedulerFrom(from: Place, network: Network, master: Master, cal
       return {
         send: (command) => {
           call((framework) => calls.obey(framework, command)).catch((error: unknown) =>
-            emit({ type: 'mesos.callFailed', call: command.type, why: wordsOf(error) }),
+            emit({ type: 'mesos.callFailed', call: command.type, why: errorMessageOf(error) }),
           );
         },
         close: () => {

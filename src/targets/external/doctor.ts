@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
 import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../adapters/clients/etcd-json.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
 import { existingParent } from '../../util/files.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
@@ -47,7 +47,7 @@ export function deploymentChecks(settings: Settings, options: Readonly<Record<st
           await createEtcdJsonClient(server).get(`/regent/${name}/exposure`);
           reachable = server;
         } catch (cause) {
-          problems.push(`${new URL(endpoint).host}: ${wordsOf(cause)}`);
+          problems.push(`${new URL(endpoint).host}: ${errorMessageOf(cause)}`);
         }
       }
       if (problems.length === 0) return ok('every endpoint answers');
@@ -67,7 +67,7 @@ async function checkCalico(etcd: EtcdServers): Promise<Result> {
       ? ok(`IP pools: ${keys.length}`)
       : warning('the infra etcd has no Calico IP pool', "Create one with calicoctl, or set infra-etcd to Calico's datastore.");
   } catch (cause) {
-    return error(wordsOf(cause), "Check that the infra etcd responds, and that the daemon's etcd user may read /calico/.");
+    return error(errorMessageOf(cause), "Check that the infra etcd responds, and that the daemon's etcd user may read /calico/.");
   }
 }
 

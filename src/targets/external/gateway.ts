@@ -6,7 +6,7 @@ import { routeSigningKey } from '../../adapters/store/route-key.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
 import type { EtcdServers } from '../../adapters/clients/etcd-json.ts';
-import { MachineError, UsageError, wordsOf } from '../../domain/errors.ts';
+import { MachineError, UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { inspectorPath, parseListen, requireSafeAddresses, type Settings } from '../../domain/settings.ts';
 import { installationRoot } from '../../util/installation.ts';
 import { publicKeyText } from '../../protocols/signed-json.ts';
@@ -56,7 +56,7 @@ async function readSigner(keyFile: string, output: Output): Promise<string> {
 async function calicoPools(infraEtcd: EtcdServers): Promise<string> {
   const next = "Check the infra-etcd settings, or set pool to the containers' network.";
   const pools = await readPools(infraEtcd).catch((error: unknown) => {
-    throw new MachineError(`cannot read Calico's pools from the infra etcd: ${wordsOf(error)}`, { next });
+    throw new MachineError(`cannot read Calico's pools from the infra etcd: ${errorMessageOf(error)}`, { next });
   });
   if (pools.length === 0) throw new MachineError('the infra etcd contains no IPv4 pool of Calico', { next });
   return pools.join(',');

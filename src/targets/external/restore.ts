@@ -14,7 +14,7 @@ import { announceRestore, hasContent, relocateSettings, restoreFiles, writePriva
 import { absolutePath } from '../backup/repository-options.ts';
 import { openBackup, type RestoreRequest } from '../backup/open-backup.ts';
 import { requireRoot } from '../../util/require-root.ts';
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -24,7 +24,7 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   const [share, folder] = [absolutePath(String(options.share)), absolutePath(String(options.configDir))];
   requireRoot();
   const job = await openBackup(request);
-  sayWhenInterrupted(output.err, 'Repeat the command to continue.');
+  exitOnInterrupt(output.err, 'Repeat the command to continue.');
   const { name, backup, manifest } = job;
   requireEmptyShare(share, backup.id);
   if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');

@@ -1,6 +1,6 @@
 /** `down` for a cluster of `run`: its daemon saves the etcd keys, tears the framework down and exits. */
 import { tearDown } from '../../api/routes/cluster.ts';
-import { RegentError, UsageError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts';
 import { isSubscribed } from '../../domain/status.ts';
 import { phasesOf, warn, type Output } from '../../util/output.ts';
 import { saveKeys } from '../operations/etcd-operations.ts';
@@ -27,7 +27,7 @@ export async function stopExternal({ name, api }: Cluster, { purge, force }: Sto
 
   const phase = phasesOf(output);
   const snapshot = await phase('final etcd snapshot', () => saveKeys(api, status)).catch((cause: unknown) => {
-    const problem = `cannot save all etcd keys of ${name}: ${wordsOf(cause)}`;
+    const problem = `cannot save all etcd keys of ${name}: ${errorMessageOf(cause)}`;
     const next =
       'The cluster is still running. Fix the cause, or run `./regent down --force` and lose the changes since the newest snapshot.';
     if (!force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });

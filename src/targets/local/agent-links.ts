@@ -1,14 +1,14 @@
 import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { tryCommand } from '../../util/process.ts';
-import { servicesFolder, type RigDescription } from './description.ts';
+import { servicesFolder, type LocalCluster } from './description.ts';
 import { servicePid } from './services.ts';
 
 /** The names of the links in an agent's network namespace; `null` if they cannot be listed. */
-export async function agentLinks(rig: RigDescription, agentName: string): Promise<ReadonlySet<string> | null> {
-  const agent = rig.agents.find(({ name }) => name === agentName);
+export async function agentLinks(cluster: LocalCluster, agentName: string): Promise<ReadonlySet<string> | null> {
+  const agent = cluster.agents.find(({ name }) => name === agentName);
   if (agent === undefined) return null;
-  const felix = servicePid(servicesFolder(rig), `felix-${agentName}`);
+  const felix = servicePid(servicesFolder(cluster), `felix-${agentName}`);
   const links = felix === null ? null : linksSeenBy(felix, agent.netns);
   if (links !== null) return links;
   const { exitCode, stdout } = await tryCommand('ip', ['-n', basename(agent.netns), '-j', 'link', 'show']);

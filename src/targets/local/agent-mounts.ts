@@ -9,7 +9,7 @@ import { chmodSync, globSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeExecutable, writeIfDifferent } from '../../util/files.ts';
 import { command } from '../../util/process.ts';
-import type { RigAgent, RigDescription } from './description.ts';
+import type { LocalAgent, LocalCluster } from './description.ts';
 import type { Journal } from './journal.ts';
 import { isMountPoint } from './mounts.ts';
 
@@ -42,9 +42,9 @@ export interface AgentFolders {
   readonly mesosCniConfigDir: string;
 }
 
-export function agentFolders(rig: RigDescription, agent: RigAgent): AgentFolders {
-  const run = join(rig.runDir, 'agents', agent.name);
-  const state = join(rig.stateDir, 'agents', agent.name);
+export function agentFolders(cluster: LocalCluster, agent: LocalAgent): AgentFolders {
+  const run = join(cluster.runDir, 'agents', agent.name);
+  const state = join(cluster.stateDir, 'agents', agent.name);
   const calicoRun = join(run, 'calico-run');
   return {
     glusterState: join(state, 'glusterd'),
@@ -64,11 +64,11 @@ export function agentFolders(rig: RigDescription, agent: RigAgent): AgentFolders
   };
 }
 
-export async function makeAgentFolders(rig: RigDescription, journal: Journal): Promise<void> {
-  for (const agent of rig.agents) {
-    const run = join(rig.runDir, 'agents', agent.name);
-    const folders = agentFolders(rig, agent);
-    const logs = join(rig.logDir, `glusterd-${agent.name}`, 'parts');
+export async function createAgentFolders(cluster: LocalCluster, journal: Journal): Promise<void> {
+  for (const agent of cluster.agents) {
+    const run = join(cluster.runDir, 'agents', agent.name);
+    const folders = agentFolders(cluster, agent);
+    const logs = join(cluster.logDir, `glusterd-${agent.name}`, 'parts');
     const lib = join(run, 'calico-lib');
     const required = [
       folders.glusterRun,
@@ -93,14 +93,14 @@ export async function makeAgentFolders(rig: RigDescription, journal: Journal): P
     for (const folder of [agent.storageDir, folders.share])
       if (!isMountPoint(folder) && (statSync(folder).mode & 0o777) !== 0o755) chmodSync(folder, 0o755);
 
-    const hosts = rig.agents.map(({ name, address }) => `${address} ${name}\n`);
+    const hosts = cluster.agents.map(({ name, address }) => `${address} ${name}\n`);
     writeIfDifferent(join(run, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
     writeIfDifferent(join(run, 'resolv.conf'), '');
     const names: readonly Bind[] = [
       [join(run, 'hosts'), '/etc/hosts'],
       [join(run, 'resolv.conf'), '/etc/resolv.conf'],
     ];
-    writeExecutable(join(run, 'gsyncd'), gsyncdStub(rig.agents.filter((other) => other !== agent)));
+    writeExecutable(join(run, 'gsyncd'), gsyncdStub(cluster.agents.filter((other) => other !== agent)));
     const gsyncd = gsyncdPaths().map((path): Bind => [join(run, 'gsyncd'), path]);
     // /run is bound last, because it hides the sources of the other mounts.
     writeEnter(folders.enterGluster, agent, [
@@ -112,7 +112,7 @@ export async function makeAgentFolders(rig: RigDescription, journal: Journal): P
     ]);
     const calico: readonly Bind[] = [...names, [folders.calicoRun, '/run/calico'], [lib, '/var/lib/calico']];
     writeEnter(folders.enterCalico, agent, calico);
-    if (rig.mesos === 'external') {
+    if (cluster.mesos === 'external') {
       const namespaceFolder = join(run, 'mesos-namespace');
       mkdirSync(namespaceFolder, { recursive: true });
       // A bind mount keeps the namespace alive, and the kernel allows that only under a mount with private propagation.
@@ -127,7 +127,7 @@ export async function makeAgentFolders(rig: RigDescription, journal: Journal): P
         agent,
         join(namespaceFolder, 'mnt'),
         [...calico, [folders.mesosRun, '/run/mesos']],
-        [`export TMPDIR=${folders.mesosTmp}`, `. ${join(rig.runDir, 'mesos-mounts')}`],
+        [`export TMPDIR=${folders.mesosTmp}`, `. ${join(cluster.runDir, 'mesos-mounts')}`],
       );
     }
 
@@ -142,10 +142,10 @@ export async function makeAgentFolders(rig: RigDescription, journal: Journal): P
 }
 
 /** Describes the required mounts that are missing. Changes nothing. */
-export function missingMounts(rig: RigDescription): readonly string[] {
-  return rig.agents.flatMap((agent) => [
+export function missingMounts(cluster: LocalCluster): readonly string[] {
+  return cluster.agents.flatMap((agent) => [
     ...(isMountPoint(agent.storageDir) ? [] : [`the mount ${agent.storageDir}`]),
-    ...(rig.mesos === 'external' && !isMountPoint(join(rig.runDir, 'agents', agent.name, 'mesos-namespace'))
+    ...(cluster.mesos === 'external' && !isMountPoint(join(cluster.runDir, 'agents', agent.name, 'mesos-namespace'))
       ? [`the mount of ${agent.name}'s Mesos namespace`]
       : []),
   ]);
@@ -162,7 +162,7 @@ function gsyncdPaths(): readonly string[] {
  * The first run (`--version`) comes after glusterd listens and before it connects to its peers. The stub uses it to wait for the peers,
  * because glusterd retries a failed connection only after 3 s.
  */
-function gsyncdStub(peers: readonly RigAgent[]): string {
+function gsyncdStub(peers: readonly LocalAgent[]): string {
   const calls = peers.map(({ address }) => `until : >/dev/tcp/${address}/24007; do sleep 0.02; done`).join('; ');
   return [
     '#!/bin/sh',
@@ -175,7 +175,7 @@ function gsyncdStub(peers: readonly RigAgent[]): string {
 
 type Bind = readonly [from: string, to: string];
 
-function writeEnter(path: string, agent: RigAgent, binds: readonly Bind[]): void {
+function writeEnter(path: string, agent: LocalAgent, binds: readonly Bind[]): void {
   writeExecutable(
     path,
     [
@@ -198,7 +198,7 @@ function writeEnter(path: string, agent: RigAgent, binds: readonly Bind[]): void
  */
 function writePersistentEnter(
   path: string,
-  agent: RigAgent,
+  agent: LocalAgent,
   namespaceFile: string,
   binds: readonly Bind[],
   extraLines: readonly string[],

@@ -2,20 +2,20 @@
 import { join } from 'node:path';
 import { accepts, brickProcess } from '../../provision/bricks.ts';
 import { agentFolders } from './agent-mounts.ts';
-import type { RigAgent, RigDescription } from './description.ts';
+import type { LocalAgent, LocalCluster } from './description.ts';
 import type { PartState } from '../../domain/part-state.ts';
 
 /** More than three replicas slow writes down for little gain in safety. */
 export const maxReplica = 3;
 
-export const bricksOf = (rig: Pick<RigDescription, 'agents'>): readonly RigAgent[] => rig.agents.slice(0, maxReplica);
-export const brickOf = (rig: RigDescription, agent: RigAgent): string => join(agentFolders(rig, agent).brick, 'data');
+export const bricksOf = (cluster: Pick<LocalCluster, 'agents'>): readonly LocalAgent[] => cluster.agents.slice(0, maxReplica);
+export const brickOf = (cluster: LocalCluster, agent: LocalAgent): string => join(agentFolders(cluster, agent).brick, 'data');
 
-export function brickStates(rig: RigDescription): Promise<readonly PartState[]> {
+export function brickStates(cluster: LocalCluster): Promise<readonly PartState[]> {
   return Promise.all(
-    bricksOf(rig).map(async (agent): Promise<PartState> => {
+    bricksOf(cluster).map(async (agent): Promise<PartState> => {
       const role = `brick-${agent.name}`;
-      const running = brickProcess(agentFolders(rig, agent).glusterRun, brickOf(rig, agent));
+      const running = brickProcess(agentFolders(cluster, agent).glusterRun, brickOf(cluster, agent));
       const isOnline = running !== undefined && (await accepts(agent.address, running.port));
       return isOnline ? { role, state: 'online', pid: running.pid } : { role, state: 'offline' };
     }),

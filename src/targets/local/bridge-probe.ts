@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { tryCommand } from '../../util/process.ts';
-import type { RigAgent, RigDescription } from './description.ts';
+import type { LocalAgent, LocalCluster } from './description.ts';
 
 export const etcdPort = 2379;
 const probeMs = 1_500;
@@ -20,14 +20,14 @@ const listenerSource = `
  * @param mayListen whether the probe may bind the Mesos master's port if it is free. Pass false in a running cluster, where a restarting
  * master may need the port at any moment
  */
-export async function isBridgeOpen(rig: RigDescription, mayListen: boolean): Promise<boolean> {
-  const [first, second] = rig.agents;
+export async function isBridgeOpen(cluster: LocalCluster, mayListen: boolean): Promise<boolean> {
+  const [first, second] = cluster.agents;
   if (first === undefined) return true;
-  const outcomes = await Promise.all([reachesHost(rig, first, mayListen), isReachable(second ?? first, first)]);
+  const outcomes = await Promise.all([reachesHost(cluster, first, mayListen), isReachable(second ?? first, first)]);
   return outcomes.every(Boolean);
 }
 
-async function reachesHost({ hostAddress, masters }: RigDescription, agent: RigAgent, mayListen: boolean): Promise<boolean> {
+async function reachesHost({ hostAddress, masters }: LocalCluster, agent: LocalAgent, mayListen: boolean): Promise<boolean> {
   // etcd logs each connection without a certificate, so it is the second choice. An external master's port must stay free.
   const preferred = masters[0] === undefined ? etcdPort : Number(new URL(masters[0]).port);
   // If the port is taken, its owner answers instead.
@@ -42,7 +42,7 @@ async function reachesHost({ hostAddress, masters }: RigDescription, agent: RigA
   }
 }
 
-async function isReachable({ netns, address }: RigAgent, peer: RigAgent): Promise<boolean> {
+async function isReachable({ netns, address }: LocalAgent, peer: LocalAgent): Promise<boolean> {
   const listener = spawn('nsenter', [`--net=${netns}`, process.execPath, '--eval', listenerSource, address], {
     stdio: ['pipe', 'pipe', 'ignore'],
   });
@@ -67,7 +67,7 @@ function connectsFromHost(host: string, port: number): Promise<boolean> {
   });
 }
 
-async function connectsFrom({ netns }: RigAgent, address: string, port: number): Promise<boolean> {
+async function connectsFrom({ netns }: LocalAgent, address: string, port: number): Promise<boolean> {
   const args = [`--net=${netns}`, 'bash', '--norc', '-c', `exec 3<>/dev/tcp/${address}/${port}`];
   return (await tryCommand('nsenter', args, { timeoutMs: probeMs })).exitCode === 0;
 }

@@ -6,10 +6,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileS
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
-export const rigCgroup = (name: string): string => `regent-${name}`;
+export const clusterCgroup = (name: string): string => `regent-${name}`;
 
 /** The parent cgroup of Docker's containers. It is absolute, because a relative path would be below dockerd's own cgroup. */
-export const containersCgroup = (name: string): string => `/${rigCgroup(name)}/containers`;
+export const containersCgroup = (name: string): string => `/${clusterCgroup(name)}/containers`;
 
 /** A mounted hierarchy of control groups. */
 export interface Hierarchy {
@@ -42,13 +42,13 @@ function controllersOf(folder: string): readonly string[] {
  * plus those of separate cpu and systemd hierarchies. It is a child of the cluster's cgroup, because version 2 allows processes only in
  * leaves.
  */
-export function makeServicesCgroup(name: string, mounted = hierarchies()): readonly string[] {
+export function createServicesCgroup(name: string, mounted = hierarchies()): readonly string[] {
   let reason: unknown = new Error('no cgroup file system is mounted');
   const joined: string[] = [];
   for (const { path: root, hasCpu } of mounted) {
     // The services must also leave the caller's group in systemd's own hierarchy, or they would be killed with its session or unit.
     if (joined.length > 0 && !hasCpu && !root.endsWith('/systemd')) continue;
-    const path = join(root, rigCgroup(name), 'services');
+    const path = join(root, clusterCgroup(name), 'services');
     try {
       mkdirSync(path, { recursive: true });
       joined.push(join(path, 'cgroup.procs'));
@@ -69,14 +69,14 @@ const highWeights = { 1: { file: 'cpu.shares', weight: '200000' }, 2: { file: 'c
  * A cgroup's weight covers all its processes, so by default the whole cluster would get the share of one competing process. etcd would then
  * miss heartbeats and hold spurious elections.
  */
-export function favour(name: string, groups: readonly string[], mounted = hierarchies()): void {
+export function prioritizeCpu(name: string, groups: readonly string[], mounted = hierarchies()): void {
   for (const { path: root, version, hasCpu } of mounted) {
     if (!hasCpu) continue;
     const { file, weight } = highWeights[version];
-    const rig = join(root, rigCgroup(name));
-    mkdirSync(rig, { recursive: true });
-    if (version === 2) for (const folder of [root, rig]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
-    for (const folder of [rig, ...groups.map((group) => join(rig, group))]) {
+    const local = join(root, clusterCgroup(name));
+    mkdirSync(local, { recursive: true });
+    if (version === 2) for (const folder of [root, local]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
+    for (const folder of [local, ...groups.map((group) => join(local, group))]) {
       mkdirSync(folder, { recursive: true });
       try {
         writeFileSync(join(folder, file), weight);
@@ -94,7 +94,7 @@ export function favour(name: string, groups: readonly string[], mounted = hierar
 export function forbidSwap(name: string, mounted = hierarchies()): void {
   for (const { path: root } of mounted) {
     if (!controllersOf(root).includes('memory')) continue;
-    const cluster = join(root, rigCgroup(name));
+    const cluster = join(root, clusterCgroup(name));
     mkdirSync(cluster, { recursive: true });
     for (const folder of [root, cluster]) enableController(join(folder, 'cgroup.subtree_control'), 'memory', writeFileSync);
     // A kernel without swap accounting lacks the file, and `doctor` warns of it.
@@ -113,12 +113,12 @@ const cpuPeriodUs = 100_000;
  *
  * @param groups the children of the cluster's cgroup that hold containers
  */
-export function leaveSomeCpu(name: string, groups: readonly string[], mounted = hierarchies(), cpus = availableParallelism()): void {
+export function capContainerCpu(name: string, groups: readonly string[], mounted = hierarchies(), cpus = availableParallelism()): void {
   const quotaUs = Math.floor((cpus * cpuPeriodUs * containersCpuMillis) / 1_000);
   for (const { path: root, version, hasCpu } of mounted) {
     if (!hasCpu) continue;
     for (const group of groups) {
-      const folder = join(root, rigCgroup(name), group);
+      const folder = join(root, clusterCgroup(name), group);
       mkdirSync(folder, { recursive: true });
       try {
         if (version === 2) writeFileSync(join(folder, 'cpu.max'), `${quotaUs} ${cpuPeriodUs}`);
@@ -138,7 +138,7 @@ export function leaveSomeCpu(name: string, groups: readonly string[], mounted = 
  *
  * @param write called once per controller
  */
-export function makeLimitableCgroup(
+export function createLimitableCgroup(
   group: string,
   root = '/sys/fs/cgroup',
   write: (path: string, text: string) => void = writeFileSync,
@@ -162,8 +162,8 @@ function enableController(path: string, controller: string, write: (path: string
 }
 
 /** The pids of the cluster's processes, including those in containers. */
-export function membersOf(name: string): readonly number[] {
-  const group = rigCgroup(name);
+export function clusterPids(name: string): readonly number[] {
+  const group = clusterCgroup(name);
   return readdirSync('/proc')
     .filter((entry) => /^\d+$/.test(entry) && isMember(entry, group))
     .map(Number);

@@ -4,14 +4,14 @@ import { inspectorPath, parseInspect, type Settings } from '../../domain/setting
 import { daemonProgram } from '../../provision/daemon.ts';
 import { gatewayProgram, type Gateway } from '../../provision/gateway.ts';
 import type { Runtime } from '../../provision/program.ts';
-import { rigPaths } from './description.ts';
+import { clusterPaths } from './description.ts';
 import type { Service } from './services.ts';
 import { daemonNames } from './settings.ts';
 import { upgradeRecordFile } from './upgrade/record.ts';
 
 export function clusterServices(runtime: Runtime, cluster: Gateway & Partial<Pick<Settings, 'inspect' | 'standbys'>>): readonly Service[] {
   const { name, standbys = 0, inspect = 'off' } = cluster;
-  const { run } = rigPaths(name);
+  const { run } = clusterPaths(name);
   // The relay gives the inspector one address, whichever daemon is active.
   const relay = { listen: inspect, socket: inspectorPath(join(run, 'daemon.sock')) };
   const { command, env } = gatewayProgram(runtime, { ...cluster, ...(standbys > 0 && parseInspect(inspect) !== null && { relay }) });

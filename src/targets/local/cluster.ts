@@ -6,7 +6,7 @@ import type { NamedContainer } from '../../domain/find-container.ts';
 import { apiCluster } from '../api-cluster.ts';
 import type { Cluster } from '../target.ts';
 import { localApi } from './access/api.ts';
-import { noteSize, readCluster } from './access/cluster-files.ts';
+import { recordSize, readClusterFiles } from './access/cluster-files.ts';
 import { upgradeRequired } from './access/earlier-release.ts';
 import type * as StoredAccess from './access/stored-access.ts';
 import { formatOf } from './description.ts';
@@ -18,7 +18,7 @@ export function localCluster(name: string): Cluster {
   const api = localApi(name);
   const base = apiCluster(name, api);
   // The daemon of release 8e28db5 only reports its status and tears down.
-  const isFirstRelease = (): boolean => formatOf(readCluster(name).rig) === 1;
+  const isFirstRelease = (): boolean => formatOf(readClusterFiles(name).cluster) === 1;
   const tokens: Cluster['tokens'] = () => orFromStore(api.call(getTokens, undefined, deadline), (store) => store.storedTokens(name));
   return {
     ...base,
@@ -28,10 +28,10 @@ export function localCluster(name: string): Cluster {
     changeRequest: async (options, output) => (await import('./access/change-request.ts')).localRequest(base, options, output),
     snapshot: async (countdown) =>
       isFirstRelease()
-        ? (await import('./final-snapshot/direct-snapshot.ts')).takeDirectSnapshot(readCluster(name).rig)
+        ? (await import('./final-snapshot/direct-snapshot.ts')).takeDirectSnapshot(readClusterFiles(name).cluster)
         : base.snapshot(countdown),
     async agents() {
-      const { mesos, agents } = readCluster(name).rig;
+      const { mesos, agents } = readClusterFiles(name).cluster;
       return mesos === 'external' ? null : agents.map((agent) => agent.name);
     },
     containers: () =>
@@ -40,10 +40,10 @@ export function localCluster(name: string): Cluster {
         (store) => store.storedContainers(name),
       ),
     tokens,
-    jupyterLogin: async () => ({ token: (await tokens()).jupyter, url: labUrlOfConfig(readCluster(name).settings) }),
+    jupyterLogin: async () => ({ token: (await tokens()).jupyter, url: labUrlOfConfig(readClusterFiles(name).settings) }),
     signSshKey: (publicKey, user) =>
       orFromStore(api.call(signSshKey, { publicKey, user }, deadline), (store) => store.grantLoginFromStore(name, publicKey, user)),
-    saveSize: (size) => noteSize(name, size),
+    saveSize: (size) => recordSize(name, size),
     requireOperatorApi() {
       if (isFirstRelease()) throw upgradeRequired(name);
     },

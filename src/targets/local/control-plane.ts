@@ -8,164 +8,165 @@ import { mesosAgentPort, mesosAgentProgram, mesosMasterProgram } from '../../pro
 import { lowMemoryFlags, regentProgram, type Program } from '../../provision/program.ts';
 import { writeIfDifferent } from '../../util/files.ts';
 import { agentFolders } from './agent-mounts.ts';
-import type { RigAgent, RigDescription } from './description.ts';
-import { mendInfraEtcd } from './infra-etcd-copy.ts';
-import { guardInfraEtcd, makeLogins } from './infra-etcd-users.ts';
-import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, makeInfraCertificates } from './infra-etcd.ts';
-import { makeMesosCredentials } from './mesos-credentials.ts';
+import type { LocalAgent, LocalCluster } from './description.ts';
+import { repairInfraEtcd } from './infra-etcd-snapshot.ts';
+import { enableInfraEtcdAuth, createLogins } from './infra-etcd-users.ts';
+import { certifiedInfraEtcdOf, infraEtcdOf, infraTlsFiles, createInfraCertificates } from './infra-etcd.ts';
+import { createMesosCredentials } from './mesos-credentials.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, startService } from './services.ts';
-import type { RigSettings } from './settings.ts';
+import type { LocalSettings } from './settings.ts';
 import { masterSessionMs, zooKeeperServices } from './zookeeper.ts';
 
 /** The embedded agent runs its executors in its own processes. Apache Mesos runs them in the containers' network. */
-const isMesosEmbedded = ({ mesos }: RigDescription): boolean => mesos === 'embedded';
+const isMesosEmbedded = ({ mesos }: LocalCluster): boolean => mesos === 'embedded';
 
 /** The endpoints outside the pool that containers may reach. An external Mesos needs its executors to reach their agent. */
-export const openToContainers = (rig: RigDescription): readonly CalicoService[] =>
-  isMesosEmbedded(rig) ? [] : rig.agents.map(({ address }) => ({ address, port: mesosAgentPort }));
+export const allowedServices = (cluster: LocalCluster): readonly CalicoService[] =>
+  isMesosEmbedded(cluster) ? [] : cluster.agents.map(({ address }) => ({ address, port: mesosAgentPort }));
 
-const endpointToHost = (rig: RigDescription): CalicoNode['endpointToHost'] => (isMesosEmbedded(rig) ? 'Drop' : 'Accept');
+const endpointToHost = (cluster: LocalCluster): CalicoNode['endpointToHost'] => (isMesosEmbedded(cluster) ? 'Drop' : 'Accept');
 
 /** Writes the services and their configuration. Running services are not restarted. */
-export function addControlPlaneServices(rig: RigDescription, services: string, settings: RigSettings): void {
-  const add = (name: string, program: Program): void => addService(services, rig.logDir, { name, ...program });
-  makeInfraCertificates(rig);
-  makeLogins(rig.stateDir);
+export function addControlPlaneServices(cluster: LocalCluster, services: string, settings: LocalSettings): void {
+  const add = (name: string, program: Program): void => addService(services, cluster.logDir, { name, ...program });
+  createInfraCertificates(cluster);
+  createLogins(cluster.stateDir);
   // This etcd serves a few requests per second. One scheduler thread and 5 ms of timer slack halve the Go runtime's wake-ups.
   const before = ['export GOMAXPROCS=1', 'echo 5000000 > /proc/self/timerslack_ns'];
-  addService(services, rig.logDir, { name: 'infra-etcd', before, ...localInfraEtcd(rig, settings) });
-  add('upkeep', regentProgram(settings, 'src/local/upkeep.ts', [rig.name, etcdctlOf(settings)], lowMemoryFlags));
-  for (const service of zooKeeperServices(rig)) addService(services, rig.logDir, service);
-  for (const agent of rig.agents) {
-    const node = calicoNode(rig, agent);
-    writeIfDifferent(join(agent.cniConfigDir, `${rig.network}.conf`), cniConfig(node, '0.3.1'));
-    writeIfDifferent(join(agentFolders(rig, agent).mesosCniConfigDir, `${rig.network}.conf`), cniConfig(node, '0.2.0'));
-    add(`felix-${agent.name}`, onAgent(rig, agent, felixProgram(settings, node)));
+  addService(services, cluster.logDir, { name: 'infra-etcd', before, ...localInfraEtcd(cluster, settings) });
+  add('upkeep', regentProgram(settings, 'src/local/upkeep.ts', [cluster.name, etcdctlOf(settings)], lowMemoryFlags));
+  for (const service of zooKeeperServices(cluster)) addService(services, cluster.logDir, service);
+  for (const agent of cluster.agents) {
+    const node = calicoNode(cluster, agent);
+    writeIfDifferent(join(agent.cniConfigDir, `${cluster.network}.conf`), cniConfig(node, '0.3.1'));
+    writeIfDifferent(join(agentFolders(cluster, agent).mesosCniConfigDir, `${cluster.network}.conf`), cniConfig(node, '0.2.0'));
+    add(`felix-${agent.name}`, onAgent(cluster, agent, felixProgram(settings, node)));
   }
-  if (isMesosEmbedded(rig)) addMesos(rig, settings, add);
+  if (isMesosEmbedded(cluster)) addMesos(cluster, settings, add);
 }
 
-export function localInfraEtcd(rig: RigDescription, { etcdProgram }: RigSettings): Program {
+export function localInfraEtcd(cluster: LocalCluster, { etcdProgram }: LocalSettings): Program {
   return infraEtcdProgram({
     executable: etcdProgram,
-    address: rig.hostAddress,
-    dataDir: join(rig.stateDir, 'infra-etcd'),
-    tls: infraTlsFiles(rig.runDir),
+    address: cluster.hostAddress,
+    dataDir: join(cluster.stateDir, 'infra-etcd'),
+    tls: infraTlsFiles(cluster.runDir),
     // A busy disk must not stall the cluster. infra-etcd-copy.ts handles the risk of corruption.
     fsync: false,
   });
 }
 
-function calicoNode(rig: RigDescription, agent: RigAgent): CalicoNode {
+function calicoNode(cluster: LocalCluster, agent: LocalAgent): CalicoNode {
   return {
     name: agent.name,
     address: agent.address,
-    binDir: rig.calicoBinDir,
-    runDir: agentFolders(rig, agent).calicoRun,
-    network: rig.network,
-    pool: rig.pool,
+    binDir: cluster.calicoBinDir,
+    runDir: agentFolders(cluster, agent).calicoRun,
+    network: cluster.network,
+    pool: cluster.pool,
     // Calico uses gRPC, and the embedded stand-in uses etcd's JSON gateway.
-    etcd: isEmbeddedCalico(rig.calicoBinDir) ? infraEtcdOf(rig, 'calico') : certifiedInfraEtcdOf(rig, 'calico'),
-    endpointToHost: endpointToHost(rig),
+    etcd: isEmbeddedCalico(cluster.calicoBinDir) ? infraEtcdOf(cluster, 'calico') : certifiedInfraEtcdOf(cluster, 'calico'),
+    endpointToHost: endpointToHost(cluster),
   };
 }
 
-function addMesos(rig: RigDescription, settings: RigSettings, add: (name: string, program: Program) => void): void {
-  const credentials = makeMesosCredentials(rig.runDir);
-  for (const [k, url] of rig.masters.entries()) {
+function addMesos(cluster: LocalCluster, settings: LocalSettings, add: (name: string, program: Program) => void): void {
+  const credentials = createMesosCredentials(cluster.runDir);
+  for (const [k, url] of cluster.masters.entries()) {
     const master = mesosMasterProgram(settings, {
-      address: rig.hostAddress,
+      address: cluster.hostAddress,
       port: Number(new URL(url).port),
-      workDir: join(rig.stateDir, 'mesos-master', ...(k === 0 ? [] : [String(k + 1)])),
+      workDir: join(cluster.stateDir, 'mesos-master', ...(k === 0 ? [] : [String(k + 1)])),
       credentialsFile: credentials.all,
-      ...(rig.zookeeper.length > 0 && { zookeeper: { url: rig.mesosMaster, sessionMs: masterSessionMs } }),
+      ...(cluster.zookeeper.length > 0 && { zookeeper: { url: cluster.mesosMaster, sessionMs: masterSessionMs } }),
     });
     add(masterName(k), master);
   }
-  for (const agent of rig.agents) {
+  for (const agent of cluster.agents) {
     const program = mesosAgentProgram(settings, {
       ...agent,
-      master: rig.mesosMaster,
+      master: cluster.mesosMaster,
       zookeeperSessionMs: masterSessionMs,
       credentialFile: credentials.agent,
-      dockerHost: rig.dockerHost,
-      cniPluginsDir: rig.calicoBinDir,
-      endpointStatusDir: agentFolders(rig, agent).endpointStatus,
+      dockerHost: cluster.dockerHost,
+      cniPluginsDir: cluster.calicoBinDir,
+      endpointStatusDir: agentFolders(cluster, agent).endpointStatus,
       cpus: settings.agentCpus,
       memMib: settings.agentMemMib,
     });
-    add(`mesos-agent-${agent.name}`, onAgent(rig, agent, program));
+    add(`mesos-agent-${agent.name}`, onAgent(cluster, agent, program));
   }
 }
 
 /** Runs a program in the agent's network and mount namespaces. */
-function onAgent(rig: RigDescription, agent: RigAgent, program: Program): Program {
-  return { ...program, command: [agentFolders(rig, agent).enterCalico, ...program.command] };
+function onAgent(cluster: LocalCluster, agent: LocalAgent, program: Program): Program {
+  return { ...program, command: [agentFolders(cluster, agent).enterCalico, ...program.command] };
 }
 
 export const masterName = (k: number): string => (k === 0 ? 'mesos-master' : `mesos-master-${k + 1}`);
 
 /** The names of the ZooKeeper and Mesos master services. */
-const masterServices = (rig: RigDescription): readonly string[] => [
-  ...rig.zookeeper.map((_, k) => `zookeeper-${k + 1}`),
-  ...rig.masters.map((_, k) => masterName(k)),
+const masterServices = (cluster: LocalCluster): readonly string[] => [
+  ...cluster.zookeeper.map((_, k) => `zookeeper-${k + 1}`),
+  ...cluster.masters.map((_, k) => masterName(k)),
 ];
 
 /** Starts the infra etcd and the embedded Mesos. Calico starts later, because its datastore must be initialized first. */
-export async function startControlPlane(rig: RigDescription, services: string): Promise<void> {
-  const mesos = rig.mesos === 'embedded' ? [...masterServices(rig), ...rig.agents.map(({ name }) => `mesos-agent-${name}`)] : [];
+export async function startControlPlane(cluster: LocalCluster, services: string): Promise<void> {
+  const mesos =
+    cluster.mesos === 'embedded' ? [...masterServices(cluster), ...cluster.agents.map(({ name }) => `mesos-agent-${name}`)] : [];
   await Promise.all(['infra-etcd', ...mesos].map((name) => startService(services, name)));
 }
 
-export async function startCalico(rig: RigDescription, services: string, settings: RigSettings): Promise<void> {
-  await awaitReady(rig, 'infra-etcd', () => createCalicoDatastore(rig.infraEtcd, 2_000).answers(), 30_000);
-  await guardInfraEtcd(rig, etcdctlOf(settings), certifiedInfraEtcdOf(rig, 'root'));
-  await initializeCalicoDatastore(rig);
-  await Promise.all(['upkeep', ...rig.agents.map(({ name }) => `felix-${name}`)].map((name) => startService(services, name)));
+export async function startCalico(cluster: LocalCluster, services: string, settings: LocalSettings): Promise<void> {
+  await awaitReady(cluster, 'infra-etcd', () => createCalicoDatastore(cluster.infraEtcd, 2_000).answers(), 30_000);
+  await enableInfraEtcdAuth(cluster, etcdctlOf(settings), certifiedInfraEtcdOf(cluster, 'root'));
+  await initializeCalicoDatastore(cluster);
+  await Promise.all(['upkeep', ...cluster.agents.map(({ name }) => `felix-${name}`)].map((name) => startService(services, name)));
 }
 
-export async function awaitControlPlane(rig: RigDescription): Promise<void> {
+export async function awaitControlPlane(cluster: LocalCluster): Promise<void> {
   await Promise.all(
-    rig.agents.map(({ name, address }) =>
-      awaitReady(rig, `felix-${name}`, () => respondsOk(`http://${address}:${felixHealthPort}/readiness`), 20_000, 25),
+    cluster.agents.map(({ name, address }) =>
+      awaitReady(cluster, `felix-${name}`, () => respondsOk(`http://${address}:${felixHealthPort}/readiness`), 20_000, 25),
     ),
   );
-  if (rig.mesos === 'external') return;
+  if (cluster.mesos === 'external') return;
   await Promise.all([
-    ...rig.masters.map((master, k) => awaitReady(rig, masterName(k), () => respondsOk(`${master}/health`), 20_000, 25)),
-    ...rig.agents.map(({ name, address }) =>
-      awaitReady(rig, `mesos-agent-${name}`, () => respondsOk(`http://${address}:${mesosAgentPort}/health`), 20_000, 25),
+    ...cluster.masters.map((master, k) => awaitReady(cluster, masterName(k), () => respondsOk(`${master}/health`), 20_000, 25)),
+    ...cluster.agents.map(({ name, address }) =>
+      awaitReady(cluster, `mesos-agent-${name}`, () => respondsOk(`http://${address}:${mesosAgentPort}/health`), 20_000, 25),
     ),
   ]);
 }
 
-async function initializeCalicoDatastore(rig: RigDescription): Promise<void> {
+async function initializeCalicoDatastore(cluster: LocalCluster): Promise<void> {
   // Clear Calico's data once per cluster start: no container survives `down`, so its endpoints and addresses are stale. The daemon's keys
   // are kept.
-  const marker = join(rig.runDir, 'calico-filled');
-  if (!existsSync(marker)) await createCalicoDatastore(rig.infraEtcd).clear();
-  await completeCalico(rig);
+  const marker = join(cluster.runDir, 'calico-filled');
+  if (!existsSync(marker)) await createCalicoDatastore(cluster.infraEtcd).clear();
+  await completeCalico(cluster);
   writeFileSync(marker, '');
 }
 
 /** Creates the cluster's missing Calico resources: pool, nodes and policies. Existing ones are unchanged. */
-export async function completeCalico(rig: RigDescription): Promise<void> {
-  const calico = createCalicoDatastore(rig.infraEtcd);
-  const bits = Number(rig.subnet.split('/')[1]);
+export async function completeCalico(cluster: LocalCluster): Promise<void> {
+  const calico = createCalicoDatastore(cluster.infraEtcd);
+  const bits = Number(cluster.subnet.split('/')[1]);
   await calico.initialize({
     // With NAT, a container's traffic would carry its agent's address, which GlusterFS' `auth.allow` admits.
     natOutgoing: false,
-    endpointToHost: endpointToHost(rig),
-    poolName: rig.network,
-    pool: rig.pool,
-    nodes: rig.agents.map(({ name, address }) => ({ name, address, bits })),
+    endpointToHost: endpointToHost(cluster),
+    poolName: cluster.network,
+    pool: cluster.pool,
+    nodes: cluster.agents.map(({ name, address }) => ({ name, address, bits })),
   });
   // The daemon and the gateway are not Calico endpoints, so the network's profile alone would drop their traffic.
-  await calico.allowSource(`${rig.name}-machine`, rig.hostAddress);
+  await calico.allowSource(`${cluster.name}-machine`, cluster.hostAddress);
   // Notebook code may reach only the containers' network, and the agents of an external Mesos.
-  await calico.restrictEgress(`${rig.name}-enclosure`, [rig.pool], openToContainers(rig));
-  await calico.allowEachOther(rig.network);
+  await calico.restrictEgress(`${cluster.name}-enclosure`, [cluster.pool], allowedServices(cluster));
+  await calico.allowEachOther(cluster.network);
 }
 
 async function respondsOk(url: string): Promise<boolean> {
@@ -177,8 +178,8 @@ async function respondsOk(url: string): Promise<boolean> {
 }
 
 /** etcdctl is installed in the same folder as etcd. */
-const etcdctlOf = ({ etcdProgram }: RigSettings): string => join(dirname(etcdProgram), 'etcdctl');
+const etcdctlOf = ({ etcdProgram }: LocalSettings): string => join(dirname(etcdProgram), 'etcdctl');
 
 /** Repairs the infra etcd after a power loss. @returns a warning about lost data, or `null` if none was lost */
-export const mendStore = (rig: RigDescription, settings: RigSettings): Promise<string | null> =>
-  mendInfraEtcd(rig.stateDir, infraPeerUrl(rig.hostAddress), etcdctlOf(settings));
+export const repairStore = (cluster: LocalCluster, settings: LocalSettings): Promise<string | null> =>
+  repairInfraEtcd(cluster.stateDir, infraPeerUrl(cluster.hostAddress), etcdctlOf(settings));

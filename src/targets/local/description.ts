@@ -9,7 +9,7 @@ import { writeDurably } from '../../util/files.ts';
 
 export const stateRoot = '/var/lib/regent';
 
-export interface RigAgent {
+export interface LocalAgent {
   /** `agent1`, `agent2`, … */
   readonly name: string;
   readonly address: string;
@@ -21,7 +21,7 @@ export interface RigAgent {
   readonly cniConfigDir: string;
 }
 
-export interface RigDescription {
+export interface LocalCluster {
   /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
   readonly format?: number;
   /** Whether the cluster was started from a versioned copy. Absent in earlier releases. */
@@ -50,64 +50,64 @@ export interface RigDescription {
   readonly zookeeper: readonly string[];
   readonly image: string;
   readonly calicoBinDir: string;
-  readonly agents: readonly RigAgent[];
+  readonly agents: readonly LocalAgent[];
 }
 
-export interface RigPaths {
+export interface ClusterPaths {
   readonly run: string;
   readonly state: string;
   readonly log: string;
 }
 
 /** @throws {RegentError} `REGENT_NAME` for an invalid name. With `''` or `..`, `down` would delete the folders of all clusters */
-export function rigPaths(name: string): RigPaths {
+export function clusterPaths(name: string): ClusterPaths {
   if (!isClusterName(name)) throw new RegentError('REGENT_NAME', `"${name}" is not a valid cluster name`);
   return { run: `/run/regent/${name}`, state: join(stateRoot, name), log: `/var/log/regent/${name}` };
 }
 
 /** Whether users may mount their own disk at this path: the state root, a cluster's state folder, or a direct child of one. */
-export function isForUsersDisk(path: string): boolean {
+export function isUserMountPath(path: string): boolean {
   const below = relative(stateRoot, path).split('/');
   return below[0] !== '..' && below.length <= 2;
 }
 
 /** The description of a cluster that is fully or partly up; otherwise `null`. */
-export function readRig(name: string): RigDescription | null {
-  return readDescription(join(rigPaths(name).run, 'rig.json'));
+export function readDescription(name: string): LocalCluster | null {
+  return parseDescriptionFile(join(clusterPaths(name).run, 'rig.json'));
 }
 
 /** The description from the cluster's last start. Its addresses are reused, because the GlusterFS volume refers to them. */
-export function readFormerRig(name: string): RigDescription | null {
-  return readDescription(join(rigPaths(name).state, 'rig.json'));
+export function readFormerDescription(name: string): LocalCluster | null {
+  return parseDescriptionFile(join(clusterPaths(name).state, 'rig.json'));
 }
 
 /** Version of the state folder. Without a stored version, format 1 is recognized by its plain list of infra etcd endpoints. */
-export function formatOf(rig: RigDescription): number {
-  return rig.format ?? (Array.isArray(rig.infraEtcd) ? 1 : 2);
+export function formatOf(cluster: LocalCluster): number {
+  return cluster.format ?? (Array.isArray(cluster.infraEtcd) ? 1 : 2);
 }
 
 /** @throws {RegentError} `REGENT_UNKNOWN_FORMAT` if a newer release wrote the state of that cluster */
 export function requireKnownState(name: string): void {
-  for (const rig of [readRig(name), readFormerRig(name)])
-    if (rig !== null) requireKnownFormat('stateFolder', formatOf(rig), `the state folder ${rigPaths(name).state}`);
+  for (const cluster of [readDescription(name), readFormerDescription(name)])
+    if (cluster !== null) requireKnownFormat('stateFolder', formatOf(cluster), `the state folder ${clusterPaths(name).state}`);
 }
 
-function readDescription(file: string): RigDescription | null {
+function parseDescriptionFile(file: string): LocalCluster | null {
   try {
-    const rig = JSON.parse(readFileSync(file, 'utf8')) as Omit<RigDescription, 'masters' | 'zookeeper'>;
+    const cluster = JSON.parse(readFileSync(file, 'utf8')) as Omit<LocalCluster, 'masters' | 'zookeeper'>;
     // An earlier release had a single master, and stored neither `masters` nor `zookeeper`.
-    return { masters: rig.mesos === 'embedded' ? [rig.mesosMaster] : [], zookeeper: [], ...rig };
+    return { masters: cluster.mesos === 'embedded' ? [cluster.mesosMaster] : [], zookeeper: [], ...cluster };
   } catch {
     return null;
   }
 }
 
-export function writeRig(rig: RigDescription): void {
-  for (const folder of [rig.runDir, rig.stateDir]) {
+export function writeDescription(cluster: LocalCluster): void {
+  for (const folder of [cluster.runDir, cluster.stateDir]) {
     mkdirSync(folder, { recursive: true });
-    writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...rig, format: formats.stateFolder }, null, 1)}\n`, 0o644);
+    writeDurably(join(folder, 'rig.json'), `${JSON.stringify({ ...cluster, format: formats.stateFolder }, null, 1)}\n`, 0o644);
   }
 }
 
 /** The folder that the cluster's runit supervisor watches. */
-export const servicesFolder = (rig: Pick<RigDescription, 'runDir'>): string => join(rig.runDir, 'service');
+export const servicesFolder = (cluster: Pick<LocalCluster, 'runDir'>): string => join(cluster.runDir, 'service');

@@ -2,29 +2,29 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createDockerEngine } from '../../adapters/docker/engine.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { containerdProgram, containerdSocket, dockerdCommand, dockerFiles, dockerPidFile } from '../../provision/docker.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import { formatAddress, parseNet } from './addresses.ts';
 import { containersCgroup } from './cgroups.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { pruneImages } from './images.ts';
 import { isMountPoint, removeLargeFolder } from './mounts.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, startService } from './services.ts';
-import { linkName, type RigSettings } from './settings.ts';
+import { linkName, type LocalSettings } from './settings.ts';
 
 /** Inside `docker`, so that a disk mounted there holds the images of every Docker release. dockerd reserves `docker/containerd`. */
-const containerdRoot = ({ stateDir }: RigDescription): string => join(stateDir, 'docker/containerd-root');
+const containerdRoot = ({ stateDir }: LocalCluster): string => join(stateDir, 'docker/containerd-root');
 /** Earlier releases used this folder. It stays in use while it exists. */
-const formerContainerdRoot = ({ stateDir }: RigDescription): string => join(stateDir, 'containerd');
+const formerContainerdRoot = ({ stateDir }: LocalCluster): string => join(stateDir, 'containerd');
 
 /**
  * Moves containerd's data from the former folder to a disk that is mounted at `docker`. containerd must not be running. After a failure
  * or an interruption the former folder is complete, and stays in use.
  */
-export async function migrateContainerdRoot(rig: RigDescription, warn: (message: string) => void): Promise<void> {
-  const [source, target] = [formerContainerdRoot(rig), containerdRoot(rig)];
+export async function migrateContainerdRoot(cluster: LocalCluster, warn: (message: string) => void): Promise<void> {
+  const [source, target] = [formerContainerdRoot(cluster), containerdRoot(cluster)];
   const [partial, moved] = [`${target}.partial`, `${source}.moved`];
   // An earlier release that ran after the migration has recreated the source, but the target has the images.
   if (existsSync(source) && !existsSync(target) && isMountPoint(dirname(target)) && !isMountPoint(source))
@@ -35,42 +35,42 @@ export async function migrateContainerdRoot(rig: RigDescription, warn: (message:
       renameSync(partial, target);
       renameSync(source, moved);
     } catch (error) {
-      warn(`warning: Docker's images stay in ${source}: ${wordsOf(error)}`);
+      warn(`warning: Docker's images stay in ${source}: ${errorMessageOf(error)}`);
     }
   for (const leftover of [partial, moved]) await removeLargeFolder(leftover);
 }
 
-export function addDockerServices(rig: RigDescription, services: string): void {
+export function addDockerServices(cluster: LocalCluster, services: string): void {
   const docker = {
-    ...rig,
-    configDir: rig.runDir,
-    containerdRoot: existsSync(formerContainerdRoot(rig)) ? formerContainerdRoot(rig) : containerdRoot(rig),
-    cgroupParent: containersCgroup(rig.name),
+    ...cluster,
+    configDir: cluster.runDir,
+    containerdRoot: existsSync(formerContainerdRoot(cluster)) ? formerContainerdRoot(cluster) : containerdRoot(cluster),
+    cgroupParent: containersCgroup(cluster.name),
   };
-  mkdirSync(join(rig.stateDir, 'docker'), { recursive: true });
+  mkdirSync(join(cluster.stateDir, 'docker'), { recursive: true });
   for (const { path, content } of dockerFiles(docker)) writeFileSync(path, content);
-  addService(services, rig.logDir, { name: 'containerd', ...containerdProgram(docker) });
+  addService(services, cluster.logDir, { name: 'containerd', ...containerdProgram(docker) });
   // By default dockerd takes over the host's docker0, and with --bridge=none it deletes it. So it gets a bridge that no node uses, in the
   // free upper half of the subnet. The packet rules drop everything that arrives from that bridge.
-  const bridge = linkName(rig.name, 'd');
-  addService(services, rig.logDir, {
+  const bridge = linkName(cluster.name, 'd');
+  addService(services, cluster.logDir, {
     name: 'dockerd',
     before: [
       `rm -f ${dockerPidFile(docker)}`,
       `[ -e /sys/class/net/${bridge} ] || ip link add ${bridge} type bridge`,
-      `ip address replace ${formatAddress(parseNet(rig.subnet).base + 129)}/25 dev ${bridge}`,
+      `ip address replace ${formatAddress(parseNet(cluster.subnet).base + 129)}/25 dev ${bridge}`,
       `until [ -S ${containerdSocket(docker)} ]; do sleep 0.05; done`,
     ],
     command: dockerdCommand(docker, [`--bridge=${bridge}`, '--live-restore']),
   });
 }
 
-export async function startDocker(rig: RigDescription, services: string): Promise<void> {
+export async function startDocker(cluster: LocalCluster, services: string): Promise<void> {
   await Promise.all([startService(services, 'containerd'), startService(services, 'dockerd')]);
-  await awaitReady(rig, 'containerd', () => existsSync(containerdSocket(rig)), 40_000, 25);
-  const docker = createDockerEngine(rig.dockerHost);
+  await awaitReady(cluster, 'containerd', () => existsSync(containerdSocket(cluster)), 40_000, 25);
+  const docker = createDockerEngine(cluster.dockerHost);
   await awaitReady(
-    rig,
+    cluster,
     'dockerd',
     () =>
       docker.list().then(
@@ -83,24 +83,27 @@ export async function startDocker(rig: RigDescription, services: string): Promis
 }
 
 /** Loads the image unless the engine already has its tag, and then removes other versions of it. */
-export async function loadImage(rig: RigDescription, { imageTag, imagePath }: Pick<RigSettings, 'imageTag' | 'imagePath'>): Promise<void> {
-  const docker = (...args: readonly string[]): readonly string[] => ['-H', rig.dockerHost, ...args];
+export async function loadImage(
+  cluster: LocalCluster,
+  { imageTag, imagePath }: Pick<LocalSettings, 'imageTag' | 'imagePath'>,
+): Promise<void> {
+  const docker = (...args: readonly string[]): readonly string[] => ['-H', cluster.dockerHost, ...args];
   const present = await tryCommand('docker', docker('image', 'inspect', '--format', '{{.Id}}', imageTag));
   if (present.exitCode === 0) return;
   await command('docker', docker('load', '--quiet', '--input', imagePath), { timeoutMs: 300_000 });
-  await pruneImages(rig, imageTag);
+  await pruneImages(cluster, imageTag);
 }
 
-export async function removeContainers(rig: RigDescription): Promise<void> {
-  if (!existsSync(rig.dockerHost.replace('unix://', ''))) return;
-  const docker = createDockerEngine(rig.dockerHost);
+export async function removeContainers(cluster: LocalCluster): Promise<void> {
+  if (!existsSync(cluster.dockerHost.replace('unix://', ''))) return;
+  const docker = createDockerEngine(cluster.dockerHost);
   const found = await docker.list().catch(() => []);
   // If the engine does not finish in time, the caller kills the remaining processes.
   if (found.length > 0)
-    await tryCommand('docker', ['-H', rig.dockerHost, 'rm', '-f', '-v', ...found.map(({ id }) => id)], { timeoutMs: 8_000 });
+    await tryCommand('docker', ['-H', cluster.dockerHost, 'rm', '-f', '-v', ...found.map(({ id }) => id)], { timeoutMs: 8_000 });
 }
 
 /** Deletes Docker's container records. The containers' processes must have exited. */
-export function forgetContainers(rig: RigDescription): void {
-  rmSync(join(rig.stateDir, 'docker/containers'), { recursive: true, force: true });
+export function deleteContainerRecords(cluster: LocalCluster): void {
+  rmSync(join(cluster.stateDir, 'docker/containers'), { recursive: true, force: true });
 }

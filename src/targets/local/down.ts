@@ -4,20 +4,20 @@ import { join } from 'node:path';
 import { RegentError } from '../../domain/errors.ts';
 import { tryCommand } from '../../util/process.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { cgroupFolders, membersOf, removeCgroups, rigCgroup } from './cgroups.ts';
-import { readFormerRig, readRig, rigPaths, servicesFolder, type RigDescription } from './description.ts';
-import { forgetContainers, removeContainers } from './docker.ts';
+import { cgroupFolders, clusterPids, removeCgroups, clusterCgroup } from './cgroups.ts';
+import { readFormerDescription, readDescription, clusterPaths, servicesFolder, type LocalCluster } from './description.ts';
+import { deleteContainerRecords, removeContainers } from './docker.ts';
 import { tableOf } from './firewall.ts';
-import { forgetInfraEtcd } from './infra-etcd-copy.ts';
+import { deleteInfraEtcdData } from './infra-etcd-snapshot.ts';
 import { journalOf } from './journal.ts';
 import { findLeftovers, linksOf, namespacesOf } from './leftovers.ts';
-import { machineLock, upkeepMs, withLock } from '../../util/lock.ts';
+import { machineLock, upkeepLockWaitMs, withLock } from '../../util/lock.ts';
 import { restoreMachine } from './machine.ts';
 import { removeFolder, removeLargeFolder, unmountUnder } from './mounts.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
-import { endAll, processesIn } from './processes.ts';
+import { terminateProcesses, processesIn } from './processes.ts';
 import { preserveSettings, savedSettingsFile } from './saved-settings.ts';
-import { endServices, serviceNames, stopService } from './services.ts';
+import { stopSupervisors, serviceNames, stopService } from './services.ts';
 import { versions } from './versions/store.ts';
 
 export { leftovers } from './leftovers.ts';
@@ -35,24 +35,24 @@ export interface Removal {
  * @throws {RegentError} `REGENT_BUSY` if another process holds the cluster's lock; `REGENT_LEFTOVERS` if something could not be removed.
  * The journal is then kept, so that the next `down` can retry
  */
-export function downRig(name: string, { purge, phase = runQuietly }: { purge: boolean; phase?: Phase }): Promise<Removal> {
-  return withLock(name, upkeepMs, () => takeAway(name, { purge, phase }));
+export function removeCluster(name: string, { purge, phase = runQuietly }: { purge: boolean; phase?: Phase }): Promise<Removal> {
+  return withLock(name, upkeepLockWaitMs, () => removeClusterLocked(name, { purge, phase }));
 }
 
 /**
- * The work of `downRig`. The caller must hold the cluster's lock.
+ * The work of `removeCluster`. The caller must hold the cluster's lock.
  *
  * @param forgetStore whether to delete the infra etcd's data too
  */
-export async function takeAway(
+export async function removeClusterLocked(
   name: string,
   { purge, phase, forgetStore = false }: { purge: boolean; phase: Phase; forgetStore?: boolean },
 ): Promise<Removal> {
-  const paths = rigPaths(name);
-  const rig = readRig(name) ?? readFormerRig(name);
+  const paths = clusterPaths(name);
+  const cluster = readDescription(name) ?? readFormerDescription(name);
   const isKept = (leftover: string): boolean => !purge && [paths.state, paths.log].some((path) => leftover === `folder ${path}`);
   const existed = existsSync(paths.run) || (purge && existsSync(paths.state)) || !findLeftovers(name).every(isKept);
-  if (!purge && rig !== null) preserveSettings(paths, rig);
+  if (!purge && cluster !== null) preserveSettings(paths, cluster);
   const services = servicesFolder({ runDir: paths.run });
 
   await phase('containers', async () => {
@@ -61,12 +61,12 @@ export async function takeAway(
       /^(daemon.*|gateway.*|upkeep|mesos-.*|zookeeper-.*|felix-.*)$/.test(service),
     );
     await Promise.all(controllers.map((service) => stopService(services, service, 2_000)));
-    if (rig !== null) await removeContainers(rig);
+    if (cluster !== null) await removeContainers(cluster);
   });
   await phase('services, mounts, namespaces, links', async () => {
-    await killProcesses(name, rig);
+    await killProcesses(name, cluster);
     // The infra etcd must have exited first, or it would keep writing to the deleted folder.
-    if (forgetStore) forgetInfraEtcd(paths.state);
+    if (forgetStore) deleteInfraEtcdData(paths.state);
     const journal = journalOf(name);
     // Journals of earlier releases list the log folder as temporary.
     await journal.undo(purge, paths.log);
@@ -78,7 +78,7 @@ export async function takeAway(
     }
     await withLock(machineLock, 20_000, async () => {
       if (purge) await Promise.all([paths.state, paths.log].map(removeFolder));
-      else forgetWhatEnded(paths.state, rig?.mesos ?? 'embedded');
+      else deleteMesosState(paths.state, cluster?.mesos ?? 'embedded');
       const remaining = findLeftovers(name).filter((what) => !isKept(what));
       if (remaining.length > 0) {
         throw new RegentError('REGENT_LEFTOVERS', `could not remove these parts of the cluster ${name}: ${remaining.join('; ')}`, {
@@ -97,29 +97,29 @@ export async function takeAway(
 }
 
 /** Kills all of the cluster's processes: services, their descendants, and anything in the agents' network namespaces. */
-async function killProcesses(name: string, rig: RigDescription | null): Promise<void> {
-  const services = servicesFolder({ runDir: rigPaths(name).run });
+async function killProcesses(name: string, cluster: LocalCluster | null): Promise<void> {
+  const services = servicesFolder({ runDir: clusterPaths(name).run });
   // Stop dockerd gracefully and before containerd, so that the images are intact at the next start.
   await Promise.all(
     ['dockerd', 'infra-etcd', ...serviceNames(services).filter((service) => service.startsWith('share-'))].map((service) =>
       stopService(services, service, 3_000),
     ),
   );
-  await endServices(services);
-  await endAll(() => membersOf(name));
-  for (const namespace of namespacesOf(name)) await endAll(() => processesIn(`/var/run/netns/${namespace}`));
-  if (rig !== null) forgetContainers(rig);
+  await stopSupervisors(services);
+  await terminateProcesses(() => clusterPids(name));
+  for (const namespace of namespacesOf(name)) await terminateProcesses(() => processesIn(`/var/run/netns/${namespace}`));
+  if (cluster !== null) deleteContainerRecords(cluster);
 }
 
 /** Removes resources that the journal missed, because it was lost or another version wrote it. */
 async function sweep(name: string): Promise<void> {
-  const { run, state } = rigPaths(name);
+  const { run, state } = clusterPaths(name);
   for (const namespace of namespacesOf(name)) await tryCommand('ip', ['netns', 'delete', namespace]);
   for (const link of linksOf(name)) await tryCommand('ip', ['link', 'delete', link]);
   await tryCommand('nft', ['delete', 'table', 'ip', tableOf(name)]);
   for (const folder of [run, state]) await unmountUnder(folder);
   // A cgroup stays busy until its last process has released its resources, which takes seconds on a loaded host.
-  const group = rigCgroup(name);
+  const group = clusterCgroup(name);
   await waitUntil(() => {
     removeCgroups(group);
     return cgroupFolders(group).length === 0;
@@ -134,7 +134,7 @@ async function removeImages(state: string): Promise<void> {
 }
 
 /** Deletes Mesos' state about former agents and tasks. An external master keeps running, so its folder is kept. */
-export function forgetWhatEnded(state: string, mesos: RigDescription['mesos']): void {
+export function deleteMesosState(state: string, mesos: LocalCluster['mesos']): void {
   const agents = join(state, 'agents');
   const workFolders = existsSync(agents) ? readdirSync(agents).map((agent) => join(agents, agent, 'mesos')) : [];
   for (const path of [...(mesos === 'embedded' ? [join(state, 'mesos-master'), join(state, 'zookeeper')] : []), ...workFolders])

@@ -8,7 +8,7 @@
 import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import { etcdPort, isBridgeOpen } from './bridge-probe.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { admitBetweenAgents, admitToHost, isFirewalldRunning } from './firewalld.ts';
 import type { Journal } from './journal.ts';
 
@@ -62,7 +62,7 @@ export function closingChains(json: string): readonly Chain[] {
     .map(({ family, table, name, hook = '' }) => ({ family, table, name, hook }));
 }
 
-type ControlPlane = Pick<RigDescription, 'mesosMaster' | 'masters' | 'zookeeper'>;
+type ControlPlane = Pick<LocalCluster, 'mesosMaster' | 'masters' | 'zookeeper'>;
 
 /** The host's ports that agents connect to. */
 function controlPorts({ mesosMaster, masters, zookeeper }: ControlPlane): readonly number[] {
@@ -70,9 +70,9 @@ function controlPorts({ mesosMaster, masters, zookeeper }: ControlPlane): readon
 }
 
 /** The iptables arguments or nft rules that admit the cluster's traffic through a chain. Empty if the chain cannot be opened. */
-export function openingRules(rig: ControlPlane & Pick<RigDescription, 'bridge' | 'hostAddress'>, chain: Chain): readonly Opening[] {
-  const { bridge, hostAddress } = rig;
-  const ports = controlPorts(rig);
+export function openingRules(cluster: ControlPlane & Pick<LocalCluster, 'bridge' | 'hostAddress'>, chain: Chain): readonly Opening[] {
+  const { bridge, hostAddress } = cluster;
+  const ports = controlPorts(cluster);
   const isOfIptables = chain.family === 'ip' && chain.table === 'filter' && chain.name === chain.hook.toUpperCase();
   if (chain.family === 'bridge')
     return chain.hook === 'input' || chain.hook === 'forward' ? [{ by: 'nft', rule: ['meta', 'ibrname', quoted(bridge), 'accept'] }] : [];
@@ -109,8 +109,8 @@ export interface Opening {
  *
  * @throws {MachineError} naming the blocking chains, if opening them did not help
  */
-export async function letThroughFirewall(rig: RigDescription, journal: Journal, mayListen = true): Promise<readonly string[]> {
-  if (await isBridgeOpen(rig, mayListen)) return [];
+export async function ensureFirewallOpen(cluster: LocalCluster, journal: Journal, mayListen = true): Promise<readonly string[]> {
+  if (await isBridgeOpen(cluster, mayListen)) return [];
   const { stdout, exitCode } = await tryCommand('nft', ['-j', 'list', 'ruleset']);
   const chains = exitCode === 0 ? closingChains(stdout) : [];
   const usesFirewalld = chains.some(isFirewallds) && (await isFirewalldRunning());
@@ -118,7 +118,8 @@ export async function letThroughFirewall(rig: RigDescription, journal: Journal, 
   const openAll = async (selected: readonly Chain[]): Promise<boolean> => {
     const count = opened.length;
     for (const chain of selected) {
-      const isOpened = usesFirewalld && isFirewallds(chain) ? await openFirewalld(rig, chain, journal) : await open(rig, chain, journal);
+      const isOpened =
+        usesFirewalld && isFirewallds(chain) ? await openFirewalld(cluster, chain, journal) : await open(cluster, chain, journal);
       if (isOpened) opened.push(nameOf(chain));
     }
     return opened.length > count;
@@ -127,21 +128,21 @@ export async function letThroughFirewall(rig: RigDescription, journal: Journal, 
   const isLastResort = (chain: Chain): boolean =>
     chain.hook === 'output' || (usesFirewalld && isFirewallds(chain) && chain.hook === 'forward');
   await openAll(chains.filter((chain) => !isLastResort(chain)));
-  if (await isBridgeOpen(rig, mayListen)) return opened;
-  if ((await openAll(chains.filter(isLastResort))) && usesFirewalld) await admitToHost(rig, controlPorts(rig), journal);
+  if (await isBridgeOpen(cluster, mayListen)) return opened;
+  if ((await openAll(chains.filter(isLastResort))) && usesFirewalld) await admitToHost(cluster, controlPorts(cluster), journal);
   // This also gives links that were just created a second try.
-  if (await isBridgeOpen(rig, mayListen)) return opened;
+  if (await isBridgeOpen(cluster, mayListen)) return opened;
   const legacy = closesLegacy((await tryCommand('iptables-legacy-save', [])).stdout);
   const named = [...chains.map(nameOf), ...(legacy ? ['the tables of iptables-legacy'] : [])];
   // No firewall is the cause. The service that fails because of it will report the problem.
   if (named.length === 0) return [];
   throw new MachineError(
-    `a firewall on this machine drops the agents' traffic on the bridge ${rig.bridge}, in one of: ${named.join('; ')}`,
-    { next: `Allow the bridge there, for example with: ${remedy(rig, chains, usesFirewalld)}. Then run the same command again.` },
+    `a firewall on this machine drops the agents' traffic on the bridge ${cluster.bridge}, in one of: ${named.join('; ')}`,
+    { next: `Allow the bridge there, for example with: ${remedy(cluster, chains, usesFirewalld)}. Then run the same command again.` },
   );
 }
 
-function remedy({ bridge, subnet }: RigDescription, chains: readonly Chain[], usesFirewalld: boolean): string {
+function remedy({ bridge, subnet }: LocalCluster, chains: readonly Chain[], usesFirewalld: boolean): string {
   const last = chains.findLast((chain) => chain.hook !== 'output' && !(usesFirewalld && isFirewallds(chain)));
   if (last !== undefined) return `nft insert rule ${last.family} ${last.table} ${last.name} iifname ${bridge} accept`;
   if (usesFirewalld) return `firewall-cmd --zone=trusted --add-source=${subnet}`;
@@ -178,9 +179,9 @@ export const commentOf = (name: string): string => `regent ${name}`;
 export const tableOf = (name: string): string => `${ownTables}${name}`;
 
 /** Inserts accept rules into a chain. Resolves to false if the chain cannot be opened. */
-async function open(rig: RigDescription, chain: Chain, journal: Journal): Promise<boolean> {
-  const comment = commentOf(rig.name);
-  const openings = openingRules(rig, chain);
+async function open(cluster: LocalCluster, chain: Chain, journal: Journal): Promise<boolean> {
+  const comment = commentOf(cluster.name);
+  const openings = openingRules(cluster, chain);
   const own = { family: chain.family, table: chain.table, chain: chain.name, comment };
   for (const { by, rule } of openings) {
     if (by === 'iptables') {
@@ -199,8 +200,8 @@ async function open(rig: RigDescription, chain: Chain, journal: Journal): Promis
   return openings.length > 0;
 }
 
-async function openFirewalld(rig: RigDescription, { hook }: Chain, journal: Journal): Promise<boolean> {
-  if (hook === 'input') await admitToHost(rig, controlPorts(rig), journal);
-  if (hook === 'forward') await admitBetweenAgents(rig, journal);
+async function openFirewalld(cluster: LocalCluster, { hook }: Chain, journal: Journal): Promise<boolean> {
+  if (hook === 'input') await admitToHost(cluster, controlPorts(cluster), journal);
+  if (hook === 'forward') await admitBetweenAgents(cluster, journal);
   return hook === 'input' || hook === 'forward';
 }

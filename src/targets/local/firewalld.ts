@@ -3,7 +3,7 @@
  * is used: a permanent change needs a reload, which would discard the user's own runtime rules.
  */
 import { command, tryCommand } from '../../util/process.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import type { Journal } from './journal.ts';
 import { isClusterLink } from './settings.ts';
 
@@ -21,7 +21,7 @@ export const isFirewalldRunning = async (): Promise<boolean> => (await tryComman
 
 /** Admits the agents to these ports of the host. firewalld already accepts replies. */
 export async function admitToHost(
-  { bridge, subnet, hostAddress }: RigDescription,
+  { bridge, subnet, hostAddress }: LocalCluster,
   ports: readonly number[],
   journal: Journal,
 ): Promise<void> {
@@ -36,7 +36,7 @@ export async function admitToHost(
 }
 
 /** Admits traffic between the agents, which firewalld sees once Docker has loaded br_netfilter. A zone that the user chose stays. */
-export async function admitBetweenAgents({ bridge }: RigDescription, journal: Journal): Promise<void> {
+export async function admitBetweenAgents({ bridge }: LocalCluster, journal: Journal): Promise<void> {
   if ((await zoneOf(bridge)) !== null) return;
   // Sharing a zone with the user's networks would admit the agents to them.
   const taken = (await activeZones()).filter(({ hasSources, interfaces }) => hasSources || !interfaces.every(isClusterLink));

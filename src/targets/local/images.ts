@@ -2,22 +2,22 @@
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { command, tryCommand } from '../../util/process.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { imageFolder } from './mesos.ts';
 
 /** Loads the archive, replacing an image with the same tag. */
-export async function addImage(rig: RigDescription, { tag, path }: { readonly tag: string; readonly path: string }): Promise<void> {
-  if (tag === rig.image) return;
-  await command('docker', ['-H', rig.dockerHost, 'load', '--quiet', '--input', path], { timeoutMs: 300_000 });
-  if (rig.mesos !== 'external') return;
-  const link = join(imageFolder(rig), `${tag}.tar`);
+export async function addImage(cluster: LocalCluster, { tag, path }: { readonly tag: string; readonly path: string }): Promise<void> {
+  if (tag === cluster.image) return;
+  await command('docker', ['-H', cluster.dockerHost, 'load', '--quiet', '--input', path], { timeoutMs: 300_000 });
+  if (cluster.mesos !== 'external') return;
+  const link = join(imageFolder(cluster), `${tag}.tar`);
   mkdirSync(dirname(link), { recursive: true });
   rmSync(link, { force: true });
   symlinkSync(path, link);
 }
 
 /** Removes the other tags of the kept image's repository. Docker keeps any that a container uses. */
-export async function pruneImages({ dockerHost }: RigDescription, kept: string): Promise<void> {
+export async function pruneImages({ dockerHost }: LocalCluster, kept: string): Promise<void> {
   const repository = kept.replace(/:[^:/]*$/, '');
   const { stdout } = await tryCommand('docker', ['-H', dockerHost, 'image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', repository]);
   const others = stdout.split('\n').filter((tag) => tag !== '' && tag !== kept);

@@ -9,10 +9,10 @@ import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { isWrongPassword, setEtcdUsers, type EtcdUser } from '../../adapters/store/etcd-users.ts';
 import { infraUsers, permissionsOf, type InfraUser } from '../../provision/infra-etcd.ts';
 import { command } from '../../util/process.ts';
-import type { RigDescription } from './description.ts';
-import { etcdctlOptions } from './infra-etcd-copy.ts';
+import type { LocalCluster } from './description.ts';
+import { etcdctlOptions } from './infra-etcd-snapshot.ts';
 
-type GuardedRig = Pick<RigDescription, 'name' | 'stateDir' | 'infraEtcd'>;
+type ClusterAccess = Pick<LocalCluster, 'name' | 'stateDir' | 'infraEtcd'>;
 
 /** The file with the user's name and password. */
 export function loginFile(stateDir: string, user: InfraUser): string {
@@ -20,7 +20,7 @@ export function loginFile(stateDir: string, user: InfraUser): string {
 }
 
 /** Creates the missing passwords. They are kept as long as the infra etcd's data, which holds their hashes. */
-export function makeLogins(stateDir: string): void {
+export function createLogins(stateDir: string): void {
   for (const user of infraUsers) {
     const file = loginFile(stateDir, user);
     if (existsSync(file)) continue;
@@ -34,17 +34,17 @@ export function makeLogins(stateDir: string): void {
  *
  * @param asRoot access with root's certificate, used to reset the passwords if etcd rejects them (for example, after their files were lost)
  */
-export async function guardInfraEtcd(rig: GuardedRig, etcdctl: string, asRoot: EtcdServers): Promise<void> {
-  const permissions = { root: [], ...permissionsOf(rig.name) };
+export async function enableInfraEtcdAuth(cluster: ClusterAccess, etcdctl: string, asRoot: EtcdServers): Promise<void> {
+  const permissions = { root: [], ...permissionsOf(cluster.name) };
   const users = infraUsers.map((name): EtcdUser => {
-    const [, password = ''] = readFileSync(loginFile(rig.stateDir, name), 'utf8').trim().split(':');
+    const [, password = ''] = readFileSync(loginFile(cluster.stateDir, name), 'utf8').trim().split(':');
     return { name, password, permissions: permissions[name] };
   });
   try {
-    await setEtcdUsers(rig.infraEtcd, users, false);
+    await setEtcdUsers(cluster.infraEtcd, users, false);
   } catch (error) {
     if (!isWrongPassword(error)) throw error;
     await command(etcdctl, [...etcdctlOptions(asRoot), 'auth', 'disable']);
-    await setEtcdUsers(rig.infraEtcd, users, true);
+    await setEtcdUsers(cluster.infraEtcd, users, true);
   }
 }

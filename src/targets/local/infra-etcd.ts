@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { issueCertificate, makeTlsAuthority } from '../../adapters/tls/authority.ts';
 import type { EtcdAccess } from '../../adapters/calico/datastore.ts';
 import { infraClientUrl, type InfraEtcd, type InfraUser } from '../../provision/infra-etcd.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { loginFile } from './infra-etcd-users.ts';
 
 const filesIn = (folder: string) => ({
@@ -19,7 +19,7 @@ const folderOf = (runDir: string): string => join(runDir, 'infra-etcd');
 const certifiedUsers = ['root', 'calico'] as const satisfies readonly InfraUser[];
 type CertifiedUser = (typeof certifiedUsers)[number];
 
-type Location = Pick<RigDescription, 'runDir' | 'stateDir' | 'hostAddress'>;
+type Location = Pick<LocalCluster, 'runDir' | 'stateDir' | 'hostAddress'>;
 type Access = EtcdAccess & { readonly endpoints: readonly string[] };
 const endpointsAt = ({ hostAddress }: Pick<Location, 'hostAddress'>): readonly string[] => [infraClientUrl(hostAddress)];
 
@@ -36,7 +36,7 @@ export function certifiedInfraEtcdOf(place: Omit<Location, 'stateDir'>, user: Ce
 }
 
 /** Creates the infra etcd's certificates unless they exist. They last until the cluster stops. The CA's key is discarded. */
-export function makeInfraCertificates({ name, runDir, hostAddress }: RigDescription): void {
+export function createInfraCertificates({ name, runDir, hostAddress }: LocalCluster): void {
   const folder = folderOf(runDir);
   if (existsSync(folder)) return;
   const staged = `${folder}.new`;

@@ -6,12 +6,12 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'nod
 import { dirname, join } from 'node:path';
 import { tryCommand } from '../../util/process.ts';
 import { removeCgroups } from './cgroups.ts';
-import { rigPaths } from './description.ts';
+import { clusterPaths } from './description.ts';
 import { removeNftRules } from './firewall.ts';
 import { removeFirewalldSetting, type FirewalldSetting } from './firewalld.ts';
 import { removeFolder, unmountUnder } from './mounts.ts';
-import { endAll, processesIn } from './processes.ts';
-import { endServices } from './services.ts';
+import { terminateProcesses, processesIn } from './processes.ts';
+import { stopSupervisors } from './services.ts';
 
 export type Entry =
   /** `keep` marks user data, which only a purge deletes. */
@@ -76,7 +76,7 @@ export class Journal {
 }
 
 /** A cluster's journal. It is in the state folder, which survives a reboot. */
-export const journalOf = (name: string): Journal => new Journal(join(rigPaths(name).state, 'journal.jsonl'));
+export const journalOf = (name: string): Journal => new Journal(join(clusterPaths(name).state, 'journal.jsonl'));
 
 function parseEntry(line: string): Entry | null {
   try {
@@ -90,12 +90,12 @@ function parseEntry(line: string): Entry | null {
 async function undo(entry: Entry, purge: boolean): Promise<void> {
   switch (entry.kind) {
     case 'services':
-      await endServices(entry.folder);
+      await stopSupervisors(entry.folder);
       return;
     case 'netns': {
       const path = join('/var/run/netns', entry.name);
       if (!existsSync(path)) return;
-      await endAll(() => processesIn(path));
+      await terminateProcesses(() => processesIn(path));
       await tryCommand('ip', ['netns', 'delete', entry.name]);
       return;
     }

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { tryRead } from '../../util/files.ts';
 import { tryCommand } from '../../util/process.ts';
-import { cgroupFolders, membersOf, rigCgroup } from './cgroups.ts';
-import { rigPaths } from './description.ts';
+import { cgroupFolders, clusterPids, clusterCgroup } from './cgroups.ts';
+import { clusterPaths } from './description.ts';
 import { isOnlyUsersMount, mountPointsUnder } from './mounts.ts';
 import { processesIn } from './processes.ts';
 import { linkName } from './settings.ts';
@@ -21,7 +21,7 @@ export function linksOf(name: string): readonly string[] {
 
 /** A short description of each resource, such as `mount /run/regent/x/…`. Fast, because it starts no process. */
 export function findLeftovers(name: string): readonly string[] {
-  const { run, state, log } = rigPaths(name);
+  const { run, state, log } = clusterPaths(name);
   return [
     ...[run, state, log].filter((path) => existsSync(path) && !isOnlyUsersMount(path)).map((path) => `folder ${path}`),
     ...[run, state].flatMap((path) => mountPointsUnder(path)).map((path) => `mount ${path}`),
@@ -30,15 +30,15 @@ export function findLeftovers(name: string): readonly string[] {
       `namespace ${namespace}`,
       ...processesIn(`${namespaces}/${namespace}`).map((pid) => `${programOf(pid)} in ${namespace}`),
     ]),
-    ...membersOf(name).map(programOf),
-    ...cgroupFolders(rigCgroup(name)).map((path) => `control group ${path}`),
+    ...clusterPids(name).map(programOf),
+    ...cgroupFolders(clusterCgroup(name)).map((path) => `control group ${path}`),
   ];
 }
 
 /** Like `findLeftovers`, plus packet rules, routes, and processes with one of the cluster's paths in their command line. */
 export async function leftovers(name: string): Promise<readonly string[]> {
-  const { run, state } = rigPaths(name);
-  const known = new Set(membersOf(name));
+  const { run, state } = clusterPaths(name);
+  const known = new Set(clusterPids(name));
   const users = readdirSync('/proc')
     .filter((entry) => /^\d+$/.test(entry) && !known.has(Number(entry)) && Number(entry) !== process.pid)
     .filter((pid) =>

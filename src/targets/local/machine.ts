@@ -32,7 +32,7 @@ export function prepareMachine(): void {
 }
 
 /** Describes the shared folders that are missing. Changes nothing. */
-export function missingOnMachine(): readonly string[] {
+export function missingSharedFolders(): readonly string[] {
   return expectedFolders.filter((folder) => !existsSync(folder)).map((folder) => `the folder ${folder}`);
 }
 

@@ -19,7 +19,7 @@ export function mesosCredentials(runDir: string): MesosCredentials {
 }
 
 /** Creates the credentials unless they exist. They last until the cluster stops. */
-export function makeMesosCredentials(runDir: string): MesosCredentials {
+export function createMesosCredentials(runDir: string): MesosCredentials {
   const files = mesosCredentials(runDir);
   if (existsSync(files.all)) return files;
   const secret = (): string => randomBytes(32).toString('hex');

@@ -8,34 +8,34 @@ import { containerizerFlags, launcherWithoutSysrq } from '../../provision/apache
 import { writeIfDifferent } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { agentFolders } from './agent-mounts.ts';
-import { rigCgroup } from './cgroups.ts';
-import type { RigAgent, RigDescription } from './description.ts';
-import type { RigSettings } from './settings.ts';
+import { clusterCgroup } from './cgroups.ts';
+import type { LocalAgent, LocalCluster } from './description.ts';
+import type { LocalSettings } from './settings.ts';
 
 /** Where the agents look for image archives: one `repository:tag.tar` each. */
-export const imageFolder = (rig: RigDescription): string => join(rig.runDir, 'mesos-images');
-const pluginFolder = (rig: RigDescription): string => join(rig.runDir, 'mesos-cni');
+export const imageFolder = (cluster: LocalCluster): string => join(cluster.runDir, 'mesos-images');
+const pluginFolder = (cluster: LocalCluster): string => join(cluster.runDir, 'mesos-cni');
 /** The parent cgroup of an agent's containers, relative to the cluster's cgroup. `mesosCgroup` is its full path. */
-export const mesosGroup = (agent: RigAgent): string => `mesos-${agent.name}`;
-export const mesosCgroup = (rig: RigDescription, agent: RigAgent): string => `${rigCgroup(rig.name)}/${mesosGroup(agent)}`;
+export const mesosGroup = (agent: LocalAgent): string => `mesos-${agent.name}`;
+export const mesosCgroup = (cluster: LocalCluster, agent: LocalAgent): string => `${clusterCgroup(cluster.name)}/${mesosGroup(agent)}`;
 
 /** Links the image archive, and writes the mount script and the CNI wrappers. Idempotent. */
-export function prepareForMesos(rig: RigDescription, settings: Pick<RigSettings, 'imagePath' | 'imageTag' | 'nodeProgram'>): void {
-  const images = imageFolder(rig);
+export function prepareForMesos(cluster: LocalCluster, settings: Pick<LocalSettings, 'imagePath' | 'imageTag' | 'nodeProgram'>): void {
+  const images = imageFolder(cluster);
   mkdirSync(images, { recursive: true });
   const archive = `${settings.imageTag}.tar`;
   for (const other of readdirSync(images)) if (other !== archive) rmSync(join(images, other));
   if (!existsSync(join(images, archive))) symlinkSync(settings.imagePath, join(images, archive));
 
-  writeMounts(rig);
+  writeMounts(cluster);
   // Mesos passes only the CNI variables and PATH to plugins, so wrappers set the rest.
-  const plugins = pluginFolder(rig);
+  const plugins = pluginFolder(cluster);
   mkdirSync(plugins, { recursive: true });
   for (const name of ['calico', 'calico-ipam']) {
     const script = [
       '#!/bin/sh',
       `export REGENT_NODE=${shellQuote(settings.nodeProgram)}`,
-      `exec ${shellQuote(join(rig.calicoBinDir, name))}`,
+      `exec ${shellQuote(join(cluster.calicoBinDir, name))}`,
       '',
     ];
     writeIfDifferent(join(plugins, name), script.join('\n'));
@@ -52,15 +52,15 @@ export function prepareForMesos(rig: RigDescription, settings: Pick<RigSettings,
  * Mesos 1.12 cannot create its launcher if cgroup v2 is mounted anywhere but `/sys/fs/cgroup`, as on a hybrid host. Such mounts are
  * removed.
  */
-function writeMounts(rig: RigDescription): void {
-  const real = join(rig.runDir, 'mesos-launcher');
-  const wrapper = join(rig.runDir, 'mesos-containerizer');
+function writeMounts(cluster: LocalCluster): void {
+  const real = join(cluster.runDir, 'mesos-launcher');
+  const wrapper = join(cluster.runDir, 'mesos-containerizer');
   mkdirSync(real, { recursive: true });
   writeIfDifferent(wrapper, launcherWithoutSysrq(shellQuote(join(real, 'mesos-containerizer'))));
   chmodSync(wrapper, 0o755);
   // The `enterMesos` script sources this file, with the agent's command line as its arguments.
   writeIfDifferent(
-    join(rig.runDir, 'mesos-mounts'),
+    join(cluster.runDir, 'mesos-mounts'),
     [
       `if [ ! -e /proc/sysrq-trigger ] && [ ! -e ${shellQuote(join(real, 'mesos-containerizer'))} ]; then`,
       '  launcher=$("$1" --help 2>&1 | sed -n "/--launcher_dir=/,/(default:/s/.*(default: \\(.*\\)).*/\\1/p")',
@@ -87,8 +87,8 @@ export interface AgentResources {
  *
  * @param master `host:port` or `zk://…`
  */
-export function agentFlags(rig: RigDescription, agent: RigAgent, master: string, { cpus, memMib }: AgentResources): readonly string[] {
-  const folders = agentFolders(rig, agent);
+export function agentFlags(cluster: LocalCluster, agent: LocalAgent, master: string, { cpus, memMib }: AgentResources): readonly string[] {
+  const folders = agentFolders(cluster, agent);
   return [
     `--master=${master}`,
     `--ip=${agent.address}`,
@@ -100,11 +100,11 @@ export function agentFlags(rig: RigDescription, agent: RigAgent, master: string,
     `--attributes=storage:${agent.storageDir}`,
     `--resources=cpus:${cpus};mem:${memMib};disk:10000;ports:[31000-32000]`,
     ...containerizerFlags({
-      cgroupsRoot: mesosCgroup(rig, agent),
-      imageDir: imageFolder(rig),
+      cgroupsRoot: mesosCgroup(cluster, agent),
+      imageDir: imageFolder(cluster),
       imageStoreDir: folders.mesosImages,
       cniConfigDir: folders.mesosCniConfigDir,
-      cniPluginsDir: pluginFolder(rig),
+      cniPluginsDir: pluginFolder(cluster),
       canDropCapabilities: true,
     }),
   ];
@@ -112,25 +112,25 @@ export function agentFlags(rig: RigDescription, agent: RigAgent, master: string,
 
 /** The command that starts the agent in its network and mount namespaces. `program` must be on the caller's PATH. */
 export function agentCommand(
-  rig: RigDescription,
-  agent: RigAgent,
+  cluster: LocalCluster,
+  agent: LocalAgent,
   master: string,
   resources: AgentResources,
   program = 'mesos-agent',
 ): readonly string[] {
-  return [agentFolders(rig, agent).enterMesos, program, ...agentFlags(rig, agent, master, resources)];
+  return [agentFolders(cluster, agent).enterMesos, program, ...agentFlags(cluster, agent, master, resources)];
 }
 
 /** The command that starts an external master on this host, at an address that all agents can reach. */
-export function masterCommand(rig: RigDescription, program = 'mesos-master'): readonly string[] {
-  const url = new URL(rig.mesosMaster);
+export function masterCommand(cluster: LocalCluster, program = 'mesos-master'): readonly string[] {
+  const url = new URL(cluster.mesosMaster);
   return [
     program,
     `--ip=${url.hostname}`,
     `--advertise_ip=${url.hostname}`,
     `--port=${url.port}`,
     `--hostname=${url.hostname}`,
-    `--work_dir=${join(rig.stateDir, 'mesos-master')}`,
+    `--work_dir=${join(cluster.stateDir, 'mesos-master')}`,
   ];
 }
 

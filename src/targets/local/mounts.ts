@@ -4,7 +4,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from '../../util/process.ts';
-import { isForUsersDisk } from './description.ts';
+import { isUserMountPath } from './description.ts';
 
 interface Mount {
   readonly path: string;
@@ -40,7 +40,7 @@ export function isMountPoint(path: string): boolean {
  * Creates a folder of /run with a tmpfs of its own. /run itself is unsuitable: Debian and Ubuntu mount it `noexec`, and on some machines
  * it is on a disk, where other writers can stall Docker for seconds. An existing folder is in use, and stays as it is.
  */
-export async function makeInMemory(folder: string): Promise<void> {
+export async function createTmpfsFolder(folder: string): Promise<void> {
   if (existsSync(folder)) return;
   mkdirSync(folder, { recursive: true });
   await command('mount', ['-t', 'tmpfs', '-o', 'mode=700,size=256m', 'regent', folder]);
@@ -63,7 +63,7 @@ export function isOnlyUsersMount(folder: string): boolean {
   return mounted.length > 0 && isOnly(folder);
 }
 
-const isUserDisk = ({ path, isOfItself }: Mount): boolean => isForUsersDisk(path) && !isOfItself;
+const isUserDisk = ({ path, isOfItself }: Mount): boolean => isUserMountPath(path) && !isOfItself;
 
 const usersMountsUnder = (folder: string): readonly string[] =>
   mountsUnder(folder)

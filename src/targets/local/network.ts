@@ -6,45 +6,48 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { command, tryCommand } from '../../util/process.ts';
-import { servicesFolder, type RigAgent, type RigDescription } from './description.ts';
-import { letThroughFirewall } from './firewall.ts';
+import { servicesFolder, type LocalAgent, type LocalCluster } from './description.ts';
+import { ensureFirewallOpen } from './firewall.ts';
 import type { Journal } from './journal.ts';
 import { isMountPoint } from './mounts.ts';
-import { agentRules, makePacketRules, missingPacketRules } from './packet-rules.ts';
+import { agentRules, installPacketRules, missingPacketRules } from './packet-rules.ts';
 import { processesIn } from './processes.ts';
 import { servicePid } from './services.ts';
 import { linkName } from './settings.ts';
 
 /**
- * @param mayListen see `letThroughFirewall`
+ * @param mayListen see `ensureFirewallOpen`
  *
  * @returns the chains of the host's firewall that had to be opened
  */
-export async function makeNetwork(rig: RigDescription, journal: Journal, mayListen = true): Promise<readonly string[]> {
-  const bits = bitsOf(rig);
+export async function createNetwork(cluster: LocalCluster, journal: Journal, mayListen = true): Promise<readonly string[]> {
+  const bits = bitsOf(cluster);
   // Install the rules first, so that the network is never unprotected.
-  await makePacketRules(rig, journal);
-  if (!linkExists(rig.bridge)) {
-    journal.note({ kind: 'link', name: rig.bridge });
+  await installPacketRules(cluster, journal);
+  if (!linkExists(cluster.bridge)) {
+    journal.note({ kind: 'link', name: cluster.bridge });
     // Fix the MAC address. Otherwise it changes with the bridge's ports, and the agents' ARP entries become stale.
-    await ipBatch([`link add ${rig.bridge} address ${hardwareAddressOf(rig.bridge)} type bridge forward_delay 0`]);
+    await ipBatch([`link add ${cluster.bridge} address ${hardwareAddressOf(cluster.bridge)} type bridge forward_delay 0`]);
   }
   // This also runs for an existing bridge, because an earlier `up` may have been killed right after creating it.
-  await ipBatch([`addr replace ${rig.hostAddress}/${bits} dev ${rig.bridge}`, `link set ${rig.bridge} up`]);
-  writeFileSync(forwardingSwitch(rig), '1');
-  await Promise.all(rig.agents.map((agent, k) => createAgent(rig, agent, linkName(rig.name, `a${k + 1}`), bits, journal)));
-  return letThroughFirewall(rig, journal, mayListen);
+  await ipBatch([`addr replace ${cluster.hostAddress}/${bits} dev ${cluster.bridge}`, `link set ${cluster.bridge} up`]);
+  writeFileSync(forwardingSwitch(cluster), '1');
+  await Promise.all(cluster.agents.map((agent, k) => createAgent(cluster, agent, linkName(cluster.name, `a${k + 1}`), bits, journal)));
+  return ensureFirewallOpen(cluster, journal, mayListen);
 }
 
 /** Describes the network resources that are missing or altered. Changes nothing. routes.ts handles routes. */
-export async function missingInNetwork(rig: RigDescription): Promise<readonly string[]> {
-  const bits = bitsOf(rig);
+export async function missingInNetwork(cluster: LocalCluster): Promise<readonly string[]> {
+  const bits = bitsOf(cluster);
   const links = linksIn((await tryCommand('ip', ['-j', 'addr', 'show'])).stdout);
-  const missing = [...(await missingPacketRules(rig)), ...missingOf(links, rig.bridge, { address: `${rig.hostAddress}/${bits}` })];
-  if (linkExists(rig.bridge) && readFileSync(forwardingSwitch(rig), 'utf8').trim() !== '1')
-    missing.push(`IPv4 forwarding on ${rig.bridge}`);
-  for (const [k, agent] of rig.agents.entries()) {
-    missing.push(...missingOf(links, linkName(rig.name, `a${k + 1}`), { master: rig.bridge }));
+  const missing = [
+    ...(await missingPacketRules(cluster)),
+    ...missingOf(links, cluster.bridge, { address: `${cluster.hostAddress}/${bits}` }),
+  ];
+  if (linkExists(cluster.bridge) && readFileSync(forwardingSwitch(cluster), 'utf8').trim() !== '1')
+    missing.push(`IPv4 forwarding on ${cluster.bridge}`);
+  for (const [k, agent] of cluster.agents.entries()) {
+    missing.push(...missingOf(links, linkName(cluster.name, `a${k + 1}`), { master: cluster.bridge }));
     if (!isMountPoint(`/run/netns/${basename(agent.netns)}`)) {
       missing.push(`the name of the namespace ${basename(agent.netns)}`);
       continue;
@@ -77,7 +80,7 @@ const inspectAgentScript = [
   'exec ip -j addr show',
 ].join('; ');
 
-export interface ShownLink {
+export interface IpLink {
   readonly ifname: string;
   readonly flags: readonly string[];
   readonly master?: string;
@@ -85,13 +88,13 @@ export interface ShownLink {
 }
 
 /** @param json the output of `ip -j addr show`; empty if that command failed */
-function linksIn(json: string): readonly ShownLink[] {
-  return json.trim() === '' ? [] : (JSON.parse(json) as readonly ShownLink[]);
+function linksIn(json: string): readonly IpLink[] {
+  return json.trim() === '' ? [] : (JSON.parse(json) as readonly IpLink[]);
 }
 
 /** Describes what a link lacks, or that the link itself is missing. */
 function missingOf(
-  links: readonly ShownLink[],
+  links: readonly IpLink[],
   name: string,
   { master, address }: { readonly master?: string; readonly address?: string },
 ): readonly string[] {
@@ -105,12 +108,12 @@ function missingOf(
   ];
 }
 
-async function createAgent(rig: RigDescription, agent: RigAgent, outer: string, bits: string, journal: Journal): Promise<void> {
+async function createAgent(cluster: LocalCluster, agent: LocalAgent, outer: string, bits: string, journal: Journal): Promise<void> {
   const namespace = basename(agent.netns);
   if (!isMountPoint(`/run/netns/${namespace}`)) {
     journal.note({ kind: 'netns', name: namespace });
     if (existsSync(agent.netns)) await tryCommand('ip', ['netns', 'delete', namespace]);
-    const pid = pidInNamespace(rig, agent);
+    const pid = pidInNamespace(cluster, agent);
     await ipBatch([pid === null ? `netns add ${namespace}` : `netns attach ${namespace} ${pid}`]);
   }
   if (!(await hasVethPair(namespace, outer))) {
@@ -121,7 +124,7 @@ async function createAgent(rig: RigDescription, agent: RigAgent, outer: string, 
     await ipBatch([`link add ${outer} type veth peer name eth0 netns ${namespace}`]);
   }
   // The remaining steps are idempotent and always run, because another program may have changed these settings.
-  await ipBatch([`link set ${outer} master ${rig.bridge} up`]);
+  await ipBatch([`link set ${outer} master ${cluster.bridge} up`]);
   await command('nsenter', [
     `--net=${agent.netns}`,
     'sh',
@@ -137,11 +140,11 @@ async function createAgent(rig: RigDescription, agent: RigAgent, outer: string, 
       'link set lo up',
       `addr replace ${agent.address}/${bits} dev eth0`,
       'link set eth0 up',
-      `route replace default via ${rig.hostAddress}`,
+      `route replace default via ${cluster.hostAddress}`,
     ],
     namespace,
   );
-  await command('nsenter', [`--net=${agent.netns}`, 'nft', '-f', '-'], { input: agentRules(rig) });
+  await command('nsenter', [`--net=${agent.netns}`, 'nft', '-f', '-'], { input: agentRules(cluster) });
 }
 
 /** Whether both ends of the agent's veth pair exist. */
@@ -151,8 +154,8 @@ async function hasVethPair(namespace: string, outer: string): Promise<boolean> {
 }
 
 /** The pid of an agent's service that still runs in its network namespace after that lost its name; otherwise `null`. */
-function pidInNamespace(rig: RigDescription, agent: RigAgent): number | null {
-  const services = servicesFolder(rig);
+function pidInNamespace(cluster: LocalCluster, agent: LocalAgent): number | null {
+  const services = servicesFolder(cluster);
   const own = processesIn('/proc/self/ns/net');
   const pids = [`felix-${agent.name}`, `share-${agent.name}`, `mesos-agent-${agent.name}`].map((name) => servicePid(services, name));
   return pids.find((pid) => pid !== null && !own.includes(pid)) ?? null;
@@ -165,9 +168,9 @@ function hardwareAddressOf(link: string): string {
 }
 
 /** Forwards only what arrives on the bridge. The global ip_forward belongs to the user: changing it resets every link of the host. */
-const forwardingSwitch = ({ bridge }: RigDescription): string => `/proc/sys/net/ipv4/conf/${bridge}/forwarding`;
+const forwardingSwitch = ({ bridge }: LocalCluster): string => `/proc/sys/net/ipv4/conf/${bridge}/forwarding`;
 
-const bitsOf = (rig: RigDescription): string => rig.subnet.split('/')[1] ?? '24';
+const bitsOf = (cluster: LocalCluster): string => cluster.subnet.split('/')[1] ?? '24';
 
 function linkExists(name: string): boolean {
   return existsSync(join('/sys/class/net', name));

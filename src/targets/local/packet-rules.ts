@@ -12,11 +12,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryRead } from '../../util/files.ts';
 import { command, tryCommand } from '../../util/process.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { commentOf, tableOf } from './firewall.ts';
 import type { Journal } from './journal.ts';
 
-type Guarded = Pick<RigDescription, 'name' | 'bridge' | 'hostAddress' | 'subnet' | 'pool' | 'agents'>;
+type Guarded = Pick<LocalCluster, 'name' | 'bridge' | 'hostAddress' | 'subnet' | 'pool' | 'agents'>;
 
 /** The host's table, in nft syntax. Its output chain admits only root, as which the cluster's programs on the host run. */
 export function packetRules({ name, bridge, hostAddress, subnet, pool, agents }: Guarded): string {
@@ -60,21 +60,22 @@ ${table} {
 }
 
 /** Replaces the cluster's table in one transaction. */
-export async function makePacketRules(rig: RigDescription, journal: Journal): Promise<void> {
-  const table = tableOf(rig.name);
+export async function installPacketRules(cluster: LocalCluster, journal: Journal): Promise<void> {
+  const table = tableOf(cluster.name);
   journal.note({ kind: 'nftTable', family: 'ip', name: table });
-  await command('nft', ['-f', '-'], { input: `add table ip ${table}\ndelete table ip ${table}\n${packetRules(rig)}` });
-  writeFileSync(listingOf(rig), await listed(rig));
+  await command('nft', ['-f', '-'], { input: `add table ip ${table}\ndelete table ip ${table}\n${packetRules(cluster)}` });
+  writeFileSync(listingOf(cluster), await listed(cluster));
 }
 
 /** Describes the cluster's table if it was changed or removed; otherwise empty. Changes nothing. */
-export async function missingPacketRules(rig: RigDescription): Promise<readonly string[]> {
-  return (await listed(rig)) === tryRead(listingOf(rig)) ? [] : [`the table ${tableOf(rig.name)} of packet rules`];
+export async function missingPacketRules(cluster: LocalCluster): Promise<readonly string[]> {
+  return (await listed(cluster)) === tryRead(listingOf(cluster)) ? [] : [`the table ${tableOf(cluster.name)} of packet rules`];
 }
 
 /**
  * The file with nft's listing of the freshly installed rules. Later listings are compared with it, as each nft version has its own format.
  */
-const listingOf = (rig: RigDescription): string => join(rig.runDir, 'packet-rules');
+const listingOf = (cluster: LocalCluster): string => join(cluster.runDir, 'packet-rules');
 
-const listed = async (rig: RigDescription): Promise<string> => (await tryCommand('nft', ['list', 'table', 'ip', tableOf(rig.name)])).stdout;
+const listed = async (cluster: LocalCluster): Promise<string> =>
+  (await tryCommand('nft', ['list', 'table', 'ip', tableOf(cluster.name)])).stdout;

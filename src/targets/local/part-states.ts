@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { brickStates } from './bricks.ts';
 import { masterName } from './control-plane.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { mesosCredentials } from './mesos-credentials.ts';
 import { zooKeeperMode } from '../../provision/zookeeper.ts';
 import type { PartKind, PartState } from '../../domain/part-state.ts';
@@ -10,17 +10,17 @@ import type { PartKind, PartState } from '../../domain/part-state.ts';
 const probeTimeoutMs = 1_000;
 
 /** The state of each component of one kind. With an external Mesos, only bricks are listed. */
-export async function partStates(rig: RigDescription, kind: PartKind): Promise<readonly PartState[]> {
+export async function partStates(cluster: LocalCluster, kind: PartKind): Promise<readonly PartState[]> {
   switch (kind) {
     case 'brick':
-      return brickStates(rig);
+      return brickStates(cluster);
     case 'master':
-      return Promise.all(rig.masters.map(async (url, k) => ({ role: masterName(k), state: await masterState(rig, url) })));
+      return Promise.all(cluster.masters.map(async (url, k) => ({ role: masterName(k), state: await masterState(cluster, url) })));
     case 'agent':
-      return rig.mesos === 'external'
+      return cluster.mesos === 'external'
         ? []
         : Promise.all(
-            rig.agents.map(async ({ name, address }) => ({
+            cluster.agents.map(async ({ name, address }) => ({
               role: `mesos-agent-${name}`,
               // An agent reports healthy only while it is registered with the master.
               state:
@@ -29,7 +29,7 @@ export async function partStates(rig: RigDescription, kind: PartKind): Promise<r
           );
     case 'zookeeper':
       return Promise.all(
-        rig.zookeeper.map(async (server, k) => {
+        cluster.zookeeper.map(async (server, k) => {
           const mode = await zooKeeperMode(server, probeTimeoutMs);
           return {
             role: `zookeeper-${k + 1}`,
@@ -40,7 +40,7 @@ export async function partStates(rig: RigDescription, kind: PartKind): Promise<r
   }
 }
 
-async function masterState({ runDir }: RigDescription, url: string): Promise<PartState['state']> {
+async function masterState({ runDir }: LocalCluster, url: string): Promise<PartState['state']> {
   const { principal, secretFile } = mesosCredentials(runDir);
   // The master of release 8e28db5 has no credentials.
   const secret = existsSync(secretFile) ? readFileSync(secretFile, 'utf8').trim() : '';

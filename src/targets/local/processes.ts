@@ -55,7 +55,7 @@ function allProcesses(): readonly number[] {
 }
 
 /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when no process is left, or 5 s after the grace period. */
-export async function endAll(find: () => readonly number[], graceMs = 2_000): Promise<void> {
+export async function terminateProcesses(find: () => readonly number[], graceMs = 2_000): Promise<void> {
   const endMs = performance.now() + graceMs;
   signal(find(), 'SIGTERM');
   for (;;) {

@@ -6,8 +6,8 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { tryCommand } from '../../util/process.ts';
-import { membersOf } from './cgroups.ts';
-import { rigPaths } from './description.ts';
+import { clusterPids } from './cgroups.ts';
+import { clusterPaths } from './description.ts';
 import { programOf } from './processes.ts';
 
 const table = 'ip regent-down';
@@ -23,11 +23,11 @@ const rules = `table ${table} {
 `;
 
 /** Lets `up` find the block of an interrupted `down`. */
-const markerOf = (name: string): string => join(rigPaths(name).run, 'replication-blocked');
+const markerOf = (name: string): string => join(clusterPaths(name).run, 'replication-blocked');
 
 /** The init processes of the cluster's containers. Containers that a user started in the same engine are left out. */
 export function containerPids(name: string): readonly number[] {
-  return membersOf(name).filter((pid) => programOf(pid) === 'tini' && existsSync(`/proc/${pid}/root/etc/regent/etcd.env`));
+  return clusterPids(name).filter((pid) => programOf(pid) === 'tini' && existsSync(`/proc/${pid}/root/etc/regent/etcd.env`));
 }
 
 /** @throws {MachineError} if the rules cannot be installed in a running container */

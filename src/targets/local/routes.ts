@@ -12,7 +12,7 @@ import { basename } from 'node:path';
 import { createCalicoDatastore } from '../../adapters/calico/datastore.ts';
 import { ipMonitor, monitorChanges } from '../../util/change-monitor.ts';
 import { command, tryCommand } from '../../util/process.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { linkName } from './settings.ts';
 
 /** Interval between checks for deleted routes, which cause no link event. */
@@ -21,7 +21,7 @@ const checkIntervalMs = 5_000;
 const retryDelayMs = 100;
 
 /** Runs until the process exits. @param failed called if the link monitor stops */
-export function keepRoutes(rig: RigDescription, failed: (why: string) => void): void {
+export function startRouteReconciler(cluster: LocalCluster, failed: (why: string) => void): void {
   /** The next hop for each block and borrowed address. Undefined until the datastore has been read. */
   let wanted: ReadonlyMap<string, string> | undefined;
   let work = Promise.resolve();
@@ -33,8 +33,8 @@ export function keepRoutes(rig: RigDescription, failed: (why: string) => void): 
   const reconcile = async (): Promise<void> => {
     isDue = false;
     const looks = [
-      ...rig.agents.map((_, k) => reconcileDefaultRoute(rig, k)),
-      ...(wanted === undefined ? [] : [reconcileContainerRoutes(rig, wanted)]),
+      ...cluster.agents.map((_, k) => reconcileDefaultRoute(cluster, k)),
+      ...(wanted === undefined ? [] : [reconcileContainerRoutes(cluster, wanted)]),
     ];
     const rejected = (await Promise.allSettled(looks)).find((result) => result.status === 'rejected');
     const reason = rejected === undefined ? '' : String(rejected.reason);
@@ -50,10 +50,10 @@ export function keepRoutes(rig: RigDescription, failed: (why: string) => void): 
     work = work.then(reconcile);
   };
 
-  createCalicoDatastore(rig.infraEtcd).watchRoutes((routes) => {
+  createCalicoDatastore(cluster.infraEtcd).watchRoutes((routes) => {
     wanted = new Map(
       routes.flatMap(({ destination, node }) => {
-        const agent = rig.agents.find(({ name }) => name === node);
+        const agent = cluster.agents.find(({ name }) => name === node);
         return agent === undefined ? [] : [[destination, agent.address] as const];
       }),
     );
@@ -73,7 +73,7 @@ export function keepRoutes(rig: RigDescription, failed: (why: string) => void): 
   schedule();
 }
 
-async function reconcileDefaultRoute({ name, agents, hostAddress, subnet }: RigDescription, k: number): Promise<void> {
+async function reconcileDefaultRoute({ name, agents, hostAddress, subnet }: LocalCluster, k: number): Promise<void> {
   const { netns = '', address = '' } = agents[k] ?? {};
   const namespace = basename(netns);
   if (!hasCarrier(linkName(name, `a${k + 1}`))) return;
@@ -84,7 +84,7 @@ async function reconcileDefaultRoute({ name, agents, hostAddress, subnet }: RigD
   process.stdout.write(`default via ${hostAddress} in ${namespace}\n`);
 }
 
-async function reconcileContainerRoutes({ bridge }: RigDescription, gateways: ReadonlyMap<string, string>): Promise<void> {
+async function reconcileContainerRoutes({ bridge }: LocalCluster, gateways: ReadonlyMap<string, string>): Promise<void> {
   if (!hasCarrier(bridge)) return;
   const shown = JSON.parse((await command('ip', ['-j', 'route', 'show', 'dev', bridge])) || '[]') as { dst: string; gateway?: string }[];
   const existing = new Map(shown.flatMap(({ dst, gateway }) => (gateway === undefined ? [] : [[dst, gateway] as const])));

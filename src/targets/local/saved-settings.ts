@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { RegentError } from '../../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
 import { writeDurably } from '../../util/files.ts';
-import type { RigDescription, RigPaths } from './description.ts';
+import type { LocalCluster, ClusterPaths } from './description.ts';
 
 const format = 1;
 
@@ -21,15 +21,15 @@ export interface SavedSettings {
   readonly imageInputs: SettingValues;
 }
 
-export const nothingSaved: SavedSettings = { settings: {}, addresses: {}, imageInputs: {} };
+export const emptySavedSettings: SavedSettings = { settings: {}, addresses: {}, imageInputs: {} };
 
 /** The options of `up`, and two settings that it passes from a file or the environment to the daemon. */
 export const savedSpecs: readonly SettingSpec[] = settingSpecs.filter(
   ({ flag, commands }) => flag !== 'name' && (commands.includes('up') || flag === 'storage' || flag === 'stall-ms'),
 );
 
-type Folders = Pick<RigPaths, 'run' | 'state'>;
-type Layout = Pick<RigDescription, 'mesos'> & { readonly agents: readonly unknown[] };
+type Folders = Pick<ClusterPaths, 'run' | 'state'>;
+type Layout = Pick<LocalCluster, 'mesos'> & { readonly agents: readonly unknown[] };
 
 export const savedSettingsFile = 'settings.json';
 
@@ -38,9 +38,9 @@ export const savedSettingsFile = 'settings.json';
  *
  * @throws {RegentError} `REGENT_SAVED_SETTINGS` if the file is damaged or has a newer format
  */
-export function readSavedSettings(folders: Folders, rig: Layout | null): SavedSettings {
+export function readSavedSettings(folders: Folders, cluster: Layout | null): SavedSettings {
   const file = join(folders.state, savedSettingsFile);
-  if (!existsSync(file)) return rig === null ? nothingSaved : deriveSettings(folders, rig);
+  if (!existsSync(file)) return cluster === null ? emptySavedSettings : deriveSettings(folders, cluster);
   const refuse = (problem: string, fix: string): never => {
     throw new RegentError('REGENT_SAVED_SETTINGS', `cannot read the saved settings: ${file} ${problem}`, {
       next: `${fix}, or run \`./regent up --reset\` with the options that you want.`,
@@ -60,9 +60,9 @@ export function writeSavedSettings({ state }: Folders, saved: SavedSettings): vo
 }
 
 /** Saves the settings of an earlier release's cluster before its run folder, which holds the only copy, is removed. */
-export function preserveSettings(folders: Folders, rig: Layout): void {
+export function preserveSettings(folders: Folders, cluster: Layout): void {
   if (existsSync(folders.state) && !existsSync(join(folders.state, savedSettingsFile)) && readDaemonConfig(folders) !== null)
-    writeSavedSettings(folders, deriveSettings(folders, rig));
+    writeSavedSettings(folders, deriveSettings(folders, cluster));
 }
 
 /** The effective settings that `up` gave the daemon; `null` if there are none. */
@@ -76,13 +76,13 @@ export function readDaemonConfig({ run }: Folders): SettingValues | null {
 }
 
 /** The daemon's configuration mixes the user's settings with defaults and with values that `up` computes at every start. */
-function deriveSettings(folders: Folders, rig: Layout): SavedSettings {
-  const config: SettingValues = { ...readDaemonConfig(folders), agents: String(rig.agents.length) };
+function deriveSettings(folders: Folders, cluster: Layout): SavedSettings {
+  const config: SettingValues = { ...readDaemonConfig(folders), agents: String(cluster.agents.length) };
   const computed = [
     'image',
     'pool',
     'stall-ms',
-    ...(rig.mesos === 'embedded' ? ['mesos', 'mesos-principal', 'mesos-secret-file', 'containerizer'] : []),
+    ...(cluster.mesos === 'embedded' ? ['mesos', 'mesos-principal', 'mesos-secret-file', 'containerizer'] : []),
     ...(config['tls-cert'] === join(folders.state, 'tls/certificate.pem') ? ['tls-cert', 'tls-key'] : []),
     ...(config['calico-bin']?.endsWith('/src/embedded/calico/bin') === true ? ['calico-bin'] : []),
     ...(config['inspect']?.startsWith('127.0.0.1:') === true ? ['inspect'] : []),

@@ -2,27 +2,27 @@
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { servicesFolder, type RigDescription } from './description.ts';
+import { servicesFolder, type LocalCluster } from './description.ts';
 import { supervisorLogFolder } from './services.ts';
 import { tryRead } from '../../util/files.ts';
 
-type Logged = Pick<RigDescription, 'runDir' | 'logDir'>;
+type Logged = Pick<LocalCluster, 'runDir' | 'logDir'>;
 
 /** runsv could not execute the service's script, or the shell could not execute its program (sh(1), exit status). */
 const cannotExecute = /unable to start \.\/run|exited with status 12[67]$/;
 
 /** @throws {MachineError} with the service's last log lines, at the deadline or as soon as the service cannot be executed */
 export async function awaitReady(
-  rig: Logged,
+  cluster: Logged,
   service: string,
   isReady: () => Promise<boolean> | boolean,
   deadlineMs = 20_000,
   everyMs = 15,
 ): Promise<void> {
-  const failedStarts = (): number => supervisorLines(rig, service).filter((line) => cannotExecute.test(line)).length;
+  const failedStarts = (): number => supervisorLines(cluster, service).filter((line) => cannotExecute.test(line)).length;
   const failedBefore = failedStarts();
   const failure = (problem: string): MachineError =>
-    new MachineError(`${service} ${problem}${logTail(rig, service)}`, {
+    new MachineError(`${service} ${problem}${logTail(cluster, service)}`, {
       next: `Check \`./regent doctor\` and \`./regent logs ${service}\`, then run the same command again.`,
     });
   const check = (): Promise<boolean> | boolean => {
@@ -34,13 +34,13 @@ export async function awaitReady(
 }
 
 /** A clause for an error message: the service's last output, and what its supervisor reported. Empty if there is neither. */
-export function logTail(rig: Logged, service: string, count = 5): string {
-  const lines = [...readLog(join(rig.logDir, service)).slice(-count), ...new Set(supervisorLines(rig, service).slice(-5))];
+export function logTail(cluster: Logged, service: string, count = 5): string {
+  const lines = [...readLog(join(cluster.logDir, service)).slice(-count), ...new Set(supervisorLines(cluster, service).slice(-5))];
   return lines.length === 0 ? '' : `; last log lines:\n    ${lines.join('\n    ')}`;
 }
 
 /** runsv names the service, and svlogd its log folder. */
-const supervisorLines = (rig: Logged, service: string): readonly string[] =>
-  readLog(supervisorLogFolder(servicesFolder(rig))).filter((line) => line.split(/[\s:/]/).includes(service));
+const supervisorLines = (cluster: Logged, service: string): readonly string[] =>
+  readLog(supervisorLogFolder(servicesFolder(cluster))).filter((line) => line.split(/[\s:/]/).includes(service));
 
 const readLog = (folder: string): readonly string[] => (tryRead(join(folder, 'current')) ?? '').split('\n').filter((line) => line !== '');

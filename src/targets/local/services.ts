@@ -24,7 +24,7 @@ import type { Program } from '../../provision/program.ts';
 import { writeDurably, writeExecutable } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { waitUntil } from '../../util/wait.ts';
-import { endAll, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
+import { terminateProcesses, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
 
 export type Service = { readonly name: string } & (
   | {
@@ -202,10 +202,10 @@ export async function removeService(folder: string, name: string): Promise<void>
 }
 
 /** Stops the supervisors, so that nothing is restarted. The services keep running: the caller kills them through their cgroup. */
-export async function endServices(folder: string): Promise<void> {
-  await endAll(() => supervisors(folder), 500);
+export async function stopSupervisors(folder: string): Promise<void> {
+  await terminateProcesses(() => supervisors(folder), 500);
   // runsv gets no grace period: on SIGTERM it would wait for its logger, and restart it.
-  await endAll(() => processesWorkingIn(folder).filter((pid) => programOf(pid) === 'runsv'), 0);
+  await terminateProcesses(() => processesWorkingIn(folder).filter((pid) => programOf(pid) === 'runsv'), 0);
 }
 
 /** Whether runsv supervises this service. A non-blocking open of a FIFO for writing fails if it has no reader (fifo(7)). */

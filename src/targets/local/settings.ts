@@ -7,12 +7,12 @@ import { MachineError, RegentError, UsageError } from '../../domain/errors.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatAddress, formatNet, overlaps, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
-import { readFormerRig, readRig, rigPaths, type RigDescription } from './description.ts';
+import { readFormerDescription, readDescription, clusterPaths, type LocalCluster } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { zooKeeperServers } from './zookeeper.ts';
 
-export interface RigSettings {
+export interface LocalSettings {
   readonly name: string;
   readonly agents: number;
   /** Default: a free network. */
@@ -27,7 +27,7 @@ export interface RigSettings {
   readonly nodeProgram: string;
   /** The folder that contains `src`. */
   readonly sourceDir: string;
-  /** Whether the programs above are in this command's versioned copy, which `upRig` then creates. */
+  /** Whether the programs above are in this command's versioned copy, which `provisionCluster` then creates. */
   readonly isVersioned?: boolean;
   /** Whether Regent runs the Mesos masters and agents, or the user does. */
   readonly mesos: 'embedded' | 'external';
@@ -41,8 +41,8 @@ export interface RigSettings {
 }
 
 /** The settings that determine a cluster's names, folders and addresses. */
-export type RigLayout = Pick<
-  RigSettings,
+export type ClusterLayout = Pick<
+  LocalSettings,
   'name' | 'agents' | 'pool' | 'subnet' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters'
 >;
 
@@ -53,15 +53,15 @@ export const daemonNames = (standbys = 0): readonly string[] => [
 ];
 
 /** The Mesos masters' ports on the host's bridge address. */
-export const masterPorts = ({ masters = 1 }: Pick<RigSettings, 'masters'>): readonly number[] =>
+export const masterPorts = ({ masters = 1 }: Pick<LocalSettings, 'masters'>): readonly number[] =>
   Array.from({ length: masters }, (_, k) => 5050 + k);
 
 /** The host state that a plan depends on. */
-export interface Surroundings {
+export interface HostState {
   /** The cluster of this name, if it is fully or partly up. */
-  readonly standing: RigDescription | null;
+  readonly standing: LocalCluster | null;
   /** The cluster as it was last started. Its addresses are reused if they are free. */
-  readonly former: RigDescription | null;
+  readonly former: LocalCluster | null;
   /** The networks that the host and other clusters use. */
   readonly taken: readonly TakenNet[];
 }
@@ -71,8 +71,11 @@ export interface Surroundings {
  *
  * @throws {UsageError} if a requested network is in use, or a setting differs from that of the running cluster
  */
-export function planRig(settings: RigLayout, { standing, former, taken }: Surroundings = readSurroundings(settings.name)): RigDescription {
-  const { run, state, log } = rigPaths(settings.name);
+export function planCluster(
+  settings: ClusterLayout,
+  { standing, former, taken }: HostState = readSurroundings(settings.name),
+): LocalCluster {
+  const { run, state, log } = clusterPaths(settings.name);
   if (standing !== null) refuseOtherSettings(settings, standing);
   const free = (cidr: string | undefined, among: readonly TakenNet[]): string | undefined =>
     cidr === undefined || findOverlap(cidr, among) !== undefined ? undefined : cidr;
@@ -124,7 +127,7 @@ export function planRig(settings: RigLayout, { standing, former, taken }: Surrou
 }
 
 /** Rejects changes to settings that are fixed while the cluster is up. */
-function refuseOtherSettings(settings: RigLayout, standing: RigDescription): void {
+function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): void {
   if (accessOf(standing.infraEtcd).login === undefined)
     throw new RegentError(
       'REGENT_OLDER_CONTAINERS',
@@ -184,14 +187,14 @@ function choose(taken: readonly TakenNet[], first: number, bits: number): string
 }
 
 /** A link name that is stable and unique per cluster. Linux allows 15 characters, so the cluster's name is hashed. */
-export function linkName(rig: string, part: string): string {
-  return `rg${createHash('sha256').update(rig).digest('hex').slice(0, 8)}${part}`;
+export function linkName(cluster: string, part: string): string {
+  return `rg${createHash('sha256').update(cluster).digest('hex').slice(0, 8)}${part}`;
 }
 
 export const isClusterLink = (link: string): boolean => /^rg[0-9a-f]{8}/.test(link);
 
-function readSurroundings(name: string): Surroundings {
-  return { standing: readRig(name), former: readFormerRig(name), taken: takenNets(name) };
+function readSurroundings(name: string): HostState {
+  return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name) };
 }
 
 /** The networks used by the host's addresses and routes, and by other clusters. */
@@ -207,17 +210,17 @@ function takenNets(name: string): readonly TakenNet[] {
   const routes = parseRoutes(readFileSync('/proc/net/route', 'utf8'))
     .filter(({ link }) => !link.startsWith(own))
     .map(({ base, bits, link }) => ({ base, bits, by: `routed to ${link}` }));
-  const rigs = otherRigs(name).flatMap((rig) => [
-    { ...parseNet(rig.subnet), by: `the bridge of the cluster ${rig.name}` },
-    { ...parseNet(rig.pool), by: `the pool of the cluster ${rig.name}` },
+  const rigs = otherClusters(name).flatMap((cluster) => [
+    { ...parseNet(cluster.subnet), by: `the bridge of the cluster ${cluster.name}` },
+    { ...parseNet(cluster.pool), by: `the pool of the cluster ${cluster.name}` },
   ]);
   return [...addresses, ...routes, ...rigs];
 }
 
-function otherRigs(name: string): readonly RigDescription[] {
+function otherClusters(name: string): readonly LocalCluster[] {
   const folders = ['/run/regent', '/var/lib/regent'].filter((folder) => existsSync(folder));
   const names = new Set(folders.flatMap((folder) => readdirSync(folder)).filter((other) => other !== name && isClusterName(other)));
-  return [...names].flatMap((other) => readRig(other) ?? readFormerRig(other) ?? []);
+  return [...names].flatMap((other) => readDescription(other) ?? readFormerDescription(other) ?? []);
 }
 
 /** Throws if the given pool, or every pool that Regent could choose, overlaps a network in use. */

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 
-export interface StallsWork {
+export interface StallWorkerData {
   /** The longest stall of each window in microseconds, or -1 if the window is unfinished. Shared memory allows a synchronous read. */
   readonly seen: Int32Array<SharedArrayBuffer>;
   readonly windowMs: number;
@@ -30,19 +30,19 @@ export function measureStalls(folder: string, syncs: boolean): () => number | un
   let existing = folder;
   while (!existsSync(existing)) existing = dirname(existing);
   const worker = new Worker(new URL('stalls.worker.ts', import.meta.url), {
-    workerData: { seen, windowMs, folder: existing, syncs } satisfies StallsWork,
+    workerData: { seen, windowMs, folder: existing, syncs } satisfies StallWorkerData,
   });
   // The measurement is optional: without it, the default election timeout applies.
   worker.on('error', () => undefined);
   worker.unref();
   return () => {
     void worker.terminate();
-    return usualStallMs(seen);
+    return medianStallMs(seen);
   };
 }
 
 /** The median of the finished windows, in milliseconds; `undefined` if there is none. */
-export function usualStallMs(longestUs: Iterable<number>): number | undefined {
+export function medianStallMs(longestUs: Iterable<number>): number | undefined {
   const sorted = [...longestUs].filter((us) => us >= 0).toSorted((one, other) => one - other);
   const median = sorted[sorted.length >> 1];
   return median === undefined ? undefined : Math.ceil(median / 1_000);

@@ -3,9 +3,9 @@ import { closeSync, fdatasyncSync, openSync, unlinkSync, writeSync } from 'node:
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { workerData } from 'node:worker_threads';
-import type { StallsWork } from './stalls.ts';
+import type { StallWorkerData } from './stalls.ts';
 
-const { seen, windowMs, folder, syncs } = workerData as StallsWork;
+const { seen, windowMs, folder, syncs } = workerData as StallWorkerData;
 // Approximate the CPU priority of the containers' etcd (cgroups.ts). On Linux this affects only the calling thread.
 try {
   setPriority(constants.priority.PRIORITY_HIGHEST);

@@ -2,24 +2,24 @@
 import { hint } from '../../domain/hint.ts';
 import { tryRead } from '../../util/files.ts';
 import { brickStates, maxReplica } from './bricks.ts';
-import { servicesFolder, type RigDescription } from './description.ts';
+import { servicesFolder, type LocalCluster } from './description.ts';
 import { servicePid } from './services.ts';
 import { mountOptions } from '../../provision/storage.ts';
 import { describeOffline } from '../../domain/part-state.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
-export async function storageProblems(rig: RigDescription): Promise<readonly string[]> {
-  const bricks = await brickStates(rig);
+export async function storageProblems(cluster: LocalCluster): Promise<readonly string[]> {
+  const bricks = await brickStates(cluster);
   const offline = bricks.filter(({ state }) => state === 'offline').map((brick) => describeOffline(brick, bricks));
-  return [...offline, ...storageWarnings(rig)];
+  return [...offline, ...storageWarnings(cluster)];
 }
 
 /** Risks that come from the configuration and remain while every brick is online. */
-export function storageWarnings(rig: RigDescription): readonly string[] {
+export function storageWarnings(cluster: LocalCluster): readonly string[] {
   const outdated =
     'shared storage: mounted by an earlier release, so reads can be stale. ' +
-    `Run ${hint('down', rig.name)}, then ${hint('up', rig.name)}`;
-  return [...redundancyWarnings(rig.agents.length), ...(hasOutdatedMount(rig) ? [outdated] : [])];
+    `Run ${hint('down', cluster.name)}, then ${hint('up', cluster.name)}`;
+  return [...redundancyWarnings(cluster.agents.length), ...(hasOutdatedMount(cluster) ? [outdated] : [])];
 }
 
 export function redundancyWarnings(agents: number): readonly string[] {
@@ -32,9 +32,9 @@ export function redundancyWarnings(agents: number): readonly string[] {
 }
 
 /** `up` does not restart a running client, because that invalidates every open file. */
-function hasOutdatedMount(rig: RigDescription): boolean {
-  return rig.agents.some(({ name }) => {
-    const args = argumentsOf(servicePid(servicesFolder(rig), `share-${name}`));
+function hasOutdatedMount(cluster: LocalCluster): boolean {
+  return cluster.agents.some(({ name }) => {
+    const args = argumentsOf(servicePid(servicesFolder(cluster), `share-${name}`));
     return args[0] === 'glusterfs' && !mountOptions.every((option) => args.includes(option));
   });
 }

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
-import { giveShare } from '../../provision/give-folder.ts';
+import { chownShare } from '../../provision/owned-folder.ts';
 import { mountOptions, volumeOptions } from '../../provision/storage.ts';
 import { replaceFile, writeDurably } from '../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import { isMountPoint } from './mounts.ts';
-import { endAll, processesIn, programOf } from './processes.ts';
+import { terminateProcesses, processesIn, programOf } from './processes.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, isRunning, servicePid, startService, stopService } from './services.ts';
 
@@ -23,15 +23,15 @@ interface VolumeConfig {
   readonly options: Readonly<Record<string, string>>;
 }
 
-const markerOf = (rig: RigDescription): string => join(rig.stateDir, 'storage.json');
+const markerOf = (cluster: LocalCluster): string => join(cluster.stateDir, 'storage.json');
 
-function wanted(rig: RigDescription): VolumeConfig {
-  const bricks = bricksOf(rig);
+function wanted(cluster: LocalCluster): VolumeConfig {
+  const bricks = bricksOf(cluster);
   return {
-    bricks: bricks.map((agent) => `${agent.address}:${brickOf(rig, agent)}`),
+    bricks: bricks.map((agent) => `${agent.address}:${brickOf(cluster, agent)}`),
     options: volumeOptions({
-      brickDisksMib: bricksOf(rig).map((agent) => diskMib(agentFolders(rig, agent).brick)),
-      clients: rig.agents.map(({ address }) => address),
+      brickDisksMib: bricksOf(cluster).map((agent) => diskMib(agentFolders(cluster, agent).brick)),
+      clients: cluster.agents.map(({ address }) => address),
     }),
   };
 }
@@ -41,27 +41,27 @@ function diskMib(folder: string): number {
   return (blocks * bsize) / 1024 ** 2;
 }
 
-export function addStorageServices(rig: RigDescription, services: string): void {
-  const bricks = bricksOf(rig);
+export function addStorageServices(cluster: LocalCluster, services: string): void {
+  const bricks = bricksOf(cluster);
   for (const agent of bricks) {
-    addService(services, rig.logDir, {
+    addService(services, cluster.logDir, {
       name: `glusterd-${agent.name}`,
-      command: [agentFolders(rig, agent).enterGluster, 'glusterd', '--no-daemon', '--log-level', 'WARNING', '--log-file', '-'],
+      command: [agentFolders(cluster, agent).enterGluster, 'glusterd', '--no-daemon', '--log-level', 'WARNING', '--log-file', '-'],
     });
   }
   // A copy, because storage services outlive the version that started them.
-  const supervisorScript = join(rig.runDir, 'keep-bricks.sh');
+  const supervisorScript = join(cluster.runDir, 'keep-bricks.sh');
   writeDurably(supervisorScript, readFileSync(join(import.meta.dirname, '../../provision/keep-bricks.sh'), 'utf8'), 0o644);
   for (const agent of bricks) {
-    const { glusterRun, enterGluster } = agentFolders(rig, agent);
-    addService(services, rig.logDir, {
+    const { glusterRun, enterGluster } = agentFolders(cluster, agent);
+    addService(services, cluster.logDir, {
       name: `bricks-${agent.name}`,
       command: ['bash', supervisorScript, glusterRun, volume, enterGluster],
     });
   }
-  for (const agent of rig.agents) {
-    const { share, rawShare } = agentFolders(rig, agent);
-    addService(services, rig.logDir, {
+  for (const agent of cluster.agents) {
+    const { share, rawShare } = agentFolders(cluster, agent);
+    addService(services, cluster.logDir, {
       name: `share-${agent.name}`,
       before: [
         // A dead client's mount answers "Transport endpoint is not connected" to every program until it is unmounted.
@@ -91,61 +91,63 @@ export function addStorageServices(rig: RigDescription, services: string): void 
 }
 
 /** @throws {UsageError} if the number of agents implies a different number of bricks than the existing volume has */
-export function refuseOtherBricks(rig: RigDescription): void {
-  const bricks = readMarker(rig)?.bricks.length ?? bricksOf(rig).length;
-  if (bricks === bricksOf(rig).length) return;
-  throw new UsageError(`--agents: the shared storage of ${rig.name} spans ${bricks} agents, not ${bricksOf(rig).length}`, {
-    next: `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, or delete its files with ${hint('down --purge', rig.name)}.`,
+export function refuseOtherBricks(cluster: LocalCluster): void {
+  const bricks = readMarker(cluster)?.bricks.length ?? bricksOf(cluster).length;
+  if (bricks === bricksOf(cluster).length) return;
+  throw new UsageError(`--agents: the shared storage of ${cluster.name} spans ${bricks} agents, not ${bricksOf(cluster).length}`, {
+    next:
+      `Use --agents ${bricks}${bricks === maxReplica ? ' or more' : ''}, ` +
+      `or delete its files with ${hint('down --purge', cluster.name)}.`,
   });
 }
 
 /** Creates the volume, or reuses the one from an earlier start, and mounts it on every agent. */
-export async function makeStorage(rig: RigDescription, services: string): Promise<void> {
-  const plan = wanted(rig);
-  const existing = readMarker(rig);
+export async function createStorage(cluster: LocalCluster, services: string): Promise<void> {
+  const plan = wanted(cluster);
+  const existing = readMarker(cluster);
   const isSame = existing !== null && JSON.stringify(existing.bricks) === JSON.stringify(plan.bricks);
   const recreate = async (): Promise<void> => {
-    await detachVolume(rig, services);
-    await startGlusterd(rig, services);
-    await createVolume(rig, plan);
-    await awaitBricks(rig);
+    await detachVolume(cluster, services);
+    await startGlusterd(cluster, services);
+    await createVolume(cluster, plan);
+    await awaitBricks(cluster);
   };
-  const isInUse = rig.agents.some((agent) => isMountPoint(agentFolders(rig, agent).share));
+  const isInUse = cluster.agents.some((agent) => isMountPoint(agentFolders(cluster, agent).share));
   // A recreated volume would treat an emptied brick as a valid replica, so the existing volume runs degraded instead.
-  const emptied = emptiedBricks(rig);
+  const emptied = emptiedBricks(cluster);
   if (!isSame && emptied.length > 0)
     throw new MachineError(`cannot recreate the shared storage while a brick is empty: ${emptied.join(', ')}`, {
       next: 'Mount its disk again, or restore the folder from another brick with `cp -a`, then run the same command again.',
     });
   const mustKeepVolume = isInUse || emptied.length > 0;
   const reuse = async (): Promise<void> => {
-    await startGlusterd(rig, services);
-    await awaitBricks(rig, mustKeepVolume ? Math.ceil(plan.bricks.length / 2) : plan.bricks.length);
+    await startGlusterd(cluster, services);
+    await awaitBricks(cluster, mustKeepVolume ? Math.ceil(plan.bricks.length / 2) : plan.bricks.length);
     // After the bricks are up, the peers are connected and all receive the change.
-    if (isSame && JSON.stringify(existing.options) !== JSON.stringify(plan.options)) await setOptions(rig, plan.options);
+    if (isSame && JSON.stringify(existing.options) !== JSON.stringify(plan.options)) await setOptions(cluster, plan.options);
   };
   if (isSame && mustKeepVolume) await reuse();
   // A killed glusterd may have left an incomplete volume. On failure, recreate it once over the same files.
   else await (isSame ? reuse() : recreate()).catch(recreate);
 
   // Mount only after the bricks are online: a client retries a missing brick only after 3 s.
-  await mountShares(rig, services);
-  await prepareShare(rig);
-  await Promise.all(bricksOf(rig).map((agent) => startService(services, `bricks-${agent.name}`)));
-  if (JSON.stringify(existing) !== JSON.stringify(plan)) writeMarker(rig, plan);
+  await mountShares(cluster, services);
+  await prepareShare(cluster);
+  await Promise.all(bricksOf(cluster).map((agent) => startService(services, `bricks-${agent.name}`)));
+  if (JSON.stringify(existing) !== JSON.stringify(plan)) writeMarker(cluster, plan);
 }
 
 /** Bricks that have lost their content while another still holds files. An interrupted `disown` leaves content in `.former`. */
-function emptiedBricks(rig: RigDescription): readonly string[] {
-  const bricks = bricksOf(rig).map((agent) => brickOf(rig, agent));
+function emptiedBricks(cluster: LocalCluster): readonly string[] {
+  const bricks = bricksOf(cluster).map((agent) => brickOf(cluster, agent));
   const has = (brick: string, entry: string): boolean => [brick, `${brick}.former`].some((folder) => existsSync(join(folder, entry)));
   return bricks.some((brick) => has(brick, 'notebooks')) ? bricks.filter((brick) => !has(brick, '.glusterfs')) : [];
 }
 
-async function startGlusterd(rig: RigDescription, services: string): Promise<void> {
-  await Promise.all(bricksOf(rig).map((agent) => startService(services, `glusterd-${agent.name}`)));
+async function startGlusterd(cluster: LocalCluster, services: string): Promise<void> {
+  await Promise.all(bricksOf(cluster).map((agent) => startService(services, `glusterd-${agent.name}`)));
   await Promise.all(
-    bricksOf(rig).map((agent) => awaitReady(rig, `glusterd-${agent.name}`, () => accepts(agent.address, glusterdPort), 40_000, 25)),
+    bricksOf(cluster).map((agent) => awaitReady(cluster, `glusterd-${agent.name}`, () => accepts(agent.address, glusterdPort), 40_000, 25)),
   );
 }
 
@@ -153,18 +155,18 @@ async function startGlusterd(rig: RigDescription, services: string): Promise<voi
  * Detaches the bricks from their volume and deletes glusterd's state, but keeps the files. This is needed after an interrupted creation, or
  * when the agents' addresses have changed.
  */
-async function detachVolume(rig: RigDescription, services: string): Promise<void> {
+async function detachVolume(cluster: LocalCluster, services: string): Promise<void> {
   await Promise.all(
-    rig.agents
+    cluster.agents
       .flatMap((agent) => [`bricks-${agent.name}`, `share-${agent.name}`, `glusterd-${agent.name}`])
       .map((name) => stopService(services, name, 3_000)),
   );
-  for (const agent of bricksOf(rig)) {
-    const { glusterState } = agentFolders(rig, agent);
+  for (const agent of bricksOf(cluster)) {
+    const { glusterState } = agentFolders(cluster, agent);
     // Bricks outlive the glusterd that started them.
-    await endAll(() => processesIn(agent.netns).filter((pid) => programOf(pid) === 'glusterfsd'), 1_000);
+    await terminateProcesses(() => processesIn(agent.netns).filter((pid) => programOf(pid) === 'glusterfsd'), 1_000);
     for (const entry of readdirSync(glusterState)) rmSync(join(glusterState, entry), { recursive: true, force: true });
-    disown(brickOf(rig, agent));
+    disown(brickOf(cluster, agent));
   }
 }
 
@@ -178,34 +180,36 @@ function disown(brick: string): void {
   rmdirSync(former);
 }
 
-async function createVolume(rig: RigDescription, plan: VolumeConfig): Promise<void> {
-  const [first, ...others] = bricksOf(rig);
+async function createVolume(cluster: LocalCluster, plan: VolumeConfig): Promise<void> {
+  const [first, ...others] = bricksOf(cluster);
   if (first === undefined) return;
-  for (const { address } of others) await glusterOrThrow(rig, ['peer', 'probe', address]);
+  for (const { address } of others) await glusterOrThrow(cluster, ['peer', 'probe', address]);
   const joined = await waitUntil(
-    async () => ((await gluster(rig, ['pool', 'list'])).stdout.match(/\bConnected\b/g) ?? []).length === plan.bricks.length,
+    async () => ((await gluster(cluster, ['pool', 'list'])).stdout.match(/\bConnected\b/g) ?? []).length === plan.bricks.length,
     20_000,
     100,
   );
   if (!joined)
-    throw new MachineError('the GlusterFS peers cannot connect to each other', { next: `Run ${hint('logs glusterd-agent1', rig.name)}.` });
+    throw new MachineError('the GlusterFS peers cannot connect to each other', {
+      next: `Run ${hint('logs glusterd-agent1', cluster.name)}.`,
+    });
   const replica = plan.bricks.length > 1 ? ['replica', String(plan.bricks.length)] : [];
-  await glusterOrThrow(rig, ['volume', 'create', volume, ...replica, ...plan.bricks, 'force']);
-  await setOptions(rig, plan.options);
-  await glusterOrThrow(rig, ['volume', 'start', volume]);
+  await glusterOrThrow(cluster, ['volume', 'create', volume, ...replica, ...plan.bricks, 'force']);
+  await setOptions(cluster, plan.options);
+  await glusterOrThrow(cluster, ['volume', 'start', volume]);
 }
 
-async function setOptions(rig: RigDescription, options: Readonly<Record<string, string>>): Promise<void> {
-  await glusterOrThrow(rig, ['volume', 'set', volume, ...Object.entries(options).flat()]);
+async function setOptions(cluster: LocalCluster, options: Readonly<Record<string, string>>): Promise<void> {
+  await glusterOrThrow(cluster, ['volume', 'set', volume, ...Object.entries(options).flat()]);
 }
 
-async function mountShares(rig: RigDescription, services: string): Promise<void> {
+async function mountShares(cluster: LocalCluster, services: string): Promise<void> {
   await Promise.all(
-    rig.agents.map(async (agent) => {
+    cluster.agents.map(async (agent) => {
       const part = `share-${agent.name}`;
-      const { share } = agentFolders(rig, agent);
+      const { share } = agentFolders(cluster, agent);
       if (!((await isRunning(services, part)) && isMountPoint(share))) await startService(services, part);
-      await awaitReady(rig, part, () => isMountPoint(share), 30_000);
+      await awaitReady(cluster, part, () => isMountPoint(share), 30_000);
     }),
   );
 }
@@ -218,13 +222,13 @@ async function mountShares(rig: RigDescription, services: string): Promise<void>
  *
  * @returns the agents whose share was remounted
  */
-export async function keepShares(rig: RigDescription, services: string, suspects: Set<number>): Promise<readonly string[]> {
+export async function restartUnmountedClients(cluster: LocalCluster, services: string, suspects: Set<number>): Promise<readonly string[]> {
   const remounted: string[] = [];
   const found = new Set<number>();
-  for (const agent of rig.agents) {
+  for (const agent of cluster.agents) {
     const part = `share-${agent.name}`;
     const pid = servicePid(services, part);
-    if (pid === null || isMountPoint(agentFolders(rig, agent).share)) continue;
+    if (pid === null || isMountPoint(agentFolders(cluster, agent).share)) continue;
     found.add(pid);
     if (!suspects.has(pid)) continue;
     await stopService(services, part, 2_000);
@@ -237,14 +241,14 @@ export async function keepShares(rig: RigDescription, services: string, suspects
 }
 
 /** Makes the containers' `regent` account the owner of the share and its notebook folder. */
-async function prepareShare(rig: RigDescription): Promise<void> {
-  const [first] = rig.agents;
+async function prepareShare(cluster: LocalCluster): Promise<void> {
+  const [first] = cluster.agents;
   if (first === undefined) return;
-  const { share } = agentFolders(rig, first);
+  const { share } = agentFolders(cluster, first);
   const usable = await waitUntil(
     () => {
       try {
-        giveShare(share);
+        chownShare(share);
         return true;
       } catch {
         // Until enough bricks are connected the volume is read-only.
@@ -254,16 +258,16 @@ async function prepareShare(rig: RigDescription): Promise<void> {
     30_000,
     50,
   );
-  if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share-agent1', rig.name)}.` });
+  if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share-agent1', cluster.name)}.` });
 }
 
 /** Waits for every brick. After the deadline, `required` bricks are enough. */
-async function awaitBricks(rig: RigDescription, required = bricksOf(rig).length): Promise<void> {
-  const count = bricksOf(rig).length;
+async function awaitBricks(cluster: LocalCluster, required = bricksOf(cluster).length): Promise<void> {
+  const count = bricksOf(cluster).length;
   let online = 0;
   await waitUntil(
     async () => {
-      online = countOnlineBricks((await gluster(rig, ['volume', 'status', volume, '--xml'])).stdout);
+      online = countOnlineBricks((await gluster(cluster, ['volume', 'status', volume, '--xml'])).stdout);
       return online >= count;
     },
     20_000,
@@ -271,32 +275,32 @@ async function awaitBricks(rig: RigDescription, required = bricksOf(rig).length)
   );
   if (online < required)
     throw new MachineError(`only ${online} of ${count} GlusterFS bricks are online`, {
-      next: `Run ${hint('logs glusterd-agent1', rig.name)}.`,
+      next: `Run ${hint('logs glusterd-agent1', cluster.name)}.`,
     });
 }
 
-function gluster(rig: RigDescription, args: readonly string[]): Promise<CommandResult> {
-  const [first] = bricksOf(rig);
+function gluster(cluster: LocalCluster, args: readonly string[]): Promise<CommandResult> {
+  const [first] = bricksOf(cluster);
   if (first === undefined) throw new MachineError('a local cluster needs at least one agent');
-  return tryCommand(agentFolders(rig, first).enterGluster, ['gluster', '--mode=script', ...args], { timeoutMs: 60_000 });
+  return tryCommand(agentFolders(cluster, first).enterGluster, ['gluster', '--mode=script', ...args], { timeoutMs: 60_000 });
 }
 
-async function glusterOrThrow(rig: RigDescription, args: readonly string[]): Promise<void> {
-  const { exitCode, stdout, stderr } = await gluster(rig, args);
+async function glusterOrThrow(cluster: LocalCluster, args: readonly string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await gluster(cluster, args);
   if (exitCode !== 0)
     throw new MachineError(`gluster ${args.slice(0, 2).join(' ')} failed: ${(stderr.trim() || stdout.trim()).slice(-400)}`, {
-      next: `Run ${hint('logs glusterd-agent1', rig.name)}.`,
+      next: `Run ${hint('logs glusterd-agent1', cluster.name)}.`,
     });
 }
 
-function readMarker(rig: RigDescription): VolumeConfig | null {
+function readMarker(cluster: LocalCluster): VolumeConfig | null {
   try {
-    return JSON.parse(readFileSync(markerOf(rig), 'utf8')) as VolumeConfig;
+    return JSON.parse(readFileSync(markerOf(cluster), 'utf8')) as VolumeConfig;
   } catch {
     return null;
   }
 }
 
-function writeMarker(rig: RigDescription, config: VolumeConfig): void {
-  replaceFile(markerOf(rig), `${JSON.stringify(config)}\n`);
+function writeMarker(cluster: LocalCluster, config: VolumeConfig): void {
+  replaceFile(markerOf(cluster), `${JSON.stringify(config)}\n`);
 }

@@ -1,8 +1,8 @@
 /** The cluster that `up` starts on this machine. Each operation loads its own code, to keep start-up fast. */
 import type { Cluster, Target } from '../target.ts';
-import { readCluster } from './access/cluster-files.ts';
+import { readClusterFiles } from './access/cluster-files.ts';
 import { localCluster } from './cluster.ts';
-import { rigPaths } from './description.ts';
+import { clusterPaths } from './description.ts';
 import { readSavedSettings } from './saved-settings.ts';
 
 export function localTarget(name: string): Target {
@@ -12,7 +12,7 @@ export function localTarget(name: string): Target {
     connectForBackup: connect,
     readiness: async () =>
       (await import('../operations/readiness.ts')).readReadiness(connect, () => {
-        const { settings } = readCluster(name);
+        const { settings } = readClusterFiles(name);
         return { listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'] };
       }),
     logs: async ({ part, ...range }, output) => (await import('./access/logs.ts')).printLocalLogs(name, part, range, output),
@@ -20,6 +20,6 @@ export function localTarget(name: string): Target {
     upgrade: async (options, output, approve) => (await import('./upgrade/upgrade.ts')).upgradeLocal(name, options, output, approve),
     restore: async (request, output) => (await import('./restore/restore.ts')).restoreLocally(request, output),
     stop: async (request, output) => (await import('./lifecycle/down.ts')).stopOnRequest(name, request, output),
-    savedSettings: async () => readSavedSettings(rigPaths(name), null).settings,
+    savedSettings: async () => readSavedSettings(clusterPaths(name), null).settings,
   };
 }

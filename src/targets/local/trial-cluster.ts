@@ -7,19 +7,19 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { command, tryCommand } from '../../util/process.ts';
-import { agentFolders, makeAgentFolders } from './agent-mounts.ts';
+import { agentFolders, createAgentFolders } from './agent-mounts.ts';
 import { isBridgeOpen } from './bridge-probe.ts';
-import { rigPaths, servicesFolder, type RigDescription } from './description.ts';
+import { clusterPaths, servicesFolder, type LocalCluster } from './description.ts';
 import { addDockerServices, startDocker } from './docker.ts';
-import { takeAway } from './down.ts';
+import { removeClusterLocked } from './down.ts';
 import { journalOf } from './journal.ts';
 import { machineLock, withLock } from '../../util/lock.ts';
 import { isMountPoint, removeFolder } from './mounts.ts';
-import { makeNetwork } from './network.ts';
+import { createNetwork } from './network.ts';
 import { runQuietly } from '../../util/phase.ts';
-import { smallPool, type RigLayout } from './settings.ts';
-import { addStorageServices, makeStorage } from './storage.ts';
-import { claim, supervise } from './up.ts';
+import { smallPool, type ClusterLayout } from './settings.ts';
+import { addStorageServices, createStorage } from './storage.ts';
+import { allocateCluster, supervise } from './up.ts';
 
 export interface DockerFeatures {
   readonly ServerVersion: string;
@@ -33,36 +33,43 @@ const content = 'written to the share';
 
 /** Each step needs the ones before it, and throws the error that `up` would. */
 export class TrialCluster {
-  readonly #rig: RigDescription;
+  readonly #cluster: LocalCluster;
 
-  private constructor(rig: RigDescription) {
-    this.#rig = rig;
+  private constructor(cluster: LocalCluster) {
+    this.#cluster = cluster;
   }
 
   /** Removes the trial cluster afterwards, also after a failure. Its state is on the disk that the cluster `name` uses. */
   static run<T>(name: string, use: (trial: TrialCluster) => Promise<T>): Promise<T> {
     const trialName = `doctor-${createHash('sha256').update(name).digest('hex').slice(0, 12)}`;
-    const layout: RigLayout = { name: trialName, agents: 2, pool: smallPool(trialName), mesos: 'embedded', calicoBinDir: '', imageTag: '' };
-    const { state } = rigPaths(trialName);
-    const onClusterDisk = join(rigPaths(name).state, '.doctor');
+    const layout: ClusterLayout = {
+      name: trialName,
+      agents: 2,
+      pool: smallPool(trialName),
+      mesos: 'embedded',
+      calicoBinDir: '',
+      imageTag: '',
+    };
+    const { state } = clusterPaths(trialName);
+    const onClusterDisk = join(clusterPaths(name).state, '.doctor');
     const remove = async (): Promise<void> => {
-      await takeAway(trialName, { purge: true, phase: runQuietly });
+      await removeClusterLocked(trialName, { purge: true, phase: runQuietly });
       // A purge treats the bind mount as a user's disk, and leaves it mounted.
       if (isMountPoint(state)) {
         await command('umount', ['--lazy', state]);
-        await takeAway(trialName, { purge: true, phase: runQuietly });
+        await removeClusterLocked(trialName, { purge: true, phase: runQuietly });
       }
       await removeFolder(onClusterDisk);
     };
     return withLock(trialName, lockWaitMs, async () => {
       if (existsSync(state)) await remove();
       try {
-        if (isMountPoint(rigPaths(name).state)) {
+        if (isMountPoint(clusterPaths(name).state)) {
           for (const folder of [onClusterDisk, state]) mkdirSync(folder, { recursive: true });
           await command('mount', ['--bind', '--make-private', onClusterDisk, state]);
         }
-        const { rig } = await withLock(machineLock, 20_000, () => claim(layout));
-        return await use(new TrialCluster(rig));
+        const { cluster } = await withLock(machineLock, 20_000, () => allocateCluster(layout));
+        return await use(new TrialCluster(cluster));
       } finally {
         await remove();
       }
@@ -71,8 +78,8 @@ export class TrialCluster {
 
   /** Resolves to the firewall chains that had to be opened. */
   async connect(): Promise<readonly string[]> {
-    const opened = await makeNetwork(this.#rig, journalOf(this.#rig.name));
-    if (await isBridgeOpen(this.#rig, true)) return opened;
+    const opened = await createNetwork(this.#cluster, journalOf(this.#cluster.name));
+    if (await isBridgeOpen(this.#cluster, true)) return opened;
     throw new MachineError('network namespaces on a bridge cannot reach this host or each other', {
       next: 'Check for a VPN, a routing rule or a network manager that takes over new links. They are named rg*.',
     });
@@ -80,29 +87,29 @@ export class TrialCluster {
 
   /** Starts the supervisor and GlusterFS, and writes a file. */
   async share(): Promise<void> {
-    const rig = this.#rig;
-    await makeAgentFolders(rig, journalOf(rig.name));
-    await supervise(rig, (services) => {
-      addDockerServices(rig, services);
-      addStorageServices(rig, services);
+    const cluster = this.#cluster;
+    await createAgentFolders(cluster, journalOf(cluster.name));
+    await supervise(cluster, (services) => {
+      addDockerServices(cluster, services);
+      addStorageServices(cluster, services);
     });
-    await makeStorage(rig, servicesFolder(rig));
-    for (const agent of rig.agents) writeFileSync(join(agentFolders(rig, agent).share, agent.name), content);
+    await createStorage(cluster, servicesFolder(cluster));
+    for (const agent of cluster.agents) writeFileSync(join(agentFolders(cluster, agent).share, agent.name), content);
   }
 
   /** Starts Docker, and reads the file in a container with the limits of a real one. The container borrows the host's /usr. */
   async runContainer(): Promise<DockerFeatures> {
-    const rig = this.#rig;
-    const docker = (...args: readonly string[]): Promise<string> => command('docker', ['-H', rig.dockerHost, ...args]);
-    await startDocker(rig, servicesFolder(rig));
-    const archive = join(rig.runDir, 'image.tar');
+    const cluster = this.#cluster;
+    const docker = (...args: readonly string[]): Promise<string> => command('docker', ['-H', cluster.dockerHost, ...args]);
+    await startDocker(cluster, servicesFolder(cluster));
+    const archive = join(cluster.runDir, 'image.tar');
     await command('tar', ['--create', '--file', archive, '--directory=/', '--no-recursion', 'lib', 'lib64']);
     await docker('import', archive, 'trial');
     rmSync(archive);
     const limits = '--rm --network=none --memory=64m --memory-swap=64m --cpu-shares=512 --pids-limit=64 --cap-drop=ALL'.split(' ');
-    const volumes = ['--volume=/usr:/usr:ro', `--volume=${rig.agents[0]?.storageDir}:/mnt:rw,rslave`];
+    const volumes = ['--volume=/usr:/usr:ro', `--volume=${cluster.agents[0]?.storageDir}:/mnt:rw,rslave`];
     const run = ['run', ...limits, '--security-opt=no-new-privileges', ...volumes, 'trial', '/usr/bin/cat', '/mnt/share/agent2'];
-    const { stdout, stderr } = await tryCommand('docker', ['-H', rig.dockerHost, ...run]);
+    const { stdout, stderr } = await tryCommand('docker', ['-H', cluster.dockerHost, ...run]);
     if (stdout !== content)
       throw new MachineError(`Docker cannot run a container: ${stderr.trim().slice(-600)}`, {
         next: "Fix that cause. Regent is tested with Debian's docker.io, containerd and runc.",

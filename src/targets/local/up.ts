@@ -2,26 +2,42 @@
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
-import { makeAgentFolders } from './agent-mounts.ts';
-import { favour, forbidSwap, leaveSomeCpu, makeLimitableCgroup, makeServicesCgroup, membersOf, rigCgroup } from './cgroups.ts';
-import { addControlPlaneServices, awaitControlPlane, mendStore, startCalico, startControlPlane } from './control-plane.ts';
-import { readRig, requireKnownState, rigPaths, servicesFolder, stateRoot, writeRig, type RigDescription } from './description.ts';
+import { createAgentFolders } from './agent-mounts.ts';
+import {
+  prioritizeCpu,
+  forbidSwap,
+  capContainerCpu,
+  createLimitableCgroup,
+  createServicesCgroup,
+  clusterPids,
+  clusterCgroup,
+} from './cgroups.ts';
+import { addControlPlaneServices, awaitControlPlane, repairStore, startCalico, startControlPlane } from './control-plane.ts';
+import {
+  readDescription,
+  requireKnownState,
+  clusterPaths,
+  servicesFolder,
+  stateRoot,
+  writeDescription,
+  type LocalCluster,
+} from './description.ts';
 import { addDockerServices, loadImage, migrateContainerdRoot, startDocker } from './docker.ts';
-import { takeAway } from './down.ts';
-import { forgetTheDead, noteAllDead } from './forget.ts';
-import { dropOutdatedArchive, dropOutdatedImage, keepImageArchive, keptArchive, removeOtherArchives } from './image-archives.ts';
+import { removeClusterLocked } from './down.ts';
+import { deleteStaleRecords, markAllStopped } from './stale-records.ts';
+import { dropOutdatedArchive, dropOutdatedImage, saveImageArchive, savedArchivePath, removeOtherArchives } from './image-archives.ts';
 import { journalOf, type Journal } from './journal.ts';
-import { machineLock, upkeepMs, withLock } from '../../util/lock.ts';
+import { machineLock, upkeepLockWaitMs, withLock } from '../../util/lock.ts';
 import { prepareMachine } from './machine.ts';
 import { mesosCgroup, mesosGroup, prepareForMesos } from './mesos.ts';
-import { makeNetwork } from './network.ts';
-import { makeInMemory } from './mounts.ts';
+import { createNetwork } from './network.ts';
+import { createTmpfsFolder } from './mounts.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
 import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './preconditions.ts';
 import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
-import { daemonNames, masterPorts, planRig, type RigLayout, type RigSettings } from './settings.ts';
-import { addStorageServices, makeStorage, refuseOtherBricks } from './storage.ts';
+import { daemonNames, masterPorts, planCluster, type ClusterLayout, type LocalSettings } from './settings.ts';
+import { addStorageServices, createStorage, refuseOtherBricks } from './storage.ts';
 import { addCommandVersion, requireSameVersion } from './versions/running.ts';
 import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';
@@ -36,63 +52,63 @@ export type { Phase } from '../../util/phase.ts';
  *
  * @param warn receives warnings, such as data lost in a power failure
  *
- * @throws {MachineError} if a component cannot be set up; what was created stays in the journal for `downRig`
+ * @throws {MachineError} if a component cannot be set up; what was created stays in the journal for `removeCluster`
  *
  * @throws {UsageError} if a requested network is in use, or a setting differs from that of the running cluster
  *
  * @throws {RegentError} `REGENT_BUSY` if another process holds the cluster's lock
  */
-export function upRig(
-  settings: RigSettings,
+export function provisionCluster(
+  settings: LocalSettings,
   phase: Phase = runQuietly,
   warn: (sentence: string) => void = () => undefined,
-): Promise<RigDescription> {
-  return withLock(settings.name, upkeepMs, () => createCluster(settings, phase, warn));
+): Promise<LocalCluster> {
+  return withLock(settings.name, upkeepLockWaitMs, () => createCluster(settings, phase, warn));
 }
 
-async function createCluster(settings: RigSettings, phase: Phase, warn: (sentence: string) => void): Promise<RigDescription> {
-  const nothingRan = membersOf(settings.name).length === 0;
-  const imagePath = settings.isVersioned === true ? keptArchive(settings.name, settings.imageTag) : settings.imagePath;
-  const rig = await phase('agents', async () => {
+async function createCluster(settings: LocalSettings, phase: Phase, warn: (sentence: string) => void): Promise<LocalCluster> {
+  const nothingRan = clusterPids(settings.name).length === 0;
+  const imagePath = settings.isVersioned === true ? savedArchivePath(settings.name, settings.imageTag) : settings.imagePath;
+  const cluster = await phase('agents', async () => {
     await prepare(settings);
     await unblockReplication(settings.name);
-    const { rig: claimed, journal } = await withLock(machineLock, 20_000, () => claim(settings));
+    const { cluster: claimed, journal } = await withLock(machineLock, 20_000, () => allocateCluster(settings));
     if (settings.isVersioned === true) await installVersion(settings, nothingRan);
     if (nothingRan) await migrateContainerdRoot(claimed, warn);
-    await makeNetwork(claimed, journal);
-    await makeAgentFolders(claimed, journal);
+    await createNetwork(claimed, journal);
+    await createAgentFolders(claimed, journal);
     if (claimed.mesos === 'external') {
-      for (const agent of claimed.agents) makeLimitableCgroup(mesosCgroup(claimed, agent));
+      for (const agent of claimed.agents) createLimitableCgroup(mesosCgroup(claimed, agent));
       prepareForMesos(claimed, { ...settings, imagePath });
     }
     await supervise(claimed, (services) => addServices(claimed, services, settings));
     return claimed;
   });
-  const services = servicesFolder(rig);
+  const services = servicesFolder(cluster);
   await Promise.all([
-    phase('shared storage (GlusterFS)', () => makeStorage(rig, services)),
+    phase('shared storage (GlusterFS)', () => createStorage(cluster, services)),
     phase('Docker engine and node image', async () => {
-      await startDocker(rig, services);
-      if (nothingRan) await dropOutdatedImage(rig, settings.imageTag, settings.imagePath);
-      await loadImage(rig, settings);
+      await startDocker(cluster, services);
+      if (nothingRan) await dropOutdatedImage(cluster, settings.imageTag, settings.imagePath);
+      await loadImage(cluster, settings);
     }),
-    phase(rig.mesos === 'embedded' ? 'infra etcd, Calico and Mesos' : 'infra etcd and Calico', async () => {
-      const lost = nothingRan ? await mendStore(rig, settings) : null;
+    phase(cluster.mesos === 'embedded' ? 'infra etcd, Calico and Mesos' : 'infra etcd and Calico', async () => {
+      const lost = nothingRan ? await repairStore(cluster, settings) : null;
       if (lost !== null) warn(lost);
-      await startControlPlane(rig, services);
-      await startCalico(rig, services, settings);
-      await awaitControlPlane(rig);
-      await forgetTheDead(rig);
+      await startControlPlane(cluster, services);
+      await startCalico(cluster, services, settings);
+      await awaitControlPlane(cluster);
+      await deleteStaleRecords(cluster);
     }),
   ]);
-  return rig;
+  return cluster;
 }
 
 /** Runs before any service starts, so that a running cluster always has its copy. */
-async function installVersion({ name, imageTag, imagePath }: RigSettings, isColdStart: boolean): Promise<void> {
+async function installVersion({ name, imageTag, imagePath }: LocalSettings, isColdStart: boolean): Promise<void> {
   await addCommandVersion(name);
   if (isColdStart) await dropOutdatedArchive(name, imageTag, imagePath);
-  await keepImageArchive(name, { tag: imageTag, path: imagePath });
+  await saveImageArchive(name, { tag: imageTag, path: imagePath });
   versions.select(name, commandVersion());
   // In a running cluster, a rollout may need a second version or image.
   if (!isColdStart) return;
@@ -101,21 +117,22 @@ async function installVersion({ name, imageTag, imagePath }: RigSettings, isCold
 }
 
 /** Runs all checks before anything is created, and cleans up after a cluster whose processes have all died. */
-async function prepare(settings: RigSettings): Promise<void> {
+async function prepare(settings: LocalSettings): Promise<void> {
   const { name } = settings;
   requireKnownState(name);
   if (settings.isVersioned === true) requireSameVersion(name);
-  const keyFile = join(rigPaths(name).state, 'key');
+  const keyFile = join(clusterPaths(name).state, 'key');
   if (existsSync(keyFile)) readKeyFile(keyFile);
   await checkMachine(`/var/lib/regent/${name}`);
   if (settings.mesos === 'embedded' && (settings.masters ?? 1) > 1) checkZooKeeper();
-  refuseOtherBricks(planRig(settings));
-  if (membersOf(name).length === 0) {
-    noteAllDead(name);
-    // After a reboot /run is empty, but the rig's journal is still open, and Mesos and Docker remember their containers.
-    if (readRig(name) !== null || journalOf(name).entries.length > 0) await takeAway(name, { purge: false, phase: runQuietly });
+  refuseOtherBricks(planCluster(settings));
+  if (clusterPids(name).length === 0) {
+    markAllStopped(name);
+    // After a reboot /run is empty, but its journal is still open, and Mesos and Docker remember their containers.
+    if (readDescription(name) !== null || journalOf(name).entries.length > 0)
+      await removeClusterLocked(name, { purge: false, phase: runQuietly });
   }
-  if (readRig(name) !== null) return;
+  if (readDescription(name) !== null) return;
   await checkKernel();
   if (settings.isVersioned === true) await checkExecutable(stateRoot);
   const masters = settings.mesos === 'embedded' ? masterPorts(settings) : [];
@@ -123,47 +140,47 @@ async function prepare(settings: RigSettings): Promise<void> {
 }
 
 /** Allocates the cluster's addresses and saves its description. Needs `machineLock`, so that no other cluster picks the same ones. */
-export async function claim(settings: RigLayout): Promise<{ rig: RigDescription; journal: Journal }> {
+export async function allocateCluster(settings: ClusterLayout): Promise<{ cluster: LocalCluster; journal: Journal }> {
   prepareMachine();
-  const rig = planRig(settings);
-  const journal = journalOf(rig.name);
-  journal.note({ kind: 'folder', path: rig.stateDir, keep: true });
-  for (const path of [rig.runDir, rig.logDir]) journal.note({ kind: 'folder', path });
-  await makeInMemory(rig.runDir);
+  const cluster = planCluster(settings);
+  const journal = journalOf(cluster.name);
+  journal.note({ kind: 'folder', path: cluster.stateDir, keep: true });
+  for (const path of [cluster.runDir, cluster.logDir]) journal.note({ kind: 'folder', path });
+  await createTmpfsFolder(cluster.runDir);
   // The host's other accounts must not read notebooks or run programs that users left in the share. Containers are unaffected, because they
   // reach the share through their own mount.
-  for (const path of [rig.runDir, rig.stateDir, rig.logDir]) {
+  for (const path of [cluster.runDir, cluster.stateDir, cluster.logDir]) {
     mkdirSync(path, { recursive: true });
     chmodSync(path, 0o700);
   }
-  writeRig(rig);
-  return { rig, journal };
+  writeDescription(cluster);
+  return { cluster, journal };
 }
 
 /** Creates the cluster's cgroups, and starts runit on the services that `add` writes to its folder. */
-export async function supervise(rig: RigDescription, add: (services: string) => void): Promise<void> {
-  const services = servicesFolder(rig);
-  const journal = journalOf(rig.name);
-  journal.note({ kind: 'cgroup', name: rigCgroup(rig.name) });
+export async function supervise(cluster: LocalCluster, add: (services: string) => void): Promise<void> {
+  const services = servicesFolder(cluster);
+  const journal = journalOf(cluster.name);
+  journal.note({ kind: 'cgroup', name: clusterCgroup(cluster.name) });
   journal.note({ kind: 'services', folder: services });
   mkdirSync(services, { recursive: true });
   add(services);
-  const agents = rig.mesos === 'external' ? rig.agents.map(mesosGroup) : [];
-  favour(rig.name, ['services', 'containers', ...agents]);
-  forbidSwap(rig.name);
-  leaveSomeCpu(rig.name, ['containers', ...agents]);
-  await superviseServices(services, makeServicesCgroup(rig.name));
+  const agents = cluster.mesos === 'external' ? cluster.agents.map(mesosGroup) : [];
+  prioritizeCpu(cluster.name, ['services', 'containers', ...agents]);
+  forbidSwap(cluster.name);
+  capContainerCpu(cluster.name, ['containers', ...agents]);
+  await superviseServices(services, createServicesCgroup(cluster.name));
 }
 
-function addServices(rig: RigDescription, services: string, settings: RigSettings): void {
-  addDockerServices(rig, services);
-  addControlPlaneServices(rig, services, settings);
-  addStorageServices(rig, services);
+function addServices(cluster: LocalCluster, services: string, settings: LocalSettings): void {
+  addDockerServices(cluster, services);
+  addControlPlaneServices(cluster, services, settings);
+  addStorageServices(cluster, services);
   // The supervisor scans for new folders only every 5 s, so create placeholders now. Their scripts are written later.
-  for (const name of [...daemonNames(settings.standbys), 'gateway']) reserveService(rig, services, name);
+  for (const name of [...daemonNames(settings.standbys), 'gateway']) reserveService(cluster, services, name);
 }
 
-function reserveService(rig: RigDescription, services: string, name: string): void {
+function reserveService(cluster: LocalCluster, services: string, name: string): void {
   if (serviceNames(services).includes(name)) return;
-  addService(services, rig.logDir, { name, run: [`echo "nothing is set up to run as ${name}"`, 'exec sleep 60'] });
+  addService(services, cluster.logDir, { name, run: [`echo "nothing is set up to run as ${name}"`, 'exec sleep 60'] });
 }

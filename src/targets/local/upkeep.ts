@@ -8,33 +8,33 @@ import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { agentLinks } from './agent-links.ts';
 import { watchPendingChange } from './apply/watch.ts';
 import { completeCalico } from './control-plane.ts';
-import { readRig } from './description.ts';
-import { keepInfraEtcdCopied } from './infra-etcd-copy.ts';
+import { readDescription } from './description.ts';
+import { scheduleInfraEtcdSnapshots } from './infra-etcd-snapshot.ts';
 import { certifiedInfraEtcdOf } from './infra-etcd.ts';
-import { keepDisk } from './keep-disk.ts';
-import { keepMade } from './keep-made.ts';
-import { keepRoutes } from './routes.ts';
+import { startDiskGuard } from './disk-guard.ts';
+import { startHostReconciler } from './host-reconciler.ts';
+import { startRouteReconciler } from './routes.ts';
 
 restartIfCompiled();
 
 const [, , name = '', etcdctl] = process.argv;
-const rig = readRig(name) ?? fail('usage: upkeep.ts NAME [ETCDCTL], for a running local cluster', 2);
-const docker = createDockerEngine(rig.dockerHost);
-const nodes = rig.agents.map(({ name }) => name);
-const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(rig, node);
+const cluster = readDescription(name) ?? fail('usage: upkeep.ts NAME [ETCDCTL], for a running local cluster', 2);
+const docker = createDockerEngine(cluster.dockerHost);
+const nodes = cluster.agents.map(({ name }) => name);
+const linksOf = (node: string): ReturnType<typeof agentLinks> => agentLinks(cluster, node);
 
-keepRoutes(rig, (why) => fail(why, 1));
-keepMade(rig, report);
-watchPendingChange(rig.name);
-keepDisk(rig, report);
-if (etcdctl !== undefined) keepInfraEtcdCopied(rig.stateDir, certifiedInfraEtcdOf(rig, 'root'), etcdctl);
-startCalicoRepair(rig.infraEtcd, {
-  complete: () => completeCalico(rig),
-  isInUse: endpointUse({ nodes, linksOf, containers: rig.mesos === 'embedded' ? () => docker.list() : null }),
+startRouteReconciler(cluster, (why) => fail(why, 1));
+startHostReconciler(cluster, report);
+watchPendingChange(cluster.name);
+startDiskGuard(cluster, report);
+if (etcdctl !== undefined) scheduleInfraEtcdSnapshots(cluster.stateDir, certifiedInfraEtcdOf(cluster, 'root'), etcdctl);
+startCalicoRepair(cluster.infraEtcd, {
+  complete: () => completeCalico(cluster),
+  isInUse: endpointUse({ nodes, linksOf, containers: cluster.mesos === 'embedded' ? () => docker.list() : null }),
   report,
 });
-collectCalico(rig.infraEtcd, {
-  network: rig.network,
+collectCalico(cluster.infraEtcd, {
+  network: cluster.network,
   nodes,
   linksOf,
   report,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
 import { java, zooKeeperConfig, zooKeeperJars, zooKeeperProgram } from '../../provision/zookeeper.ts';
 import { writeIfDifferent } from '../../util/files.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import type { Service } from './services.ts';
 
 /** The ZooKeeper session timeout, after which an unresponsive master loses leadership. It is long enough for a busy host. */
@@ -30,15 +30,15 @@ export function checkZooKeeper(): void {
 }
 
 /** Writes each server's folder and configuration, and returns the services. Empty with a single master. */
-export function zooKeeperServices(rig: RigDescription): readonly Service[] {
-  return rig.zookeeper.map((_, k) => {
+export function zooKeeperServices(cluster: LocalCluster): readonly Service[] {
+  return cluster.zookeeper.map((_, k) => {
     const server = servers[k] ?? 0;
-    const folder = join(rig.stateDir, 'zookeeper', String(server));
+    const folder = join(cluster.stateDir, 'zookeeper', String(server));
     mkdirSync(folder, { recursive: true });
     writeIfDifferent(join(folder, 'myid'), `${server}\n`);
-    const ensemble = servers.map((other) => `${rig.hostAddress}:${ports(other).peers}:${ports(other).election}`);
+    const ensemble = servers.map((other) => `${cluster.hostAddress}:${ports(other).peers}:${ports(other).election}`);
     const config = join(folder, 'zoo.cfg');
-    writeIfDifferent(config, zooKeeperConfig({ address: rig.hostAddress, port: ports(server).client, dataDir: folder, ensemble }));
+    writeIfDifferent(config, zooKeeperConfig({ address: cluster.hostAddress, port: ports(server).client, dataDir: folder, ensemble }));
     return { name: `zookeeper-${server}`, ...zooKeeperProgram(config) };
   });
 }

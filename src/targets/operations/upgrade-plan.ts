@@ -1,4 +1,4 @@
-import { sayWhenInterrupted } from '../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../util/interrupted.ts';
 import type { Output } from '../../util/output.ts';
 
 export interface UpgradePlan {
@@ -20,7 +20,7 @@ export type ApproveUpgrade = (plan: UpgradePlan) => boolean;
 
 export async function runIfApproved(plan: UpgradePlan, approve: ApproveUpgrade, output: Output): Promise<UpgradePlan> {
   if (approve(plan)) {
-    sayWhenInterrupted(output.err, 'Repeat the command to resume the upgrade.');
+    exitOnInterrupt(output.err, 'Repeat the command to resume the upgrade.');
     await plan.run?.();
   }
   return plan;

@@ -10,7 +10,7 @@ import { Session, type Environment } from './steps/session.ts';
 import { recordStage, retireDeparted, settle, vacate } from './steps/stage.ts';
 import { supply } from './steps/supply.ts';
 
-export interface Dialogue {
+export interface DeploymentPrompts {
   readonly makePlan: () => Promise<Plan>;
   /** Shows the plan. False leaves the hosts unchanged. */
   readonly approve: (plan: Plan) => Promise<boolean>;
@@ -22,7 +22,7 @@ export interface Dialogue {
  * @returns `null` if the plan was not approved
  * @throws the error of the step that failed
  */
-export async function runDeployment(environment: Environment, { makePlan, approve, onPhase }: Dialogue): Promise<Session | null> {
+export async function runDeployment(environment: Environment, { makePlan, approve, onPhase }: DeploymentPrompts): Promise<Session | null> {
   let session!: Session;
   let failure: unknown;
   const step = <Output>(

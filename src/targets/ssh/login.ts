@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { makeKeyPair } from '../../adapters/ssh/key-ring.ts';
 import type { LoginGrant } from '../../adapters/ssh/operator-login.ts';
 import { splice } from '../../api/splice.ts';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { withTerminal } from '../../util/interactive.ts';
 
 const connectTimeoutMs = 5_000;
@@ -46,7 +46,9 @@ async function connectToSshd(address: string): Promise<Duplex> {
     return socket;
   } catch (error) {
     socket.destroy();
-    throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot connect to ${address}: ${wordsOf(error)}`, { next: 'Run `./regent status`.' });
+    throw new RegentError('REGENT_NODE_UNREACHABLE', `cannot connect to ${address}: ${errorMessageOf(error)}`, {
+      next: 'Run `./regent status`.',
+    });
   }
 }
 

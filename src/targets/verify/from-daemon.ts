@@ -2,14 +2,14 @@
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { Verification } from '../../api/routes/diagnostics.ts';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import { openSshView } from './ssh-view.ts';
 import { runVerification } from '../../verify/verification.ts';
 import type { DaemonContext } from '../../daemon/context.ts';
 
 export async function verifyFromDaemon(daemon: DaemonContext): Promise<Verification> {
   const { settings, authority, etcd } = daemon;
-  const pools = await readPools(infraEtcdFrom(settings.infraEtcd, settings)).catch(wordsOf);
+  const pools = await readPools(infraEtcdFrom(settings.infraEtcd, settings)).catch(errorMessageOf);
   const canReadCalico = typeof pools !== 'string';
   const mesos = settings.containerizer === 'mesos' ? 'the Mesos masters' : 'Mesos';
   const notChecked = [

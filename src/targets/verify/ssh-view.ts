@@ -7,7 +7,7 @@ import { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
 import { controlPlaneOf, type ControlPlaneSettings } from '../../provision/control-plane.ts';
-import { Outside } from '../../adapters/outside.ts';
+import { GatewayClient } from '../../adapters/gateway-client.ts';
 import { rootCommandTimeoutMs, type ClusterView } from '../../verify/cluster-view.ts';
 import type { Authority } from '../../adapters/ssh/authority.ts';
 
@@ -22,7 +22,7 @@ export async function openSshView(
   { authority, lostAgents = [], ...known }: Access,
 ): Promise<Omit<ClusterView, 'pool'> & AsyncDisposable> {
   const tasks = (await frameworkTasks(readMesosAccess(settings), settings.name)).filter(({ hostname }) => !lostAgents.includes(hostname));
-  const outside = new Outside(settings.listen, settings.tlsCert, { baseUrl: settings.baseUrl });
+  const outside = new GatewayClient(settings.listen, settings.tlsCert, { baseUrl: settings.baseUrl });
   const connections = new ConnectionPool(authority);
   const addresses = new Map(
     tasks.flatMap(({ containerId, address }) => (containerId === null || address === null ? [] : [[containerId, address]])),

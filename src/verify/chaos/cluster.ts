@@ -49,4 +49,4 @@ export interface BlackHole {
 }
 
 /** Drops all traffic to and from the agent. */
-export const wholeMachine = (agent: string): Cut => ({ agent, incoming: ['-i eth0'], outgoing: ['-o eth0'] });
+export const fullPartition = (agent: string): Cut => ({ agent, incoming: ['-i eth0'], outgoing: ['-o eth0'] });

@@ -1,5 +1,5 @@
 /** Measures downtime by continuously polling Jupyter at the cluster's URL. */
-import type { Outside } from '../../adapters/outside.ts';
+import type { GatewayClient } from '../../adapters/gateway-client.ts';
 
 export interface DowntimeWatch {
   /** Resolves at the next successful response. */
@@ -16,7 +16,7 @@ const probePath = '/api/me';
 const probeIntervalMs = 25;
 
 /** Resolves after the first successful response, or rejects after 20 s. */
-export async function watchDowntime(outside: Outside, token: string): Promise<DowntimeWatch> {
+export async function watchDowntime(outside: GatewayClient, token: string): Promise<DowntimeWatch> {
   let lastMs = 0;
   let gapMs = 0;
   let failures: string[] = [];

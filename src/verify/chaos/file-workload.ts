@@ -1,7 +1,7 @@
 /** Changes and reads files from every container and through Jupyter while faults strike, then checks the history against the model. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { wordsOf } from '../../domain/errors.ts';
+import { errorMessageOf } from '../../domain/errors.ts';
 import type { ObservedContainer } from '../cluster-view.ts';
 import { containerClient, jupyterClient, notebookFolder, type ContainerClient, type FileClient } from './file-clients.ts';
 import {
@@ -89,7 +89,7 @@ export class FileWorkload implements Workload {
       for (const directory of this.#directories) for (const file of fileNames) await this.#read(client, directory, file, true);
     };
     const fail = (client: FileClient, action: string) => (error: unknown) =>
-      failures.push(`${client.name} cannot ${action} in ${this.#root} after the repair: ${wordsOf(error)}`);
+      failures.push(`${client.name} cannot ${action} in ${this.#root} after the repair: ${errorMessageOf(error)}`);
     const save = async (client: FileClient, file: string): Promise<void> => {
       await client.change(this.#root, { kind: 'replace', file, data: file });
       if ((await client.read(this.#root, file)) !== file) throw new Error('it reads back other content');

@@ -60,7 +60,7 @@ export function violatedGuarantees({ clusterName, effect, before, after, leaders
 }
 
 /** Counts the elections that the fault did not require. Ignores a victim of a majority kill that is elected just before it dies. */
-export function unaskedElections(effect: FaultEffect, leaders: readonly string[]): number {
+export function unexpectedElections(effect: FaultEffect, leaders: readonly string[]): number {
   const required = effect.kind === 'followerDied' || effect.kind === 'partFailed' ? 0 : 1;
   const lasting = effect.kind === 'majorityDied' ? leaders.filter((leader) => !effect.taskIds.includes(leader)) : leaders;
   return Math.max(0, lasting.length - required);

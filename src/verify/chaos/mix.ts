@@ -3,7 +3,7 @@
  * its quorum.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { RegentError, wordsOf } from '../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
 import { waitUntil } from '../../util/wait.ts';
@@ -73,7 +73,7 @@ export async function runMix(
       injected.push(done.did);
       report(done.did);
       // These promises are awaited only at the end, so turn a rejection into a message now.
-      recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${wordsOf(error)}`]));
+      recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${errorMessageOf(error)}`]));
       await delay(random() * maxPauseMs);
       containers = await refreshContainers(cluster, containers);
     }

@@ -1,6 +1,6 @@
 /** Network faults of the leader's host or container. If the leader is unreachable, Jupyter must fail over to another container. */
 import { RegentError } from '../../domain/errors.ts';
-import { wholeMachine, type Cut } from './cluster.ts';
+import { fullPartition, type Cut } from './cluster.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { etcdEndpoints, execIn, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
@@ -128,7 +128,7 @@ export const networkFaults = {
     changesLeader: true,
     inject: (context) =>
       cutOffLeader(context, {
-        cut: wholeMachine,
+        cut: fullPartition,
         did: (taskId, agent) => `the machine of ${agent} is lost, with its Mesos agent, its brick and the leader ${taskId}`,
         // In a mix of faults, the host often returns before Mesos marks it unreachable.
         until: context.isOverlapping === undefined ? awaitReplacement : context.pick([skipWait, skipWait, awaitUnreachable]),

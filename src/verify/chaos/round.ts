@@ -4,13 +4,13 @@ import { waitUntil, withTimeout } from '../../util/wait.ts';
 import { checkConditions, type ConditionResult } from '../conditions.ts';
 import { allPass, passesQuickCheck, quickConditions } from './quick-check.ts';
 import { watchDowntime, type DowntimeWatch } from './downtime-watch.ts';
-import type { Outside } from '../../adapters/outside.ts';
+import type { GatewayClient } from '../../adapters/gateway-client.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { watchRoute } from './route-watch.ts';
 import { endpointOf, observeRoles, type Fault } from './faults.ts';
 import { readHostnames, awaitHostnames } from './hostnames.ts';
 import { watchLeaders } from './leaders-watch.ts';
-import { violatedGuarantees, unaskedElections } from './guarantees.ts';
+import { violatedGuarantees, unexpectedElections } from './guarantees.ts';
 import { hint } from '../../domain/hint.ts';
 
 export interface Round {
@@ -31,7 +31,9 @@ export interface Round {
   readonly heldLast: readonly string[];
   /** Time from etcd's election until the old route closed; `null` if no election was expected or observed. */
   readonly closedAfterElectionMs: number | null;
-  /** The fault's `InjectedFault.successor`, if it has one. `afterMs` counts from the fault, and is `null` if the recovery never happened. */
+  /**
+   * The fault's `InjectedFault.successor`, if it has one. `afterMs` counts from the fault, and is `null` if the recovery never happened.
+   */
   readonly successor: { readonly what: string; readonly afterMs: number | null; readonly seen: string | null } | null;
   /** Number of elections that the fault did not require, including re-elections of the same container. */
   readonly unaskedElections: number;
@@ -42,7 +44,7 @@ export interface Round {
 /** A round's checks and timeouts, injectable so that tests need no cluster. */
 export interface RoundOptions {
   readonly verify: (cluster: ChaosCluster, only?: readonly string[]) => Promise<readonly ConditionResult[]>;
-  readonly watch: (outside: Outside, token: string) => Promise<DowntimeWatch>;
+  readonly watch: (outside: GatewayClient, token: string) => Promise<DowntimeWatch>;
   readonly effectTimeoutMs: number;
   readonly repairTimeoutMs: number;
   /** How long to wait for Jupyter to respond after the repair, before the round fails. */
@@ -144,7 +146,7 @@ export async function runRound(
       heldLast,
       closedAfterElectionMs: closing?.closedAfterElectionMs() ?? null,
       successor: successor === undefined ? null : { what: successor.what, afterMs, seen: successor.seen?.() ?? null },
-      unaskedElections: unaskedElections(effect, leaders),
+      unaskedElections: unexpectedElections(effect, leaders),
       ok,
       failed: violations,
     };

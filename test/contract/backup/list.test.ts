@@ -3,8 +3,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { BackupRepository } from '../../../src/adapters/backup/repository.ts';
-import { rigPaths } from '../../../src/targets/local/description.ts';
-import { nothingSaved, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
+import { emptySavedSettings, writeSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { assertRefused, regent } from '../../api/processes.ts';
 import { cluster, newFolder, emptyState } from './fixtures.ts';
 
@@ -24,9 +24,9 @@ test('without a daemon, backups are listed from the configuration file or the sa
   }
   await assertRefused(['backup', 'list', '--name', name], 1, /not running[^]*--repository/);
 
-  const paths = rigPaths(name);
+  const paths = clusterPaths(name);
   t.after(() => rmSync(paths.state, { recursive: true, force: true }));
   mkdirSync(paths.state, { recursive: true });
-  writeSavedSettings(paths, { ...nothingSaved, settings });
+  writeSavedSettings(paths, { ...emptySavedSettings, settings });
   assert.deepEqual(await list('--name', name), { backups });
 });

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { WebSocket } from 'ws';
 import { makeCertificate, type OwnCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { freePort, noEtcd, TestEtcd, start } from '../servers.ts';
 import { until, within } from '../../patience.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
@@ -137,7 +137,7 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     await within('the WebSocket opens', once(socket, 'open'));
     socket.terminate();
     await assert.rejects(ask(secure.port, '/'));
-    const outside = new Outside(`127.0.0.1:${secure.port}`, made.cert);
+    const outside = new GatewayClient(`127.0.0.1:${secure.port}`, made.cert);
     assert.equal((await outside.ask('/.regent/health')).status, 200);
 
     const other = makeCertificate(join(folder, 'other'), 'test', ['lab.example.org']);
@@ -154,7 +154,7 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     };
     await until('the new certificate is served', isNew);
     // The probe pins the one certificate that it was given, so the old one no longer works.
-    const late = new Outside(`127.0.0.1:${secure.port}`, made.authority);
+    const late = new GatewayClient(`127.0.0.1:${secure.port}`, made.authority);
     await assert.rejects(late.ask('/.regent/health'));
     await Promise.all([outside.close(), late.close()]);
   });

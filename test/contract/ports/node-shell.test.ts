@@ -194,7 +194,7 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.equal(await probeJupyter(), 'down');
     await world.until(shell.stopJupyter(node(), never));
     await waitFor('the requested stop is reported as wanted', () =>
-      events.some((event) => event.kind === 'died' && event.service === 'jupyter' && event.wanted),
+      events.some((event) => event.kind === 'died' && event.service === 'jupyter' && event.isRequested),
     );
   });
 
@@ -236,7 +236,7 @@ function cases(makeWorld: () => Promise<World>): void {
     events.length = 0;
     world.killJupyter();
     await waitFor('its death is reported', () => events.length > 0);
-    assert.deepEqual(events, [{ kind: 'died', service: 'jupyter', wanted: false }]);
+    assert.deepEqual(events, [{ kind: 'died', service: 'jupyter', isRequested: false }]);
     assert.equal(await probeJupyter(), 'down');
   });
 
@@ -303,7 +303,7 @@ function cases(makeWorld: () => Promise<World>): void {
     await world.kill();
     await assert.rejects(world.until(shell.writeHosts(node(), 'x', never)), code('REGENT_NODE_UNREACHABLE'));
     await waitFor('the connection is lost', () => events.some(({ kind }) => kind === 'disconnected'));
-    assert.deepEqual(events[0], { kind: 'died', service: 'etcd', wanted: false });
+    assert.deepEqual(events[0], { kind: 'died', service: 'etcd', isRequested: false });
     assert.equal(events.length, 2);
     watching?.stop();
   });

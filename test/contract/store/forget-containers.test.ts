@@ -1,7 +1,7 @@
 /** test/contract/forget.test.ts covers the containers' own keys. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { forgetContainers } from '../../../src/adapters/store/forget-containers.ts';
+import { deleteContainerState } from '../../../src/adapters/store/delete-container-state.ts';
 import { noEtcd } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 
@@ -18,7 +18,7 @@ describe('forgetting containers', { skip: noEtcd }, () => {
       const route = signed({ epoch: 4, container: 'a', address: '10.0.0.1', port: 8888 });
       const stored = { [key.format]: '2', [`${key.secrets}s`]: 'sealed', [key.frameworkId]: frameworkId, [key.names]: '["a"]' };
       for (const [path, value] of Object.entries({ ...stored, [key.exposure]: route })) await other.put(path, value);
-      await forgetContainers(endpoints, clusterName, keyFile, keepsFramework);
+      await deleteContainerState(endpoints, clusterName, keyFile, keepsFramework);
       assert.deepEqual(await Promise.all(Object.keys(stored).map(valueOf)), ['2', 'sealed', kept, undefined]);
       assert.equal(await valueOf(key.exposure), signed({ epoch: 5, container: null }));
     }
@@ -27,7 +27,7 @@ describe('forgetting containers', { skip: noEtcd }, () => {
   test('a store of a newer format is left unchanged', async (t) => {
     const { endpoints, clusterName, keyFile, key, other, valueOf } = parts(t);
     await Promise.all([other.put(key.format, '99'), other.put(key.names, '["a"]')]);
-    await assert.rejects(forgetContainers(endpoints, clusterName, keyFile, false), { code: 'REGENT_UNKNOWN_FORMAT' });
+    await assert.rejects(deleteContainerState(endpoints, clusterName, keyFile, false), { code: 'REGENT_UNKNOWN_FORMAT' });
     assert.equal(await valueOf(key.names), '["a"]');
   });
 });

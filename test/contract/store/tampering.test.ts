@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts';
-import { forgetContainers } from '../../../src/adapters/store/forget-containers.ts';
+import { deleteContainerState } from '../../../src/adapters/store/delete-container-state.ts';
 import { RegentError } from '../../../src/domain/errors.ts';
 import { closing, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
@@ -234,7 +234,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
       await assert.rejects(open().secret('jupyter-token', never), refused);
       await assert.rejects(open().load(), refused);
       await assert.rejects(open().takeCharge({ signal: t.signal, onDeposed: () => undefined }), refused);
-      await assert.rejects(forgetContainers([etcd.url], 'old', keyFile, false), refused);
+      await assert.rejects(deleteContainerState([etcd.url], 'old', keyFile, false), refused);
       assert.deepEqual((await client.list('/regent/old/')).keys, keys);
       assert.deepEqual(readFileSync(keyFile), oldKey);
     });

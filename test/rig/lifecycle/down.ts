@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
+import { clusterPaths, servicesFolder } from '../../../src/targets/local/description.ts';
 import { leftovers } from '../../../src/targets/local/down.ts';
 import { blockReplication } from '../../../src/targets/local/replication-block.ts';
 import { stopService } from '../../../src/targets/local/services.ts';
@@ -11,7 +11,7 @@ import { command, tryCommand, type CommandResult } from '../../../src/util/proce
 import { shellQuote } from '../../../src/util/shell.ts';
 import { main, name, regent, tryRegent } from '../test-cluster.ts';
 
-const services = servicesFolder({ runDir: rigPaths(name).run });
+const services = servicesFolder({ runDir: clusterPaths(name).run });
 
 interface Cluster {
   readonly token: string;
@@ -91,7 +91,7 @@ export function removalTests(): void {
   });
 
   test('down refuses the state folder of a newer release and leaves it unchanged, as up and status do', async (t) => {
-    const { state } = rigPaths(name);
+    const { state } = clusterPaths(name);
     const file = join(state, 'rig.json');
     const original = readFileSync(file, 'utf8');
     t.after(() => writeFileSync(file, original));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { ContainerStatus } from '../../../src/domain/status.ts';
 import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
-import { readRig } from '../../../src/targets/local/description.ts';
+import { readDescription } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
 import { healthy, name } from '../test-cluster.ts';
@@ -15,7 +15,7 @@ export async function succeeds(running: Promise<CommandResult>): Promise<string>
 }
 
 export const docker = (...args: string[]): Promise<CommandResult> =>
-  tryCommand('docker', ['-H', readRig(name)?.dockerHost ?? assert.fail('not up'), ...args], { timeoutMs: 600_000 });
+  tryCommand('docker', ['-H', readDescription(name)?.dockerHost ?? assert.fail('not up'), ...args], { timeoutMs: 600_000 });
 export const eventually = <T>(what: string, check: () => Promise<T>): Promise<NonNullable<T>> => until(what, check, 120_000, 250);
 export const idOf = (container: ContainerStatus | undefined): string => container?.containerId ?? assert.fail('no such container');
 

@@ -9,10 +9,10 @@ import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import type { ObservedContainer } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
-import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
 import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
-import { wholeMachine } from '../../../src/verify/chaos/cluster.ts';
+import { fullPartition } from '../../../src/verify/chaos/cluster.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { servicePid, startService, stopService } from '../../../src/targets/local/services.ts';
 import { slowTest } from '../../extent.ts';
@@ -34,8 +34,8 @@ export function fileTests(): void {
   const python = (container: ObservedContainer, ...lines: readonly string[]): Promise<string> =>
     sh(container, `python3 -I -c ${shellQuote(lines.join('\n'))}`);
   const foldersOf = (index: number): ReturnType<typeof agentFolders> => {
-    const { rig } = readCluster(name);
-    return agentFolders(rig, rig.agents.at(index) ?? assert.fail('no such agent'));
+    const { cluster } = readClusterFiles(name);
+    return agentFolders(cluster, cluster.agents.at(index) ?? assert.fail('no such agent'));
   };
 
   const awaitHealthy = async (): Promise<void> => {
@@ -124,8 +124,9 @@ export function fileTests(): void {
       type('cp /bin/sleep job; (cd /; exec "$OLDPWD/job" 600) &');
       await until('the job runs', async () => (await sh(leader, 'pidof job || true')) !== '', 20_000, 100);
 
-      const { rig } = readCluster(name);
-      for (const agent of rig.agents) process.kill(servicePid(servicesFolder(rig), `share-${agent.name}`) ?? assert.fail(), 'SIGKILL');
+      const { cluster } = readClusterFiles(name);
+      for (const agent of cluster.agents)
+        process.kill(servicePid(servicesFolder(cluster), `share-${agent.name}`) ?? assert.fail(), 'SIGKILL');
 
       await until('the job is reported', () => /regent: process \d+ \('job'\) lost access to '.*my work\/job'/.test(screen), 40_000);
       assert.equal(await plain('print(x, open("data").read())'), '42 kept');
@@ -176,7 +177,7 @@ export function fileTests(): void {
       const { pid: daemon } = await until('the daemon answers', () => world.parts.daemon());
       world.parts.signal(daemon, 'SIGSTOP');
       t.after(() => world.parts.signal(daemon, 'SIGCONT'));
-      const reconnect = await world.cutOff(wholeMachine(await agentOf(world, second)));
+      const reconnect = await world.cutOff(fullPartition(await agentOf(world, second)));
       const startMs = performance.now();
       try {
         await python(leader, ...lock, 'os.pwrite(f, b"later", 0)', 'os.fsync(f)');
@@ -194,7 +195,7 @@ export function fileTests(): void {
 
     // After the cut-off test, which needs every client connected to every brick.
     test('status and verify report a dead last brick', async (t) => {
-      const services = servicesFolder(readCluster(name).rig);
+      const services = servicesFolder(readClusterFiles(name).cluster);
       await stopService(services, 'bricks-agent3');
       t.after(() => startService(services, 'bricks-agent3'));
       const [pidFile = ''] = globSync(join(foldersOf(-1).glusterRun, 'gluster/vols/share/*.pid'));
@@ -216,7 +217,7 @@ export function fileTests(): void {
       const gluster = (...args: readonly string[]): Promise<string> =>
         command(foldersOf(0).enterGluster, ['gluster', '--mode=script', 'volume', ...args]);
       await until('the option is reset', () => gluster('reset', 'share', option).catch(() => null), 30_000, 500);
-      const marker = join(readCluster(name).rig.stateDir, 'storage.json');
+      const marker = join(readClusterFiles(name).cluster.stateDir, 'storage.json');
       writeFileSync(
         marker,
         JSON.stringify(JSON.parse(readFileSync(marker, 'utf8')), (key, value: unknown) => (key === option ? undefined : value)),

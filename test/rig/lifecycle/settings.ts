@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { Agent, fetch } from 'undici';
 import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { readRig, rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
+import { readDescription, clusterPaths, servicesFolder } from '../../../src/targets/local/description.ts';
 import { stopService } from '../../../src/targets/local/services.ts';
 import { start } from '../../contract/servers.ts';
 import { slowTest } from '../../extent.ts';
@@ -79,7 +79,7 @@ export function settingsTests(): void {
 
   test('a gateway with the command line of 8e28db5 serves Jupyter', async (t) => {
     const listen = `127.0.0.1:${await freePort()}`;
-    const args = ['--name', name, '--etcd', `http://${readRig(name)?.hostAddress}:2379`, '--listen', listen];
+    const args = ['--name', name, '--etcd', `http://${readDescription(name)?.hostAddress}:2379`, '--listen', listen];
     const gateway = start(process.execPath, [join(import.meta.dirname, '../../../src/gateway/main.ts'), ...args]);
     t.after(() => gateway.child.kill());
     await until('the gateway opens the route', () => gateway.output().includes('"event":"open"'));
@@ -114,7 +114,7 @@ export function settingsTests(): void {
     await regent('pause');
     await asRoot('etcdctl put paused kept && etcdctl del deleted', leader);
     const log = await regent('logs', 'daemon');
-    await stopService(servicesFolder({ runDir: rigPaths(name).run }), 'dockerd');
+    await stopService(servicesFolder({ runDir: clusterPaths(name).run }), 'dockerd');
     await regent('down');
     assert.ok((await regent('logs', 'daemon')).startsWith(log));
     assert.equal((await tryRegent('up', '--agents', '2', '--mem', '900')).exitCode, 2, 'a refused up saves nothing');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { startDaemons, stopDaemons } from '../../../src/targets/local/lifecycle/stop-daemons.ts';
 import { checkedRequest } from '../../api/conformance.ts';
 import { healthy, name, regent, tryRegent } from '../test-cluster.ts';
@@ -16,14 +16,14 @@ export function accessTests(): void {
   test('token, ssh and logs work while the daemon is down', async () => {
     const read = (): Promise<string[]> => Promise.all([regent('token', '--url'), regent('ssh', `${name}-1`, 'id -un')]);
     const [url] = await read();
-    const { rig } = readCluster(name);
-    await stopDaemons(rig);
+    const { cluster } = readClusterFiles(name);
+    await stopDaemons(cluster);
     try {
       assert.deepEqual(await read(), [url, 'regent']);
       assert.match(await regent('logs', 'daemon'), /daemon ended/);
       assert.match((await tryRegent('pause')).stderr, new RegExp(`not responding[^]*regent up --name ${name}`));
     } finally {
-      await startDaemons(rig);
+      await startDaemons(cluster);
       await healthy();
     }
   });

@@ -7,18 +7,18 @@ import { test } from 'node:test';
 import { steadyLoad } from '../../../bench/steady-load.ts';
 import { command } from '../../../src/util/process.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../src/api/client.ts';
-import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import type { ChangePlan } from '../../../src/domain/changes.ts';
-import { rigPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { until } from '../../patience.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const api = new ApiClient({ socket: socketPath(name) });
-const docker = (...args: string[]) => command('docker', ['-H', readCluster(name).rig.dockerHost, ...args]);
-const saved = () => readSavedSettings(rigPaths(name), null);
+const docker = (...args: string[]) => command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args]);
+const saved = () => readSavedSettings(clusterPaths(name), null);
 const containerIds = async () => (await healthy()).containers.map(({ containerId }) => containerId ?? '');
 const inspect = async (format: string) => [
   ...new Set((await docker('inspect', '--format', format, ...(await containerIds()))).trim().split('\n')),
@@ -49,7 +49,7 @@ export function applyTests(): void {
   });
 
   test('an image that does not start is rolled back and not saved', async () => {
-    const before = [await inspect('{{.Image}}'), saved(), readCluster(name).rig.image];
+    const before = [await inspect('{{.Image}}'), saved(), readClusterFiles(name).cluster.image];
     const archive = join(scratch, 'empty-image.tar');
     writeFileSync(archive, Buffer.alloc(1024));
     await docker('import', archive, 'empty:1');
@@ -57,7 +57,7 @@ export function applyTests(): void {
     const { exitCode, stdout } = await tryRegent('apply', '--image', archive, '--json');
     assert.equal(exitCode, 1);
     assert.match(stdout, /REGENT_ROLLED_BACK/);
-    assert.deepEqual([await inspect('{{.Image}}'), saved(), readCluster(name).rig.image], before);
+    assert.deepEqual([await inspect('{{.Image}}'), saved(), readClusterFiles(name).cluster.image], before);
   });
 
   test('memory, CPUs and packages roll out without a failed request, although the command and the daemon are killed', async (t) => {
@@ -72,7 +72,7 @@ export function applyTests(): void {
     t.after(() => child.kill('SIGKILL'));
     const { pid } = await api.until(({ rollout }) => rollout?.phase === 'rolling' || child.exitCode !== null, { timeoutMs: 600_000 });
     assert.equal(child.exitCode, null);
-    const gateway = new Outside(listen, readCluster(name).settings['tls-cert']);
+    const gateway = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
     const load = steadyLoad(gateway, token, 10);
     t.after(async () => {
       await load.stop();
@@ -84,7 +84,7 @@ export function applyTests(): void {
     assert.deepEqual((await load.stop()).failures, []);
 
     assert.deepEqual(await inspect('{{.HostConfig.Memory}} {{.HostConfig.CpuShares}} {{.Config.Image}}'), [
-      `${1100 * 2 ** 20} 768 ${readCluster(name).rig.image}`,
+      `${1100 * 2 ** 20} 768 ${readClusterFiles(name).cluster.image}`,
     ]);
     assert.equal(await regent('ssh', '--root', `${name}-1`, '--', 'etcdctl', 'get', '--print-value-only', 'rollout'), 'kept');
     const { id } = (await (await gateway.ask(`/api/kernels?token=${token}`, { method: 'POST' })).json()) as { id: string };

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../src/api/client.ts';
-import { keyPath, readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { keyPath, readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import type { Backup } from '../../../src/domain/backups.ts';
-import { readRig, rigPaths } from '../../../src/targets/local/description.ts';
+import { readDescription, clusterPaths } from '../../../src/targets/local/description.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { start } from '../../contract/servers.ts';
 import { until } from '../../patience.ts';
@@ -25,7 +25,7 @@ export function backupOptions(): readonly string[] {
   return ['--backup-repository', repository, '--backup-password-file', passwordFile, '--backup-keep', '1'];
 }
 
-const docker = (...args: string[]) => command('docker', ['-H', readCluster(name).rig.dockerHost, ...args]);
+const docker = (...args: string[]) => command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args]);
 const listed = async () => (JSON.parse(await regent('backup', 'list', '--json')).backups as Backup[]).map(({ id }) => id);
 const lastSuccess = () => until('a backup is known', async () => (await api.status().catch(() => null))?.backup?.lastSuccess, 120_000, 250);
 
@@ -36,7 +36,7 @@ async function asUser(script: string, ...args: string[]): Promise<string> {
 
 async function contents() {
   const id = (await healthy()).containers[0]?.containerId ?? assert.fail('no container');
-  const { settings } = readCluster(name);
+  const { settings } = readClusterFiles(name);
   return {
     files: await docker('exec', '-w', '/shared/notebooks', id, 'bash', '-c', sampleFiles, 'bash', 'list'),
     keys: await asUser('etcdctl get --hex --prefix backup/'),
@@ -93,7 +93,7 @@ export function backupTests(): void {
     const saved = JSON.parse(await regent('backup', '--json')) as Backup;
     assert.deepEqual(await listed(), [saved.id]);
     assert.ok(!JSON.stringify(await api.status()).includes(password));
-    assert.equal((await tryCommand('grep', ['-rF', '-f', passwordFile, rigPaths(name).log])).exitCode, 1);
+    assert.equal((await tryCommand('grep', ['-rF', '-f', passwordFile, clusterPaths(name).log])).exitCode, 1);
 
     await regent('down', '--purge');
     const moved = join(scratch, 'moved backups');
@@ -104,7 +104,7 @@ export function backupTests(): void {
 
     const interrupted = restore();
     const isExtracting = () =>
-      existsSync(join(readRig(name)?.agents[0]?.storageDir ?? scratch, 'share/.regent/restore/incoming/notebooks'));
+      existsSync(join(readDescription(name)?.agents[0]?.storageDir ?? scratch, 'share/.regent/restore/incoming/notebooks'));
     await until('the restore writes files', () => isExtracting() || interrupted.child.exitCode !== null, 300_000, 20);
     interrupted.child.kill('SIGKILL');
     assert.equal(await interrupted.ended, 'SIGKILL', interrupted.output());
@@ -113,7 +113,7 @@ export function backupTests(): void {
     assert.equal(await repeated.ended, 0, repeated.output());
 
     assert.deepEqual(await contents(), expected);
-    const outside = new Outside(listen, readCluster(name).settings['tls-cert']);
+    const outside = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
     const response = await outside.ask('/files/sample/two%20words', { headers: { authorization: `token ${expected.token}` } });
     assert.equal(await response.text(), 'two words\n');
     await outside.close();

@@ -7,14 +7,14 @@ import { after, before, test } from 'node:test';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { checkConditions } from '../../../src/verify/conditions.ts';
 import { ApiClient } from '../../../src/api/client.ts';
-import { configPath, readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { configPath, readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { closedNetworks } from '../../../src/daemon/features/closed-networks.ts';
 import { gatherSettings } from '../../../src/config/sources.ts';
 import { daemonSettings } from '../../../src/daemon/settings.ts';
 import { isInAny } from '../../../src/domain/egress/addresses.ts';
 import { isOperational, type ClusterStatus } from '../../../src/domain/status.ts';
-import { rigPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { until } from '../../patience.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
@@ -27,12 +27,12 @@ const serve = "require('node:http').createServer((_, response) => response.end('
 const api = new ApiClient({ socket: socketPath(name) });
 const healthy = (): Promise<ClusterStatus> =>
   until('the daemon reports health', () => api.until(isOperational, { timeoutMs: 1_000 }).catch(() => null), 120_000, 250);
-const savedEgress = (): string | undefined => readSavedSettings(rigPaths(name), null).settings['egress'];
+const savedEgress = (): string | undefined => readSavedSettings(clusterPaths(name), null).settings['egress'];
 const childrenOf = (pid: number): readonly string[] => readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
 
 /** The output of a command in each container, with the variables of a login. */
 async function everywhere(script: string): Promise<readonly string[]> {
-  const exec = ['-H', readCluster(name).rig.dockerHost, 'exec', '-u', 'regent'];
+  const exec = ['-H', readClusterFiles(name).cluster.dockerHost, 'exec', '-u', 'regent'];
   const login = ['sh', '-c', `set -a; . /etc/regent/egress.env; ${script} 2>&1`];
   const { containers } = await healthy();
   return Promise.all(

@@ -1,10 +1,10 @@
 /** Kernels in the status, and across a planned removal of their container. */
 import assert from 'node:assert/strict';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { ApiClient } from '../../../src/api/client.ts';
-import { readCluster, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { rigPaths } from '../../../src/targets/local/description.ts';
+import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
@@ -18,12 +18,12 @@ export function kernelTests(): void {
     await regent('apply', '--kernels', 'spread');
     const { applied, pid } = await api.status();
     assert.deepEqual(
-      [applied?.kernels, readSavedSettings(rigPaths(name), null).settings['kernels'], pid],
+      [applied?.kernels, readSavedSettings(clusterPaths(name), null).settings['kernels'], pid],
       ['spread', 'spread', before.pid],
     );
 
     const token = await regent('token');
-    const gateway = new Outside(listen, readCluster(name).settings['tls-cert']);
+    const gateway = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
     t.after(() => gateway.close());
     const body = JSON.stringify({ path: 'long.ipynb', type: 'notebook', kernel: { name: 'python3' } });
     const response = await gateway.ask(`/api/sessions?token=${token}`, { method: 'POST', body });

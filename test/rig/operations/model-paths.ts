@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { AnyStateMachine } from 'xstate';
-import { Outside } from '../../../src/adapters/outside.ts';
-import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
+import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
 import { closing, opening, type JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-format.ts';
 import { containerMachine } from '../../../src/machines/container.machine.ts';
@@ -95,7 +95,7 @@ class Inspector {
   }
 
   async #lines(query: string): Promise<readonly unknown[]> {
-    const server = new Outside(this.#url.host, readCluster(name).settings['tls-cert']);
+    const server = new GatewayClient(this.#url.host, readClusterFiles(name).settings['tls-cert']);
     const response = await server.ask(`/recording${query}`, {
       headers: { authorization: `Bearer ${this.#url.searchParams.get('token') ?? ''}` },
     });

@@ -10,10 +10,10 @@ import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
 import { ownCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 import { getMetrics } from '../../../src/api/routes/monitoring.ts';
-import { readCluster } from '../../../src/targets/local/access/cluster-files.ts';
+import { readClusterFiles } from '../../../src/targets/local/access/cluster-files.ts';
 import type { Readiness } from '../../../src/domain/readiness.ts';
 import { brickStates } from '../../../src/targets/local/bricks.ts';
-import { rigPaths, servicesFolder } from '../../../src/targets/local/description.ts';
+import { clusterPaths, servicesFolder } from '../../../src/targets/local/description.ts';
 import { startService, stopService } from '../../../src/targets/local/services.ts';
 import { rules } from '../../alert-rules.ts';
 import { ask, type Answer } from '../../contract/gateway/fixtures.ts';
@@ -27,7 +27,7 @@ const metricsPorts = await freePorts(3);
 /** What these tests need of `up`, besides scheduled backups. */
 export const monitoringOptions = ['--metrics', `127.0.0.1:${metricsPorts[0]}`, '--standbys', '1', '--tls'];
 
-const tls = ownCertificate(join(rigPaths(name).state, 'tls'));
+const tls = ownCertificate(join(clusterPaths(name).state, 'tls'));
 const ca = (): Buffer => readFileSync(tls.authority);
 
 /** @param url absolute, or a path at the gateway */
@@ -115,16 +115,16 @@ export function monitoringTests(): void {
   });
 
   test('with a brick down the cluster stays ready, and the heal metric counts the files that the brick missed', async () => {
-    const { rig } = readCluster(name);
-    const pid = (await brickStates(rig))[2]?.pid ?? assert.fail('the third brick is offline');
-    await stopService(servicesFolder(rig), 'bricks-agent3');
+    const { cluster } = readClusterFiles(name);
+    const pid = (await brickStates(cluster))[2]?.pid ?? assert.fail('the third brick is offline');
+    await stopService(servicesFolder(cluster), 'bricks-agent3');
     try {
       process.kill(pid, 'SIGKILL');
       await regent('ssh', `${name}-0`, 'mkdir /shared/heal && for k in $(seq 20); do echo $k > /shared/heal/$k; done');
       await checkReports(null);
       await prometheus.until('count(max by (brick) (regent_storage_heal_pending_entries) >= 20) == 2');
     } finally {
-      await startService(servicesFolder(rig), 'bricks-agent3');
+      await startService(servicesFolder(cluster), 'bricks-agent3');
     }
   });
 
@@ -150,7 +150,7 @@ export function monitoringTests(): void {
       (...command: readonly string[]) =>
       (): Promise<string> =>
         regent('docker', 'exec', leader, ...command);
-    const services = servicesFolder(readCluster(name).rig);
+    const services = servicesFolder(readClusterFiles(name).cluster);
     await regent('pause');
     try {
       for (const [reason, inject, repair] of [

@@ -9,14 +9,14 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { ApiClient } from '../../../src/api/client.ts';
 import { defaultSocketPath } from '../../../src/api/socket-path.ts';
-import { rigSettings } from '../../../src/targets/local/lifecycle/start-settings.ts';
+import { localSettings } from '../../../src/targets/local/lifecycle/start-settings.ts';
 import { readSettings } from '../../../src/domain/settings.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
-import { readRig, type RigDescription } from '../../../src/targets/local/description.ts';
+import { readDescription, type LocalCluster } from '../../../src/targets/local/description.ts';
 import { infraEtcdOf } from '../../../src/targets/local/infra-etcd.ts';
 import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
 import { runQuietly } from '../../../src/util/phase.ts';
-import { upRig } from '../../../src/targets/local/up.ts';
+import { provisionCluster } from '../../../src/targets/local/up.ts';
 import { regent, startRegent, type Background } from '../../api/processes.ts';
 import { until } from '../../patience.ts';
 import { freePort, freePorts } from '../free-ports.ts';
@@ -31,23 +31,23 @@ export const metricsPorts = await freePorts(2);
 export const api = new ApiClient({ socket });
 const programs: Background[] = [];
 
-export const site = (): RigDescription => readRig(siteName) ?? assert.fail('the infrastructure is not up');
+export const site = (): LocalCluster => readDescription(siteName) ?? assert.fail('the infrastructure is not up');
 
 export async function startCluster(): Promise<void> {
   const settings = readSettings([{ place: String, values: { name: siteName } }]);
-  const rig = await upRig(await rigSettings({ settings, imageInputs: {}, runningImage: null }, runQuietly, () => {}));
-  const etcd = infraEtcdOf(rig, 'root');
-  const mesos = mesosCredentials(rig.runDir);
+  const cluster = await provisionCluster(await localSettings({ settings, imageInputs: {}, runningImage: null }, runQuietly, () => {}));
+  const etcd = infraEtcdOf(cluster, 'root');
+  const mesos = mesosCredentials(cluster.runDir);
   const document = {
     name,
-    mesos: rig.mesosMaster,
+    mesos: cluster.mesosMaster,
     'mesos-principal': mesos.principal,
     'mesos-secret-file': mesos.secretFile,
-    image: rig.image,
+    image: cluster.image,
     mem: 512,
     // No test here measures a failover, and each new container would preload Jupyter.
     standby: 'cold',
-    network: rig.network,
+    network: cluster.network,
     'infra-etcd': etcd.endpoints,
     'infra-etcd-ca': etcd.ca,
     'infra-etcd-cert': etcd.cert,

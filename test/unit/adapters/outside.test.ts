@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { startGatewayProbe, Outside } from '../../../src/adapters/outside.ts';
+import { startGatewayProbe, GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { until } from '../../patience.ts';
 
 test('the probe reports an error status, a timeout and a closed port, and never sends a token', async () => {
@@ -19,7 +19,7 @@ test('the probe reports an error status, a timeout and a closed port, and never 
   async function expectReport(expected: RegExp): Promise<void> {
     await until(`a report of ${expected}`, () => reports.splice(0).some((why) => expected.test(why ?? 'answered')));
   }
-  const end = startGatewayProbe(new Outside(`127.0.0.1:${(server.address() as AddressInfo).port}`), (why) => reports.push(why));
+  const end = startGatewayProbe(new GatewayClient(`127.0.0.1:${(server.address() as AddressInfo).port}`), (why) => reports.push(why));
   try {
     await expectReport(/^answered$/);
     answer = (response) => void response.writeHead(503).end();

@@ -6,10 +6,10 @@ import { createEvent } from '../../../src/domain/events/catalog.ts';
 import type { FaultName } from '../../../src/domain/fault-names.ts';
 import { faults } from '../../../src/verify/chaos/faults.ts';
 import { watchLeaders } from '../../../src/verify/chaos/leaders-watch.ts';
-import { violatedGuarantees, unaskedElections, type FaultEffect } from '../../../src/verify/chaos/guarantees.ts';
+import { violatedGuarantees, unexpectedElections, type FaultEffect } from '../../../src/verify/chaos/guarantees.ts';
 import { runRound, type LastCheck, type RoundOptions, type Round } from '../../../src/verify/chaos/round.ts';
 import type { ConditionResult } from '../../../src/verify/conditions.ts';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { watchDowntime, type DowntimeWatch } from '../../../src/verify/chaos/downtime-watch.ts';
 import { FakeCluster, fakeContainer } from './fake-world.ts';
 
@@ -509,13 +509,13 @@ describe('what must hold on the way', () => {
   }
 
   test('elections beyond the one that a fault calls for are counted', () => {
-    assert.equal(unaskedElections({ kind: 'followerDied', taskId: 'b' }, []), 0);
-    assert.equal(unaskedElections({ kind: 'followerDied', taskId: 'b' }, ['d']), 1);
-    assert.equal(unaskedElections({ kind: 'leaderDied', taskId: 'a' }, ['d']), 0);
-    assert.equal(unaskedElections({ kind: 'leaderMoved', from: 'a', to: 'd' }, ['d', 'a', 'b']), 2);
-    assert.equal(unaskedElections({ kind: 'leaderMoved', from: 'a', to: 'd' }, []), 0);
-    assert.equal(unaskedElections({ kind: 'majorityDied', taskIds: ['a', 'b'] }, ['b', 'c']), 0);
-    assert.equal(unaskedElections({ kind: 'majorityDied', taskIds: ['a', 'b'] }, ['c', 'c']), 1);
+    assert.equal(unexpectedElections({ kind: 'followerDied', taskId: 'b' }, []), 0);
+    assert.equal(unexpectedElections({ kind: 'followerDied', taskId: 'b' }, ['d']), 1);
+    assert.equal(unexpectedElections({ kind: 'leaderDied', taskId: 'a' }, ['d']), 0);
+    assert.equal(unexpectedElections({ kind: 'leaderMoved', from: 'a', to: 'd' }, ['d', 'a', 'b']), 2);
+    assert.equal(unexpectedElections({ kind: 'leaderMoved', from: 'a', to: 'd' }, []), 0);
+    assert.equal(unexpectedElections({ kind: 'majorityDied', taskIds: ['a', 'b'] }, ['b', 'c']), 0);
+    assert.equal(unexpectedElections({ kind: 'majorityDied', taskIds: ['a', 'b'] }, ['c', 'c']), 1);
   });
 });
 
@@ -610,7 +610,7 @@ test('a silence that has not ended counts until the watch stops', async () => {
   const server = createServer((_, response) => (answers ? response.end('{}') : undefined)).listen(0, '127.0.0.1');
   try {
     await new Promise((resolve) => server.once('listening', resolve));
-    const watch = await watchDowntime(new Outside(`127.0.0.1:${(server.address() as { port: number }).port}`), 'token');
+    const watch = await watchDowntime(new GatewayClient(`127.0.0.1:${(server.address() as { port: number }).port}`), 'token');
     await watch.nextResponse();
     answers = false;
     await new Promise((resolve) => setTimeout(resolve, 400));

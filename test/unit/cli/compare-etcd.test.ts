@@ -1,7 +1,7 @@
 /** The lab's kill beside the one in a cluster, here in memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareEtcd, comparisonText, killIn } from '../../../src/targets/local/chaos/compare-etcd.ts';
+import { compareEtcd, comparisonText, firstLeaderKill } from '../../../src/targets/local/chaos/compare-etcd.ts';
 import type { Scenario } from '../../../src/labs/engine/scenario.ts';
 import { protocols } from '../../../src/labs/labs.ts';
 import { FakeCluster } from './fake-world.ts';
@@ -13,8 +13,8 @@ const scenario = (name: string): Scenario => {
 };
 
 test('the election kills C, which leads term 1, and B leads term 2; a log repair kills no leader', () => {
-  assert.deepEqual(killIn(scenario('election')), { before: { leader: 'C', term: '1' }, after: { leader: 'B', term: '2' } });
-  assert.equal(killIn(scenario('log-repair')), null);
+  assert.deepEqual(firstLeaderKill(scenario('election')), { before: { leader: 'C', term: '1' }, after: { leader: 'B', term: '2' } });
+  assert.equal(firstLeaderKill(scenario('log-repair')), null);
 });
 
 test('the leading container is killed, and the next leader is told with its term and the time that it took', async () => {
@@ -25,7 +25,7 @@ test('the leading container is killed, and the next leader is told with its term
     cluster.containers = cluster.containers.filter((container) => container.id !== id);
   };
   const [leader, heir] = cluster.containers;
-  const lab = killIn(scenario('election'));
+  const lab = firstLeaderKill(scenario('election'));
   assert.ok(lab !== null);
   const comparison = await compareEtcd(cluster.world, lab, 5_000);
   assert.deepEqual(killed, [leader?.id]);
@@ -39,7 +39,7 @@ test('where etcd elects no leader in time, that is said', async () => {
   cluster.onKill = () => {
     cluster.containers = [];
   };
-  const lab = killIn(scenario('election'));
+  const lab = firstLeaderKill(scenario('election'));
   assert.ok(lab !== null);
   await assert.rejects(compareEtcd(cluster.world, lab, 100), /etcd elected no other leader within 0\.1 s of the kill/);
 });

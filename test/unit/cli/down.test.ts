@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { endFramework, type RunningDaemon } from '../../../src/targets/operations/end-framework.ts';
+import { tearDownFramework, type RunningDaemon } from '../../../src/targets/operations/tear-down.ts';
 import { isSubscribed } from '../../../src/domain/status.ts';
 import { statePath } from '../../../src/inspector/cluster-facts.ts';
 import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
@@ -30,27 +30,27 @@ const subscribed = 'serving.life.running; serving.session.subscribed';
 describe('the end of a framework', () => {
   test('waits until the daemon is subscribed, then tears down', async () => {
     const daemon = daemonThat([null, away, away, subscribed]);
-    assert.deepEqual([await endFramework(daemon, 20_000), daemon.told], [{ kind: 'ended' }, 1]);
+    assert.deepEqual([await tearDownFramework(daemon, 20_000), daemon.told], [{ kind: 'ended' }, 1]);
   });
 
   test('is requested from a paused daemon, which has no subscription', async () => {
-    assert.deepEqual(await endFramework(daemonThat(['paused.holding']), withinMs), { kind: 'ended' });
+    assert.deepEqual(await tearDownFramework(daemonThat(['paused.holding']), withinMs), { kind: 'ended' });
   });
 
   test('is not reported where the master cannot be reached, and nothing is asked of the daemon then', async () => {
     const daemon = daemonThat([away]);
     assert.deepEqual(
-      [await endFramework(daemon, withinMs), daemon.told],
+      [await tearDownFramework(daemon, withinMs), daemon.told],
       [{ kind: 'notTold', why: 'the daemon could not subscribe within 0.2 s' }, 0],
     );
   });
 
   test('is not reported where no daemon answers', async () => {
-    assert.deepEqual(await endFramework(daemonThat([null]), withinMs), { kind: 'notTold', why: 'the daemon does not answer' });
+    assert.deepEqual(await tearDownFramework(daemonThat([null]), withinMs), { kind: 'notTold', why: 'the daemon does not answer' });
   });
 
   test('is not reported where the daemon did not succeed', async () => {
-    assert.deepEqual(await endFramework(daemonThat([subscribed], false), 20_000), {
+    assert.deepEqual(await tearDownFramework(daemonThat([subscribed], false), 20_000), {
       kind: 'notEnded',
       why: 'the daemon could not tear it down',
     });

@@ -4,7 +4,7 @@ import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { MemberStatus } from '../../../src/domain/leadership.ts';
 import type { EventLogEntry } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
-import { Outside } from '../../../src/adapters/outside.ts';
+import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import type { BlackHole, Cut } from '../../../src/verify/chaos/cluster.ts';
 import type { ObservedEndpoint, Listener } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
@@ -61,7 +61,7 @@ export class FakeCluster {
       size: 3,
       pool: '10.9.0.0/16',
       // Nothing listens at port 1.
-      outside: new Outside('127.0.0.1:1'),
+      outside: new GatewayClient('127.0.0.1:1'),
       token: 'token',
       engine: {
         list: () => Promise.resolve(this.containers.map(({ id }) => ({ id, names: [], state: 'running' }))),

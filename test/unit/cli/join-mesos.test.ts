@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { containerizerOf, doubtAbout, findMaster } from '../../../src/targets/local/lifecycle/join-mesos.ts';
+import { containerizerOf, whyAgentsUnusable, findMaster } from '../../../src/targets/local/lifecycle/join-mesos.ts';
 import { up } from '../../../src/cli/commands/up.ts';
 import { refuseLoopback } from '../../../src/targets/local/lifecycle/start-infrastructure.ts';
 import { MachineError } from '../../../src/domain/errors.ts';
-import type { RigAgent } from '../../../src/targets/local/description.ts';
+import type { LocalAgent } from '../../../src/targets/local/description.ts';
 
-const agent = (k: number): RigAgent => ({
+const agent = (k: number): LocalAgent => ({
   name: `agent${k}`,
   address: `10.50.0.1${k}`,
   netns: '',
@@ -15,9 +15,9 @@ const agent = (k: number): RigAgent => ({
   workDir: '',
   cniConfigDir: '',
 });
-const rig = { name: 'trial', agents: [agent(1), agent(2)] };
+const cluster = { name: 'trial', agents: [agent(1), agent(2)] };
 const url = 'http://10.50.0.1:5050';
-const inRig = [
+const inCluster = [
   { hostname: 'agent1', address: '10.50.0.11' },
   { hostname: 'agent2', address: '10.50.0.12' },
 ];
@@ -25,14 +25,17 @@ const elsewhere = { hostname: 'big', address: '192.0.2.7' };
 
 describe("a Mesos that is not the rig's own", () => {
   test('is taken when its agents are those of the rig, all of them and no others', () => {
-    assert.equal(doubtAbout(rig, url, inRig), null);
-    assert.equal(doubtAbout(rig, url, []), `the Mesos at ${url} has no agent`);
+    assert.equal(whyAgentsUnusable(cluster, url, inCluster), null);
+    assert.equal(whyAgentsUnusable(cluster, url, []), `the Mesos at ${url} has no agent`);
     assert.equal(
-      doubtAbout(rig, url, [elsewhere]),
+      whyAgentsUnusable(cluster, url, [elsewhere]),
       `no agent of the Mesos at ${url} is in the namespaces of the cluster trial: it has big (192.0.2.7)`,
     );
-    assert.equal(doubtAbout(rig, url, inRig.slice(1)), `the Mesos at ${url} lacks the agents agent1 (10.50.0.11)`);
-    assert.match(doubtAbout(rig, url, [...inRig, elsewhere]) ?? '', /agents outside the cluster trial.*: big \(192\.0\.2\.7\)$/);
+    assert.equal(whyAgentsUnusable(cluster, url, inCluster.slice(1)), `the Mesos at ${url} lacks the agents agent1 (10.50.0.11)`);
+    assert.match(
+      whyAgentsUnusable(cluster, url, [...inCluster, elsewhere]) ?? '',
+      /agents outside the cluster trial.*: big \(192\.0\.2\.7\)$/,
+    );
   });
 
   test('makes containers itself where it can read the image and join the network, and has Docker do it elsewhere', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { rigPaths } from '../../../src/targets/local/description.ts';
+import { clusterPaths } from '../../../src/targets/local/description.ts';
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts');
 
@@ -33,12 +33,12 @@ describe('the name of a cluster', () => {
     });
 
     test(`"${name}" has no folders, so that nothing can be taken away there`, () => {
-      assert.throws(() => rigPaths(name), /REGENT_NAME|is not a valid cluster name/);
+      assert.throws(() => clusterPaths(name), /REGENT_NAME|is not a valid cluster name/);
     });
   }
 
   test('the folders of a good one are its own', () => {
-    assert.deepEqual(rigPaths('regent-2'), {
+    assert.deepEqual(clusterPaths('regent-2'), {
       run: '/run/regent/regent-2',
       state: '/var/lib/regent/regent-2',
       log: '/var/log/regent/regent-2',

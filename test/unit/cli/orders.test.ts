@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { giveOrder } from '../../../src/targets/local/access/daemon-client.ts';
+import { sendCommand } from '../../../src/targets/local/access/daemon-client.ts';
 
 /** What a daemon was sent, and how the command that sent it ends. */
 async function given(answer: { readonly state: string; readonly isTaken: boolean }) {
@@ -20,7 +20,7 @@ async function given(answer: { readonly state: string; readonly isTaken: boolean
   });
   await new Promise<void>((resolve) => server.listen(join(folder, 'socket'), resolve));
   try {
-    const end = await giveOrder(join(folder, 'socket'), { type: 'agent.drain', hostname: 'agent1' }).catch((error: unknown) => error);
+    const end = await sendCommand(join(folder, 'socket'), { type: 'agent.drain', hostname: 'agent1' }).catch((error: unknown) => error);
     return { sent, end };
   } finally {
     server.close();
@@ -42,5 +42,5 @@ test('an order that the daemon cannot take now is refused, with its state', asyn
 });
 
 test('where no daemon answers that is said', async () => {
-  await assert.rejects(giveOrder('/nowhere/socket', { type: 'cluster.pause' }), { code: 'REGENT_NO_DAEMON' });
+  await assert.rejects(sendCommand('/nowhere/socket', { type: 'cluster.pause' }), { code: 'REGENT_NO_DAEMON' });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { compileRule } from '../../../src/embedded/calico/felix/compile-rule.ts';
 import { readRules } from '../../../src/embedded/calico/felix/read-rules.ts';
-import { Unreadable } from '../../../src/embedded/calico/felix/read-json.ts';
+import { InvalidResourceError } from '../../../src/embedded/calico/felix/read-json.ts';
 import { createRuleSets, shortHash } from '../../../src/embedded/calico/felix/rule-sets.ts';
 import { endpoint, resource, snapshot, type Json } from './values.ts';
 
@@ -49,7 +49,7 @@ describe('protocols', () => {
   golden('by number', { action: 'Allow', protocol: 47 }, 'meta l4proto 47 accept');
   golden('by number written as text', { action: 'Allow', protocol: '132' }, 'meta l4proto 132 accept');
   golden('negated', { action: 'Deny', notProtocol: 'UDP' }, 'meta l4proto != 17 drop');
-  test('an unknown one is refused', () => assert.throws(() => compile({ action: 'Allow', protocol: 'IPX' }), Unreadable));
+  test('an unknown one is refused', () => assert.throws(() => compile({ action: 'Allow', protocol: 'IPX' }), InvalidResourceError));
 });
 
 describe('networks', () => {
@@ -111,7 +111,7 @@ describe('ports', () => {
   });
   for (const bad of ['80:70', 70_000, 'a b', '"; flush ruleset'])
     test(`${JSON.stringify(bad)} is refused`, () =>
-      assert.throws(() => compile({ action: 'Allow', protocol: 'TCP', destination: { ports: [bad] } }), Unreadable));
+      assert.throws(() => compile({ action: 'Allow', protocol: 'TCP', destination: { ports: [bad] } }), InvalidResourceError));
 });
 
 describe('ICMP', () => {
@@ -164,7 +164,7 @@ describe('selectors', () => {
     `ip saddr 10.60.0.0/26 ip saddr @selected-${shortHash("role == 'web'")} accept`,
   );
   test('an unparsable selector is refused', () =>
-    assert.throws(() => compile({ action: 'Allow', source: { selector: 'role = web' } }), Unreadable));
+    assert.throws(() => compile({ action: 'Allow', source: { selector: 'role = web' } }), InvalidResourceError));
 });
 
 describe('matches that need Kubernetes or a proxy', () => {
@@ -173,4 +173,4 @@ describe('matches that need Kubernetes or a proxy', () => {
   golden('Allow with a service match is omitted', { action: 'Allow', destination: { services: { name: 'x' } } });
 });
 
-test('an unknown action is refused', () => assert.throws(() => compile({ action: 'Maybe' }), Unreadable));
+test('an unknown action is refused', () => assert.throws(() => compile({ action: 'Maybe' }), InvalidResourceError));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MachineError, UsageError } from '../../../src/domain/errors.ts';
 import { cacheDirectory } from '../../../src/provision/image/image.ts';
-import { resolvePackages, whyNot } from '../../../src/provision/image/packages.ts';
+import { resolvePackages, explainPipFailure } from '../../../src/provision/image/packages.ts';
 import { readRequirements } from '../../../src/provision/image/requirements-file.ts';
 import { fetchWheels, pythonOf } from '../../../src/provision/image/wheels.ts';
 import { skipUnless } from '../../prerequisites.ts';
@@ -50,7 +50,7 @@ const said = {
 
 for (const [what, [words, isThere, kind, sentence]] of Object.entries(said)) {
   test(`${what} is named with what to do next`, () => {
-    const error = whyNot(words, isThere, 'full');
+    const error = explainPipFailure(words, isThere, 'full');
     assert.ok(error instanceof kind);
     assert.match(error.message, sentence);
     assert.match(error.next ?? '', /^[A-Z].*\.$/);

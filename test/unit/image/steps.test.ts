@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromSource } from '../../../src/provision/image/steps.ts';
+import { runDownload } from '../../../src/provision/image/steps.ts';
 
 test("a step's messages are not translated, so a full disk is recognized in any locale", async (t) => {
   const { env } = process;
@@ -11,5 +11,5 @@ test("a step's messages are not translated, so a full disk is recognized in any 
     const isGerman = [process.env.LC_ALL, process.env.LANGUAGE].some((value) => value?.startsWith('de'));
     console.error(isGerman ? 'Auf dem Gerät ist kein Speicherplatz mehr verfügbar' : 'No space left on device');
     process.exitCode = 2;`;
-  await assert.rejects(fromSource('a source', process.execPath, ['--eval', step]), /the disk is full/);
+  await assert.rejects(runDownload('a source', process.execPath, ['--eval', step]), /the disk is full/);
 });

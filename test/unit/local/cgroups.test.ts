@@ -4,7 +4,14 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { favour, forbidSwap, hierarchies, leaveSomeCpu, makeServicesCgroup, type Hierarchy } from '../../../src/targets/local/cgroups.ts';
+import {
+  prioritizeCpu,
+  forbidSwap,
+  hierarchies,
+  capContainerCpu,
+  createServicesCgroup,
+  type Hierarchy,
+} from '../../../src/targets/local/cgroups.ts';
 
 /** Temporary folders that stand in for mounted hierarchies. */
 function fake(context: TestContext, ...kinds: readonly Omit<Hierarchy, 'path'>[]): readonly Hierarchy[] {
@@ -40,19 +47,19 @@ test('mounted hierarchies are listed with their version and whether they have th
 test('on a hybrid host, services join a v2 cgroup for membership and a v1 cgroup for CPU weight', (context) => {
   const mounted = fake(context, { version: 2, hasCpu: false }, { version: 1, hasCpu: true }, { version: 1, hasCpu: false });
   assert.deepEqual(
-    makeServicesCgroup('one', mounted),
+    createServicesCgroup('one', mounted),
     mounted.slice(0, 2).map(({ path }) => join(path, 'regent-one/services/cgroup.procs')),
   );
 });
 
 test('with only cgroup v2, services join a single cgroup', (context) => {
   const mounted = fake(context, { version: 2, hasCpu: true });
-  assert.deepEqual(makeServicesCgroup('one', mounted), [join(mounted[0]?.path ?? '', 'regent-one/services/cgroup.procs')]);
+  assert.deepEqual(createServicesCgroup('one', mounted), [join(mounted[0]?.path ?? '', 'regent-one/services/cgroup.procs')]);
 });
 
 test('services and containers get a high CPU weight in every hierarchy with the cpu controller', (context) => {
   const mounted = fake(context, { version: 2, hasCpu: false }, { version: 1, hasCpu: true }, { version: 2, hasCpu: true });
-  favour('one', ['services', 'containers'], mounted);
+  prioritizeCpu('one', ['services', 'containers'], mounted);
   const [without = '', first = '', second = ''] = mounted.map(({ path }) => path);
   assert.ok(!existsSync(join(without, 'regent-one')));
   for (const group of ['regent-one', 'regent-one/services', 'regent-one/containers']) {
@@ -64,7 +71,7 @@ test('services and containers get a high CPU weight in every hierarchy with the 
 
 test('containers are capped at 95 % of the CPUs in both cgroup versions', (context) => {
   const mounted = fake(context, { version: 1, hasCpu: true }, { version: 2, hasCpu: true });
-  leaveSomeCpu('one', ['containers'], mounted, 2);
+  capContainerCpu('one', ['containers'], mounted, 2);
   const [first = '', second = ''] = mounted.map(({ path }) => path);
   assert.equal(read(first, 'regent-one/containers/cpu.cfs_quota_us'), '190000');
   assert.equal(read(second, 'regent-one/containers/cpu.max'), '190000 100000');

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { forgetWhatEnded } from '../../../src/targets/local/down.ts';
+import { deleteMesosState } from '../../../src/targets/local/down.ts';
 
 for (const [mesos, stays] of [
   ['embedded', false],
@@ -13,7 +13,7 @@ for (const [mesos, stays] of [
     const state = mkdtempSync(join(tmpdir(), 'regent-down-'));
     const [master, agent] = [join(state, 'mesos-master'), join(state, 'agents/agent1/mesos')];
     for (const folder of [master, agent]) mkdirSync(folder, { recursive: true });
-    forgetWhatEnded(state, mesos);
+    deleteMesosState(state, mesos);
     assert.deepEqual([existsSync(master), existsSync(agent)], [stays, false]);
     rmSync(state, { recursive: true });
   });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { closesLegacy, closingChains, openingRules } from '../../../src/targets/local/firewall.ts';
 
-const rig = {
+const cluster = {
   bridge: 'rgx-b',
   hostAddress: '10.1.0.1',
   mesosMaster: 'http://10.1.0.1:5050',
@@ -70,7 +70,7 @@ test('iptables-legacy counts as blocking if a policy or a rule drops or rejects'
 
 describe('the rules that admit the cluster', () => {
   const rulesFor = (family: string, table: string, name: string, hook: string): readonly string[] =>
-    openingRules(rig, { family, table, name, hook }).map(({ by, rule: words }) => `${by} ${words.join(' ')}`);
+    openingRules(cluster, { family, table, name, hook }).map(({ by, rule: words }) => `${by} ${words.join(' ')}`);
 
   test("use iptables for its own chains, and open only the control plane's ports", () => {
     assert.deepEqual(rulesFor('ip', 'filter', 'INPUT', 'input'), [

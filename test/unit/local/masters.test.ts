@@ -4,10 +4,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { parseMasters } from '../../../src/domain/masters.ts';
 import { openingRules } from '../../../src/targets/local/firewall.ts';
-import { planRig, type RigSettings } from '../../../src/targets/local/settings.ts';
+import { planCluster, type LocalSettings } from '../../../src/targets/local/settings.ts';
 import { zooKeeperMode } from '../../../src/provision/zookeeper.ts';
 
-const settings: RigSettings = {
+const settings: LocalSettings = {
   name: 'm',
   agents: 3,
   pool: undefined,
@@ -21,7 +21,7 @@ const settings: RigSettings = {
   agentCpus: 4,
   agentMemMib: 1_000,
 };
-const plan = (more: Partial<RigSettings>) => planRig({ ...settings, ...more }, { standing: null, former: null, taken: [] });
+const plan = (more: Partial<LocalSettings>) => planCluster({ ...settings, ...more }, { standing: null, former: null, taken: [] });
 
 test('one master is found by URL, three through ZooKeeper, and an external Mesos has no embedded masters', () => {
   const one = plan({});
@@ -41,7 +41,7 @@ test('the firewall is opened for every master and every ZooKeeper server', () =>
 
 test('a running cluster cannot change its number of masters', () => {
   assert.throws(
-    () => planRig({ ...settings, masters: 3 }, { standing: plan({}), former: null, taken: [] }),
+    () => planCluster({ ...settings, masters: 3 }, { standing: plan({}), former: null, taken: [] }),
     /--masters: the cluster m has 1, not 3/,
   );
 });

@@ -8,7 +8,7 @@ import { preserveSettings, readSavedSettings } from '../../../src/targets/local/
 const folder = mkdtempSync(join(tmpdir(), 'regent-saved-'));
 const folders = { run: folder, state: folder };
 const [config, file] = [join(folder, 'regent.yaml'), join(folder, 'settings.json')];
-const rig = { mesos: 'embedded', agents: [1, 2, 3, 4] } as const;
+const cluster = { mesos: 'embedded', agents: [1, 2, 3, 4] } as const;
 
 beforeEach(() => [config, file].forEach((path) => rmSync(path, { force: true })));
 after(() => rmSync(folder, { recursive: true }));
@@ -24,11 +24,11 @@ for (const [release, own] of [
 ] as const) {
   test(`the settings of a running ${release} cluster outlive its run folder, without computed values`, () => {
     writeConfigOf(release);
-    const derived = readSavedSettings(folders, rig);
+    const derived = readSavedSettings(folders, cluster);
     assert.ok(!existsSync(file), 'reading writes nothing');
-    preserveSettings(folders, rig);
+    preserveSettings(folders, cluster);
     rmSync(config);
-    assert.deepEqual(readSavedSettings(folders, rig), derived);
+    assert.deepEqual(readSavedSettings(folders, cluster), derived);
     assert.deepEqual(derived.settings, { nodes: '5', agents: '4', mem: '700', 'allow-control': 'true', ...own });
     assert.deepEqual(derived.addresses, { listen: '127.0.0.1:8888', inspect: '127.0.0.1:40123' });
   });
@@ -36,12 +36,12 @@ for (const [release, own] of [
 
 test('the address and credentials of an external Mesos are kept', () => {
   writeConfigOf('ebfde5d');
-  const { settings } = readSavedSettings(folders, { ...rig, mesos: 'external' });
+  const { settings } = readSavedSettings(folders, { ...cluster, mesos: 'external' });
   assert.deepEqual([settings['mesos'], settings['mesos-principal']], ['http://10.50.0.1:5050', 'regent']);
 });
 
 test('a stopped cluster of an earlier release keeps its number of agents', () => {
-  assert.deepEqual(readSavedSettings(folders, rig).settings, { agents: '4' });
+  assert.deepEqual(readSavedSettings(folders, cluster).settings, { agents: '4' });
 });
 
 test('a damaged or newer file is refused with a fix, and down leaves it unchanged', () => {
@@ -53,8 +53,8 @@ test('a damaged or newer file is refused with a fix, and down leaves it unchange
     ['{"format":2}', /has format 2/],
   ] as const) {
     writeFileSync(file, text);
-    assert.throws(() => readSavedSettings(folders, rig), { code: 'REGENT_SAVED_SETTINGS', message, next: /--reset/ });
-    preserveSettings(folders, rig);
+    assert.throws(() => readSavedSettings(folders, cluster), { code: 'REGENT_SAVED_SETTINGS', message, next: /--reset/ });
+    preserveSettings(folders, cluster);
     assert.equal(readFileSync(file, 'utf8'), text);
   }
 });

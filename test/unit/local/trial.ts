@@ -1,7 +1,7 @@
-import type { RigSettings } from '../../../src/targets/local/settings.ts';
+import type { LocalSettings } from '../../../src/targets/local/settings.ts';
 
 /** Settings for a cluster that the tests plan but never start. */
-export const trial: RigSettings = {
+export const trial: LocalSettings = {
   name: 'trial',
   agents: 3,
   pool: undefined,

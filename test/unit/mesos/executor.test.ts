@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { followExecutor, signalCommand, type Ending } from '../../../src/embedded/mesos/agent/executor.ts';
+import { followExecutor, signalCommand, type ExitStatus } from '../../../src/embedded/mesos/agent/executor.ts';
 
 function sandboxWith(t: TestContext, file: string, content: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'regent-executor-'));
@@ -32,6 +32,6 @@ for (const content of ['', '\n', '\0\0\0\0\0', '0\n', '1\n']) {
 
 test('an empty exit file is an unknown outcome, not a success', async (t) => {
   const unusedPid = 2 ** 30;
-  const outcome = await new Promise<Ending>((resolve) => followExecutor(unusedPid, sandboxWith(t, 'exit', ''), resolve));
+  const outcome = await new Promise<ExitStatus>((resolve) => followExecutor(unusedPid, sandboxWith(t, 'exit', ''), resolve));
   assert.equal(outcome, null);
 });

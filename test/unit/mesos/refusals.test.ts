@@ -1,7 +1,7 @@
 /** What the embedded master refuses, in the words with which a real one (Apache Mesos 1.11) answered the same calls. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wrongWithFramework } from '../../../src/embedded/mesos/master/framework-info.ts';
+import { validateFramework } from '../../../src/embedded/mesos/master/framework-info.ts';
 import { Master } from '../../../src/embedded/mesos/master/master.ts';
 import { checkTask, type Launch } from '../../../src/embedded/mesos/master/task-info.ts';
 import { parseResources } from '../../../src/protocols/mesos/resources-text.ts';
@@ -41,7 +41,7 @@ for (const [framework, why] of [
 ] as readonly (readonly [Message, string | null])[]) {
   test(`a framework ${JSON.stringify(framework)} is ${why === null ? 'taken' : 'refused'}`, () => {
     assert.equal(
-      wrongWithFramework(framework, [], (id) => id === 'gone'),
+      validateFramework(framework, [], (id) => id === 'gone'),
       why,
     );
   });
@@ -49,11 +49,11 @@ for (const [framework, why] of [
 
 test('roles may be suppressed from the beginning, if the framework has them', () => {
   assert.equal(
-    wrongWithFramework({ roles: ['a'], capabilities: multiRole }, ['b'], () => false),
+    validateFramework({ roles: ['a'], capabilities: multiRole }, ['b'], () => false),
     "Suppressed role 'b' is not contained in the list of roles",
   );
   assert.equal(
-    wrongWithFramework({ roles: ['a'], capabilities: multiRole }, ['a'], () => false),
+    validateFramework({ roles: ['a'], capabilities: multiRole }, ['a'], () => false),
     null,
   );
 });

@@ -23,7 +23,7 @@ test("the supervisor's lines become events, and malformed ones are dropped", asy
   assert.deepEqual(events, [
     { kind: 'kernelEnded', notebook: 'a?', outOfMemory: true },
     { kind: 'kernelEnded', notebook: 'b', outOfMemory: null },
-    { kind: 'died', service: 'etcd', wanted: false },
+    { kind: 'died', service: 'etcd', isRequested: false },
   ]);
   watch.stop();
   assert.equal(calls.length, follows.length);
@@ -51,7 +51,7 @@ test("a broken connection is reported, after etcd's death if its port is refused
   t.mock.method(performance, 'now', () => 0);
   const connects = t.mock.method(Socket.prototype, 'connect');
   for (const [code, isStopped, expected] of [
-    ['ECONNREFUSED', false, [{ kind: 'died', service: 'etcd', wanted: false }, disconnected]],
+    ['ECONNREFUSED', false, [{ kind: 'died', service: 'etcd', isRequested: false }, disconnected]],
     ['EHOSTUNREACH', false, [disconnected]],
     ['ECONNREFUSED', true, []],
   ] as const) {

@@ -6,7 +6,7 @@ import { command } from './command.ts';
 import { activeEndpoints, compileRuleset, replacement, tableName } from './compile-ruleset.ts';
 import type { Config } from './config.ts';
 import { formatAddress } from './ipv4.ts';
-import { configureWorkloadLink, readLinks, readSwitch, setSwitch, type Link } from './links.ts';
+import { configureWorkloadLink, readLinks, readSysctl, writeSysctl, type Link } from './links.ts';
 import type { Log } from './log.ts';
 import type { Snapshot } from './model.ts';
 import { desiredRoutes, parseRoutes, routeCommands, type Route } from './routes.ts';
@@ -56,7 +56,7 @@ export function createDataplane(node: string, config: Config, log: Log): Datapla
   const list = (): Promise<string> => command('nft', ['list', 'table', 'ip', tableName]).catch(() => '');
 
   function ensureForwarding(): void {
-    isForwarding = !config.forwarding || readSwitch('ipv4/ip_forward') === '1' || setSwitch('ipv4/ip_forward', '1');
+    isForwarding = !config.forwarding || readSysctl('ipv4/ip_forward') === '1' || writeSysctl('ipv4/ip_forward', '1');
     if (!isForwarding) log('error', 'IPv4 forwarding is off and cannot be switched on');
   }
 

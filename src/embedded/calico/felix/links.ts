@@ -78,7 +78,7 @@ export function watchLinks(log: Log, onChange: () => void): { stop(): void } {
 }
 
 /** Writes a sysctl under /proc/sys/net. Returns whether that succeeded. */
-export function setSwitch(path: string, value: string): boolean {
+export function writeSysctl(path: string, value: string): boolean {
   try {
     writeFileSync(`/proc/sys/net/${path}`, value);
     return true;
@@ -87,7 +87,7 @@ export function setSwitch(path: string, value: string): boolean {
   }
 }
 
-export function readSwitch(path: string): string | undefined {
+export function readSysctl(path: string): string | undefined {
   try {
     return readFileSync(`/proc/sys/net/${path}`, 'utf8').trim();
   } catch {
@@ -98,14 +98,14 @@ export function readSwitch(path: string): string | undefined {
 /** Sets the sysctls that make the agent a workload's gateway. Returns whether all IPv4 settings succeeded. */
 export function configureWorkloadLink(name: string): boolean {
   // Ignore router advertisements from workloads. This may fail, because a kernel without IPv6 lacks the sysctl.
-  setSwitch(`ipv6/conf/${name}/accept_ra`, '0');
+  writeSysctl(`ipv6/conf/${name}/accept_ra`, '0');
   return [
-    setSwitch(`ipv4/conf/${name}/route_localnet`, '1'),
-    setSwitch(`ipv4/neigh/${name}/proxy_delay`, '0'),
+    writeSysctl(`ipv4/conf/${name}/route_localnet`, '1'),
+    writeSysctl(`ipv4/neigh/${name}/proxy_delay`, '0'),
     // No interface has the gateway address 169.254.1.1, so the agent answers the workload's ARP requests by proxy.
-    setSwitch(`ipv4/conf/${name}/proxy_arp`, '1'),
-    setSwitch(`ipv4/conf/${name}/forwarding`, '1'),
+    writeSysctl(`ipv4/conf/${name}/proxy_arp`, '1'),
+    writeSysctl(`ipv4/conf/${name}/forwarding`, '1'),
     // Keep the default, because the ruleset drops spoofed sources.
-    setSwitch(`ipv4/conf/${name}/rp_filter`, readSwitch('ipv4/conf/default/rp_filter') ?? '0'),
+    writeSysctl(`ipv4/conf/${name}/rp_filter`, readSysctl('ipv4/conf/default/rp_filter') ?? '0'),
   ].every(Boolean);
 }

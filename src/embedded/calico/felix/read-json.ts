@@ -1,21 +1,21 @@
 /** Validating accessors for parsed JSON. */
 
 /** Thrown for an invalid resource, which Felix then ignores. */
-export class Unreadable extends Error {
+export class InvalidResourceError extends Error {
   override readonly name = 'Unreadable';
 }
 
 export type Json = Readonly<Record<string, unknown>>;
 
 export function record(value: unknown, what: string): Json {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Unreadable(`${what} is not an object`);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new InvalidResourceError(`${what} is not an object`);
   return value as Json;
 }
 
 /** Treats a missing value as an empty list. */
 export function list(value: unknown): readonly unknown[] {
   if (value === undefined || value === null) return [];
-  if (!Array.isArray(value)) throw new Unreadable('a list was expected');
+  if (!Array.isArray(value)) throw new InvalidResourceError('a list was expected');
   return value;
 }
 

@@ -1,6 +1,6 @@
 /** Parses the rules of stored policies and profiles into the compiler's model. */
 import type { Icmp, Peer, PortMatch, Rule, Selection } from './model.ts';
-import { list, number, record, text, Unreadable } from './read-json.ts';
+import { list, number, record, text, InvalidResourceError } from './read-json.ts';
 import { inNamespace, noNamespace, selection, serviceAccount, within } from './selection.ts';
 
 /** IP protocol numbers of the names that Calico allows (IANA "Protocol Numbers"). */
@@ -19,7 +19,7 @@ export function protocolNumber(value: unknown): number | undefined {
   const wanted = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
   const known = typeof wanted === 'string' ? protocols.get(wanted.toLowerCase()) : wanted;
   if (typeof known !== 'number' || !Number.isInteger(known) || known < 0 || known > 255)
-    throw new Unreadable(`unknown protocol ${JSON.stringify(value)}`);
+    throw new InvalidResourceError(`unknown protocol ${JSON.stringify(value)}`);
   return known;
 }
 
@@ -27,12 +27,12 @@ function portMatch(value: unknown): PortMatch {
   const asText = String(value);
   const range = /^(\d{1,5})(?::(\d{1,5}))?$/.exec(asText);
   if (range === null) {
-    if (!/^[\w.-]{1,128}$/.test(asText)) throw new Unreadable(`bad port ${JSON.stringify(value)}`);
+    if (!/^[\w.-]{1,128}$/.test(asText)) throw new InvalidResourceError(`bad port ${JSON.stringify(value)}`);
     return { name: asText };
   }
   const first = Number(range[1]);
   const last = Number(range[2] ?? range[1]);
-  if (first > last || last > 65_535) throw new Unreadable(`bad port ${JSON.stringify(value)}`);
+  if (first > last || last > 65_535) throw new InvalidResourceError(`bad port ${JSON.stringify(value)}`);
   return { first, last };
 }
 
@@ -41,7 +41,8 @@ function icmp(value: unknown): Icmp | undefined {
   const given = record(value, 'icmp');
   const part = (name: string): number | undefined => {
     const found = number(given[name]);
-    if (found !== undefined && (!Number.isInteger(found) || found < 0 || found > 255)) throw new Unreadable(`bad ICMP ${name} ${found}`);
+    if (found !== undefined && (!Number.isInteger(found) || found < 0 || found > 255))
+      throw new InvalidResourceError(`bad ICMP ${name} ${found}`);
     return found;
   };
   const found = { type: part('type'), code: part('code') };
@@ -93,7 +94,7 @@ export function readRules(value: unknown, namespace?: string): readonly Rule[] {
   return list(value).flatMap((item) => {
     const given = record(item, 'rule');
     const action = actions.get(String(given['action']).toLowerCase());
-    if (action === undefined) throw new Unreadable(`unknown action ${JSON.stringify(given['action'])}`);
+    if (action === undefined) throw new InvalidResourceError(`unknown action ${JSON.stringify(given['action'])}`);
     const hasUnsupportedMatch =
       given['http'] !== undefined ||
       ['source', 'destination'].some((side) => given[side] !== undefined && record(given[side], side)['services'] !== undefined);

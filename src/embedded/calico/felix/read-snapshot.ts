@@ -1,7 +1,7 @@
 /** Parses the datastore's resources into a snapshot. As in Calico's Felix, an invalid resource is ignored with a warning. */
 import { parseNetwork, type Network } from './ipv4.ts';
 import type { Block, Endpoint, NamedPort, NetworkSet, Node, Policy, Pool, Profile, Snapshot, Tier } from './model.ts';
-import { list, number, record, text, texts, Unreadable, type Json } from './read-json.ts';
+import { list, number, record, text, texts, InvalidResourceError, type Json } from './read-json.ts';
 import { protocolNumber, readRules } from './read-rules.ts';
 import { conjunction, inNamespace, noNamespace, selection, within } from './selection.ts';
 
@@ -22,7 +22,7 @@ const namespaced = new Set(['workloadendpoints', 'networkpolicies', 'networksets
 function readResource(plural: string, rest: string, value: unknown): Resource {
   const parts = rest.split('/');
   const [namespace, name] = namespaced.has(plural) ? [parts[0], parts[1]] : [undefined, parts[0]];
-  if (name === undefined || name === '') throw new Unreadable('its key has no name');
+  if (name === undefined || name === '') throw new InvalidResourceError('its key has no name');
   const resource = record(value, 'the resource');
   const metadata = record(resource['metadata'] ?? {}, 'metadata');
   return { id: rest, namespace, name, labels: texts(metadata['labels']), spec: record(resource['spec'] ?? {}, 'spec') };
@@ -33,7 +33,7 @@ const networks = (value: unknown): readonly Network[] => list(value).flatMap((it
 function endpoint({ id, namespace, labels, spec }: Resource, profiles: ReadonlyMap<string, Profile>): Endpoint {
   const interfaceName = text(spec['interfaceName']) ?? '';
   // The name is interpolated into nft rules and `ip` commands without escaping.
-  if (!/^[\w.-]{1,15}$/.test(interfaceName)) throw new Unreadable(`bad interface name ${JSON.stringify(interfaceName)}`);
+  if (!/^[\w.-]{1,15}$/.test(interfaceName)) throw new InvalidResourceError(`bad interface name ${JSON.stringify(interfaceName)}`);
   const names = list(spec['profiles']).map(String);
   // On a conflict, the endpoint's own label overrides its profiles', and an earlier profile overrides a later one.
   const inherited = names.toReversed().flatMap((name) => [...(profiles.get(name)?.labelsToApply ?? [])]);
@@ -59,7 +59,7 @@ function namedPort(value: unknown): NamedPort {
   const port = number(given['port']);
   const protocol = protocolNumber(given['protocol']);
   if (name === undefined || port === undefined || protocol === undefined || port < 0 || port > 65_535)
-    throw new Unreadable('bad named port');
+    throw new InvalidResourceError('bad named port');
   return { name, port, protocol };
 }
 
@@ -154,7 +154,7 @@ export function readSnapshot(values: ReadonlyMap<string, unknown>): Snapshot {
       const found = read();
       return found === null ? [] : [found];
     } catch (error) {
-      if (!(error instanceof Unreadable)) throw error;
+      if (!(error instanceof InvalidResourceError)) throw error;
       complaints.push(`${what} is ignored: ${error.message}`);
       return [];
     }

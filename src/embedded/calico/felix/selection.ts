@@ -1,7 +1,7 @@
 /** Calico selectors as predicates, and their restriction to namespaces and service accounts. */
 import { parseSelector } from '../../../protocols/calico/selector.ts';
 import type { Labels, Selection } from './model.ts';
-import { Unreadable } from './read-json.ts';
+import { InvalidResourceError } from './read-json.ts';
 
 const namespaceLabel = 'projectcalico.org/namespace';
 
@@ -11,7 +11,7 @@ export function selection(text: string): Selection {
     const selects = parseSelector(text);
     return { text: text.trim(), selects };
   } catch (error) {
-    throw new Unreadable(error instanceof Error ? error.message : String(error));
+    throw new InvalidResourceError(error instanceof Error ? error.message : String(error));
   }
 }
 

@@ -73,7 +73,7 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
       child.on('close', (code) => {
         clearTimeout(deadline);
         if (code === 0) resolve(stdout);
-        else reject(new CniError(`${command} failed: ${errorMessageOf(stdout) ?? (stderr.trim() || `exit status ${code}`)}`));
+        else reject(new CniError(`${command} failed: ${pluginErrorOf(stdout) ?? (stderr.trim() || `exit status ${code}`)}`));
       });
       child.stdin.on('error', () => undefined);
       child.stdin.end(JSON.stringify(input));
@@ -93,7 +93,7 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
   };
 }
 
-function errorMessageOf(stdout: string): string | undefined {
+function pluginErrorOf(stdout: string): string | undefined {
   try {
     return (JSON.parse(stdout) as { msg?: string }).msg;
   } catch {

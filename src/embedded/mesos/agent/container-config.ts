@@ -1,7 +1,7 @@
 /** Converts a TaskInfo to the body of Docker's create-container request. */
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { thousandthsOf } from '../../../protocols/mesos/resources.ts';
-import { heldBy } from '../amounts.ts';
+import { resourcesInMessage } from '../amounts.ts';
 
 interface Parameter {
   readonly key: string;
@@ -46,7 +46,7 @@ export function containerConfig(info: Message, labels: Readonly<Record<string, s
     arguments?: readonly string[];
     environment?: { variables?: readonly { name: string; value?: string }[] };
   };
-  const resources = heldBy(info);
+  const resources = resourcesInMessage(info);
   const cpus = thousandthsOf(resources, 'cpus');
   const memory = (thousandthsOf(resources, 'mem') / 1000) * 1024 * 1024;
   const host: Record<string, unknown> = {
@@ -143,7 +143,7 @@ function applyParameter(config: Record<string, unknown>, host: Record<string, un
 }
 
 /** Whether a non-Docker task requests an image or a named network, which a plain process cannot provide. */
-export function wantsMoreThanACommand(info: Message): boolean {
+export function needsContainer(info: Message): boolean {
   const container = info['container'] as { mesos?: { image?: unknown }; network_infos?: readonly NetworkInfo[] } | undefined;
   return container?.mesos?.image !== undefined || container?.network_infos?.some(({ name }) => name !== undefined) === true;
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Message } from '../../../protocols/mesos/codec.ts';
 
 /** A command's exit status or fatal signal; `null` if its executor died without recording it. */
-export type Ending = { readonly status: number } | { readonly signal: number } | null;
+export type ExitStatus = { readonly status: number } | { readonly signal: number } | null;
 
 /** Runs the command in its own session, so that it can be killed with all its children once the `pid` file exists. */
 const script = `
@@ -41,7 +41,7 @@ export interface Executor {
  * @param folder the task's sandbox, in which the executor writes the `pid` and `exit` files
  * @param onEnd called once, when the executor exits
  */
-export async function startExecutor(info: Message, folder: string, onEnd: (outcome: Ending) => void): Promise<Executor> {
+export async function startExecutor(info: Message, folder: string, onEnd: (outcome: ExitStatus) => void): Promise<Executor> {
   mkdirSync(folder, { recursive: true });
   const { value = '', shell = true, arguments: argv = [], environment } = (info['command'] ?? {}) as Command;
   const command = shell ? ['/bin/sh', '-c', value] : [value, ...argv.slice(1)];
@@ -64,7 +64,7 @@ export async function startExecutor(info: Message, folder: string, onEnd: (outco
 }
 
 /** Polls an executor that a previous agent process started. It is not this process's child, so there is no exit event. */
-export function followExecutor(pid: number, folder: string, onEnd: (outcome: Ending) => void): void {
+export function followExecutor(pid: number, folder: string, onEnd: (outcome: ExitStatus) => void): void {
   const timer = setInterval(() => {
     if (existsSync(`/proc/${pid}`) && readOutcome(folder) === null) return;
     clearInterval(timer);
@@ -84,7 +84,7 @@ export function signalCommand(folder: string, signal: NodeJS.Signals): void {
   }
 }
 
-function readOutcome(folder: string): Ending {
+function readOutcome(folder: string): ExitStatus {
   const status = readNumber(folder, 'exit');
   if (status === null) return null;
   return status > signalStatusBase ? { signal: status - signalStatusBase } : { status };

@@ -9,9 +9,9 @@ import type { AgentTask } from '../agent-protocol.ts';
 import { seconds } from '../clock.ts';
 import { log } from '../http.ts';
 import type { Cni } from './cni.ts';
-import { cniNetworkOf, containerConfig, wantsMoreThanACommand, type NetworkInfo } from './container-config.ts';
+import { cniNetworkOf, containerConfig, needsContainer, type NetworkInfo } from './container-config.ts';
 import { addressOf, DockerError, type Docker, type Inspected } from './docker.ts';
-import { followExecutor, signalCommand, startExecutor, type Ending } from './executor.ts';
+import { followExecutor, signalCommand, startExecutor, type ExitStatus } from './executor.ts';
 import { isProgrammed } from './felix-status.ts';
 import { Removals } from './removals.ts';
 import { taskKey, TaskStore, type StoredTask } from './task-store.ts';
@@ -178,7 +178,7 @@ export class Tasks {
   }
 
   async #launchCommand(task: StoredTask): Promise<void> {
-    if (wantsMoreThanACommand(task.info)) throw new Error('this agent runs images and CNI networks as containers of the type DOCKER only');
+    if (needsContainer(task.info)) throw new Error('this agent runs images and CNI networks as containers of the type DOCKER only');
     const { pid, started } = await startExecutor(task.info, this.#executorFolder(task), (outcome) => this.#commandEnded(task, outcome));
     task.pid = pid;
     this.#update(task, 'TASK_STARTING', {});
@@ -197,7 +197,7 @@ export class Tasks {
     }, afterMs).unref();
   }
 
-  #commandEnded(task: StoredTask, outcome: Ending): void {
+  #commandEnded(task: StoredTask, outcome: ExitStatus): void {
     if (outcome === null) {
       signalCommand(this.#executorFolder(task), 'SIGKILL');
       this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', {

@@ -2,13 +2,13 @@
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { noResources, resourcesOf } from '../../../protocols/mesos/resources.ts';
 import type { AgentTask, Registration, Report, ToAgent } from '../agent-protocol.ts';
-import { heldBy } from '../amounts.ts';
+import { resourcesInMessage } from '../amounts.ts';
 import { timeInfo } from '../clock.ts';
 import type { Allocator } from './allocator.ts';
 import type { Frameworks } from './frameworks.ts';
 import { agentMessage } from './operator-view.ts';
 import { isTerminal, roleOf, valueOf, type Agent, type Framework, type Records, type Task } from './records.ts';
-import { latestStatus, lostState, masterStatus, remember, tell } from './statuses.ts';
+import { latestStatus, lostState, masterStatus, recordStatus, sendStatusUpdate } from './statuses.ts';
 
 export interface AgentsOptions {
   readonly masterId: string;
@@ -88,10 +88,10 @@ export class Agents {
     const task = framework.tasks.get(taskId);
     if (task !== undefined) {
       task.state = latestState;
-      if (task.update?.uuid !== uuid) remember(this.#records, task, status);
+      if (task.update?.uuid !== uuid) recordStatus(this.#records, task, status);
       task.update = { state: String(status['state']), uuid };
     }
-    tell(framework, status);
+    sendStatusUpdate(framework, status);
   }
 
   /** Records an agent's reply to a ping. */
@@ -153,15 +153,15 @@ export class Agents {
       state,
       update: null,
       statuses: [...statuses],
-      resources: heldBy(taskInfo),
+      resources: resourcesInMessage(taskInfo),
     };
     task.state = state;
     if (lastStatus !== undefined) task.update = { state: String(lastStatus['state']), uuid: String(lastStatus['uuid']) };
     if (known === undefined) this.#records.addTask(framework, task);
     if (!wasUnreachable) return;
     const status = latestStatus(task, 'REASON_AGENT_REREGISTERED', 'Unreachable agent re-reregistered');
-    remember(this.#records, task, status);
-    tell(framework, status);
+    recordStatus(this.#records, task, status);
+    sendStatusUpdate(framework, status);
   }
 
   /** Resends the launches that the agent missed while it was disconnected. */
@@ -188,8 +188,8 @@ export class Agents {
       };
       task.state = state;
       task.update = { state, uuid: '' };
-      remember(this.#records, task, status);
-      tell(framework, status);
+      recordStatus(this.#records, task, status);
+      sendStatusUpdate(framework, status);
     }
     for (const framework of this.#records.frameworks.values())
       framework.stream?.send({ type: 'FAILURE', failure: { agent_id: { value: agent.id } } });

@@ -4,7 +4,7 @@
  */
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { add, contains, noResources, subtract, thousandthsOf, type Resources } from '../../../protocols/mesos/resources.ts';
-import { shown } from '../amounts.ts';
+import { formatResources } from '../amounts.ts';
 import type { Maintenance } from './maintenance.ts';
 import { hasCapability, isTerminal, roleOf, type Agent, type Framework, type Offer, type Records } from './records.ts';
 
@@ -135,7 +135,7 @@ export function usedByFramework({ tasks, offers }: Framework): Resources {
 
 export function offerMessage(offer: Offer, agent: Agent, framework: Framework): Message {
   const { hostname, ip, port } = agent.registration;
-  const resources = shown(offer.resources, { role: offer.role, isRangesFirst: true });
+  const resources = formatResources(offer.resources, { role: offer.role, isRangesFirst: true });
   return {
     id: { value: offer.id },
     framework_id: { value: offer.frameworkId },

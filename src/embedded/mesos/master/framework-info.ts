@@ -11,7 +11,7 @@ export function hasCapability(info: Message, name: string): boolean {
 }
 
 /** Returns the validation error, or `null` if the FrameworkInfo is valid. The checks are in the real master's order. */
-export function wrongWithFramework(
+export function validateFramework(
   info: Message,
   suppressedRoles: readonly string[],
   isCompleted: (frameworkId: string) => boolean,

@@ -5,8 +5,8 @@ import { timeInfo } from '../clock.ts';
 import type { Allocator } from './allocator.ts';
 import { isTerminal, roleOf, valueOf, type Framework, type FrameworkStream, type Offer, type Records, type Task } from './records.ts';
 import type { Maintenance } from './maintenance.ts';
-import { wrongWithFramework } from './framework-info.ts';
-import { latestStatus, lostState, masterStatus, remember, tell } from './statuses.ts';
+import { validateFramework } from './framework-info.ts';
+import { latestStatus, lostState, masterStatus, recordStatus, sendStatusUpdate } from './statuses.ts';
 import { checkTask } from './task-info.ts';
 import { frameworkMessage, taskMessage } from './operator-view.ts';
 
@@ -35,7 +35,7 @@ export class Frameworks {
 
   /** Subscribes a framework, replacing any existing subscription. If it is invalid, sends an ERROR event and returns `null`. */
   subscribe(info: Message, suppressedRoles: readonly string[], stream: FrameworkStream): Framework | null {
-    const error = wrongWithFramework(info, suppressedRoles, (frameworkId) => this.#records.isCompleted(frameworkId));
+    const error = validateFramework(info, suppressedRoles, (frameworkId) => this.#records.isCompleted(frameworkId));
     if (error !== null) {
       stream.send({ type: 'ERROR', error: { message: error } });
       stream.end();
@@ -124,7 +124,7 @@ export class Frameworks {
   /** Handles UPDATE_FRAMEWORK. Returns an error message, or `null` on success. */
   update(framework: Framework, { framework_info: info, suppressed_roles: suppressed }: Message): string | null {
     const suppressedRoles = (suppressed as string[] | undefined) ?? [];
-    const error = wrongWithFramework(info as Message, suppressedRoles, () => false);
+    const error = validateFramework(info as Message, suppressedRoles, () => false);
     if (error !== null) return error;
     framework.info = { ...(info as Message), id: { value: framework.id } };
     framework.isSuppressed = suppressedRoles.includes(roleOf(framework));
@@ -176,7 +176,7 @@ export class Frameworks {
     this.#dropOffers(framework);
     for (const task of framework.tasks.values()) {
       if (!isTerminal(task.state)) task.state = 'TASK_KILLED';
-      remember(
+      recordStatus(
         this.#records,
         task,
         masterStatus(task.taskId, 'TASK_KILLED', 'REASON_FRAMEWORK_REMOVED', `Framework ${framework.id} removed`, task.agentId),
@@ -201,7 +201,7 @@ export class Frameworks {
     const invalid = invalidOffers(ids, offers);
     if (invalid !== null) {
       for (const task of tasks) {
-        tell(
+        sendStatusUpdate(
           framework,
           masterStatus(
             valueOf(task['task_id']),
@@ -222,7 +222,7 @@ export class Frameworks {
       const needed = checkTask(info, { agentId, role, left, isKnown: (id) => framework.tasks.has(id) });
       if (typeof needed === 'string') {
         // As in the real master, the status carries the agent id from the task, not from the offer.
-        tell(framework, masterStatus(taskId, 'TASK_ERROR', 'REASON_TASK_INVALID', needed, valueOf(info['agent_id'])));
+        sendStatusUpdate(framework, masterStatus(taskId, 'TASK_ERROR', 'REASON_TASK_INVALID', needed, valueOf(info['agent_id'])));
         continue;
       }
       left = subtract(left, needed);
@@ -262,7 +262,8 @@ export class Frameworks {
   }
 
   #reconcile(framework: Framework, reconcile: Message): void {
-    const latest = (task: Task): void => tell(framework, latestStatus(task, 'REASON_RECONCILIATION', 'Reconciliation: Latest task state'));
+    const latest = (task: Task): void =>
+      sendStatusUpdate(framework, latestStatus(task, 'REASON_RECONCILIATION', 'Reconciliation: Latest task state'));
     const requested = (reconcile['tasks'] as Message[] | undefined) ?? [];
     if (requested.length === 0) for (const task of framework.tasks.values()) latest(task);
     for (const { task_id, agent_id } of requested) {
@@ -302,7 +303,10 @@ export class Frameworks {
         : agent.isUnreachable
           ? (['TASK_UNREACHABLE', 'Task is unreachable'] as const)
           : (['TASK_GONE', 'Task is unknown to the agent'] as const);
-    tell(framework, masterStatus(taskId, lostState(framework, state), 'REASON_RECONCILIATION', `Reconciliation: ${message}`, agentId));
+    sendStatusUpdate(
+      framework,
+      masterStatus(taskId, lostState(framework, state), 'REASON_RECONCILIATION', `Reconciliation: ${message}`, agentId),
+    );
   }
 
   #dropOffers(framework: Framework): void {

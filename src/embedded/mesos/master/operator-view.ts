@@ -1,7 +1,7 @@
 /** Renders the master's records for the v1 operator API (master.Response). */
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import type { Resource } from '../../../protocols/mesos/generated/messages.ts';
-import { shown } from '../amounts.ts';
+import { formatResources } from '../amounts.ts';
 import { offeredOf, offerMessage, usedByFramework, usedOn } from './allocator.ts';
 import type { Agent, Framework, Records, Task } from './records.ts';
 
@@ -38,8 +38,8 @@ export function agentMessage(agent: Agent): Message {
     registered_time: agent.registeredAt,
     reregistered_time: agent.reregisteredAt,
     total_resources: resources.map((resource) => ({ ...resource, role: '*' })),
-    ...repeated('allocated_resources', shown(usedOn(agent), { role: '*' })),
-    ...repeated('offered_resources', shown(offeredOf(agent), { role: '*' })),
+    ...repeated('allocated_resources', formatResources(usedOn(agent), { role: '*' })),
+    ...repeated('offered_resources', formatResources(offeredOf(agent), { role: '*' })),
     capabilities: agentCapabilities.map((type) => ({ type })),
   };
 }
@@ -64,8 +64,8 @@ export function frameworkMessage(framework: Framework, agents?: ReadonlyMap<stri
     reregistered_time: framework.reregisteredAt,
     ...(framework.unregisteredAt === null ? {} : { unregistered_time: framework.unregisteredAt }),
     ...repeated('offers', offers),
-    ...repeated('allocated_resources', shown(usedByFramework(framework), { role })),
-    ...repeated('offered_resources', shown(offeredOf(framework), { role })),
+    ...repeated('allocated_resources', formatResources(usedByFramework(framework), { role })),
+    ...repeated('offered_resources', formatResources(offeredOf(framework), { role })),
     offer_constraints: {},
   };
 }

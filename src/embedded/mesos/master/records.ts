@@ -80,10 +80,10 @@ export interface Framework {
   readonly offers: Set<Offer>;
   readonly completedTasks: Task[];
   /** The latest inverse offer and its response, by agent id. */
-  readonly inverseOffers: Map<string, AskedBack>;
+  readonly inverseOffers: Map<string, InverseOfferState>;
 }
 
-export interface AskedBack {
+export interface InverseOfferState {
   readonly id: string;
   readonly status: 'UNKNOWN' | 'ACCEPT' | 'DECLINE';
   /** The inverse offer is not repeated before this time, on the `performance.now()` clock. */

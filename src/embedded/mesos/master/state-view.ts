@@ -2,7 +2,7 @@
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { add, thousandthsOf, type Resources } from '../../../protocols/mesos/resources.ts';
 import { withDefaults } from '../../../protocols/mesos/to-json.ts';
-import { byName, shown as inOrder } from '../amounts.ts';
+import { byName, formatResources as inOrder } from '../amounts.ts';
 import { secondsOf } from '../clock.ts';
 import { offeredOf, offerMessage, usedByFramework, usedOn } from './allocator.ts';
 import { agentCapabilities, getRoles, mesosVersion } from './operator-view.ts';
@@ -143,7 +143,7 @@ export function roles(records: Records): Message {
   };
 }
 
-export interface About {
+export interface MasterDetails {
   readonly version: Message;
   readonly masterInfo: Message;
   readonly startTime: number;
@@ -151,7 +151,7 @@ export interface About {
   readonly flags: Message;
 }
 
-export function state(records: Records, { version, masterInfo, startTime, electedTime, flags }: About): Message {
+export function state(records: Records, { version, masterInfo, startTime, electedTime, flags }: MasterDetails): Message {
   const { id, pid, port, hostname } = masterInfo;
   const agents = [...records.agents.values()];
   const count = (predicate: (agent: Agent) => boolean): number => agents.filter(predicate).length;
@@ -180,7 +180,11 @@ export function state(records: Records, { version, masterInfo, startTime, electe
 }
 
 /** Returns the subset of Mesos's metrics that describes cluster health, under Mesos's names. */
-export function metrics(records: Records, { startTime, electedTime }: Pick<About, 'startTime' | 'electedTime'>, now: number): Message {
+export function metrics(
+  records: Records,
+  { startTime, electedTime }: Pick<MasterDetails, 'startTime' | 'electedTime'>,
+  now: number,
+): Message {
   const agents = [...records.agents.values()];
   const all = [...records.frameworks.values()].flatMap((shown) => [...shown.tasks.values()]);
   const completed = [...records.frameworks.values(), ...records.completedFrameworks].flatMap(({ completedTasks }) => completedTasks);

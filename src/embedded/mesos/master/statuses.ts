@@ -34,12 +34,12 @@ export function latestStatus(task: Task, reason: string, message: string): Messa
   };
 }
 
-export function tell(framework: Framework | undefined, status: Message): void {
+export function sendStatusUpdate(framework: Framework | undefined, status: Message): void {
   framework?.stream?.send({ type: 'UPDATE', update: { status } });
 }
 
 /** Appends an update to the task's history, replacing the previous one if it has the same state, and notifies observers. */
-export function remember(records: Records, task: Task, status: Message): void {
+export function recordStatus(records: Records, task: Task, status: Message): void {
   if (task.statuses.at(-1)?.['state'] === status['state']) task.statuses.pop();
   task.statuses.push(status);
   records.observe(() => ({ type: 'TASK_UPDATED', task_updated: { framework_id: { value: task.frameworkId }, status, state: task.state } }));

@@ -3,7 +3,7 @@ import type { Message } from '../../../protocols/mesos/codec.ts';
 import type { Resource } from '../../../protocols/mesos/generated/messages.ts';
 import { describeResources } from '../../../protocols/mesos/resources-text.ts';
 import { contains, ResourceError, toMessages, type Resources } from '../../../protocols/mesos/resources.ts';
-import { heldBy, shown } from '../amounts.ts';
+import { resourcesInMessage, formatResources } from '../amounts.ts';
 import { invalidId } from './names.ts';
 import { valueOf } from './records.ts';
 
@@ -89,7 +89,7 @@ function validateResource({ name, type, scalar, ranges, set }: Resource): string
 /** Returns the task's resources, or an error message (not one of Mesos's) if they are well-formed but cannot be represented. */
 function neededBy(task: Message): Resources | string {
   try {
-    return heldBy(task);
+    return resourcesInMessage(task);
   } catch (error) {
     if (error instanceof ResourceError) return `Task uses invalid resources: ${error.message}`;
     throw error;
@@ -106,7 +106,7 @@ function validateAvailable(task: Message, needed: Resources, { role, left }: Lau
   );
   return (
     `Total resources ${requested} required by task and its executor is more than available ` +
-    `${describeResources(shown(left, { role, isRangesFirst: true }))}`
+    `${describeResources(formatResources(left, { role, isRangesFirst: true }))}`
   );
 }
 

@@ -1,11 +1,11 @@
 import { ApiClient } from '../../../api/client.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
-import { readCluster, socketPath } from './cluster-files.ts';
+import { readClusterFiles, socketPath } from './cluster-files.ts';
 import { completeStatus, upgradeRequired } from './earlier-release.ts';
 
 /** @throws {RegentError} `REGENT_NOT_UP` unless the cluster has been started; its daemon may be down */
 export function localApi(name: string): ApiClient {
-  readCluster(name);
+  readClusterFiles(name);
   return new ApiClient(
     { socket: socketPath(name) },
     {

@@ -8,20 +8,20 @@ import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { isActive } from '../../../domain/rollout.ts';
 import { defaultMemoryMib, externalMesosMemoryMib, settingSpecs } from '../../../domain/settings.ts';
 import { recordPendingChange, saveSettings, settlePendingChange, type SettingsUpdate } from '../apply/pending-change.ts';
-import { rigPaths, type RigDescription } from '../description.ts';
-import { keepImageArchive, keptArchive } from '../image-archives.ts';
+import { clusterPaths, type LocalCluster } from '../description.ts';
+import { saveImageArchive, savedArchivePath } from '../image-archives.ts';
 import { addImage } from '../images.ts';
 import { readSavedSettings, type SavedSettings, type SettingValues } from '../saved-settings.ts';
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { requireSameVersion } from '../versions/running.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import type { ChangeRequest } from '../../operations/change-request.ts';
-import { readCluster } from './cluster-files.ts';
+import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
 import { mergeSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
-import { rigSettings } from '../lifecycle/start-settings.ts';
+import { localSettings } from '../lifecycle/start-settings.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
 import { planRollout } from '../../operations/rollout.ts';
 import { sourcesOf } from '../../../config/sources.ts';
@@ -36,9 +36,9 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   if (applied === undefined) throw unsupportedByDaemon();
   await settlePendingChange(name);
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
-  const { rig, settings: config } = readCluster(name);
-  const saved = readSavedSettings(rigPaths(name), rig);
-  const fixed = Object.entries(valuesInEffect(rig, config)).filter(([flag]) => !changeable.includes(flag));
+  const { cluster, settings: config } = readClusterFiles(name);
+  const saved = readSavedSettings(clusterPaths(name), cluster);
+  const fixed = Object.entries(valuesInEffect(cluster, config)).filter(([flag]) => !changeable.includes(flag));
   const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: Object.fromEntries(fixed) });
   const { settings, explicit, inherited } = merged;
@@ -52,9 +52,9 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
     isDeepStrictEqual(imageInputs, saved.imageInputs) &&
     settings.notebook === config['notebook'] &&
     debianPackages === config['debian-packages'];
-  const defaultMib = rig.mesos === 'embedded' ? defaultMemoryMib(totalmem() / 1024 ** 2, size) : externalMesosMemoryMib;
+  const defaultMib = cluster.mesos === 'embedded' ? defaultMemoryMib(totalmem() / 1024 ** 2, size) : externalMesosMemoryMib;
   const change: Change = {
-    ...(readsImage && { image: isSameImage ? rig.image : newImageTag(rig, merged, imageInputs, saved) }),
+    ...(readsImage && { image: isSameImage ? cluster.image : newImageTag(cluster, merged, imageInputs, saved) }),
     ...(isNamed('cpus') && { cpus: settings.cpus }),
     ...(isNamed('mem') && { memMib: settings.mem ?? defaultMib }),
     ...(isNamed('kernels') && { kernels: settings.kernels }),
@@ -66,11 +66,11 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
 
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
-    const { imageTag: tag, imagePath } = await rigSettings({ settings, imageInputs, runningImage: null }, phase, warn);
-    if (tag === rig.image) return tag;
+    const { imageTag: tag, imagePath } = await localSettings({ settings, imageInputs, runningImage: null }, phase, warn);
+    if (tag === cluster.image) return tag;
     // An interrupted attempt may have left other content under this tag.
-    rmSync(keptArchive(name, tag), { force: true });
-    await phase('loading the image', async () => addImage(rig, { tag, path: await keepImageArchive(name, { tag, path: imagePath }) }));
+    rmSync(savedArchivePath(name, tag), { force: true });
+    await phase('loading the image', async () => addImage(cluster, { tag, path: await saveImageArchive(name, { tag, path: imagePath }) }));
     return tag;
   }
 
@@ -111,13 +111,13 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   };
 }
 
-function newImageTag(rig: RigDescription, { settings }: MergedSettings, inputs: SettingValues, saved: SavedSettings): string {
+function newImageTag(cluster: LocalCluster, { settings }: MergedSettings, inputs: SettingValues, saved: SavedSettings): string {
   if (settings.image === undefined) {
-    requireSameVersion(rig.name);
+    requireSameVersion(cluster.name);
     return nodeImage(cacheDirectory(), packagesOf(settings, inputs['requirements'])).tag;
   }
   const { tag, id } = imageArchive(settings.image);
-  if (tag === rig.image && id !== (saved.imageInputs['image'] ?? imageArchive(keptArchive(rig.name, tag)).id))
+  if (tag === cluster.image && id !== (saved.imageInputs['image'] ?? imageArchive(savedArchivePath(cluster.name, tag)).id))
     throw new UsageError(`--image: the archive has new content under the running tag "${tag}", so a rollback would be impossible`, {
       next: 'Save the image under a new tag.',
     });

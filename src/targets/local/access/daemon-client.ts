@@ -25,6 +25,6 @@ export function tearDown(socket: string): Promise<boolean> {
 }
 
 /** Sends an operator command to the daemon. @throws {RegentError} `REGENT_NOT_NOW` or `REGENT_NO_DAEMON` */
-export function giveOrder(socket: string, order: OperatorCommand): Promise<void> {
+export function sendCommand(socket: string, order: OperatorCommand): Promise<void> {
   return clientAt(socket).order(order);
 }

@@ -1,5 +1,5 @@
 import { MachineError } from '../../../domain/errors.ts';
-import type { RigDescription } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { ignoredVariables } from '../../../util/program-environment.ts';
 import { enginePings } from '../../doctor/engine-pings.ts';
 import { hint } from '../../../domain/hint.ts';
@@ -11,7 +11,7 @@ import { runInteractively } from '../../../util/interactive.ts';
  * @throws {MachineError} if the engine does not respond within `timeoutMs`
  */
 export async function runDocker(
-  { name, dockerHost }: Pick<RigDescription, 'name' | 'dockerHost'>,
+  { name, dockerHost }: Pick<LocalCluster, 'name' | 'dockerHost'>,
   args: readonly string[],
   timeoutMs = 5_000,
 ): Promise<number> {

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
-import { rigPaths } from '../description.ts';
-import { readCluster } from './cluster-files.ts';
+import { clusterPaths } from '../description.ts';
+import { readClusterFiles } from './cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
 import type { Output } from '../../../util/output.ts';
@@ -14,8 +14,8 @@ export async function printLocalLogs(
   output: Output,
 ): Promise<number> {
   requireRoot();
-  // Logs outlive `down`. If there are none, `readCluster` reports the missing cluster.
-  const logDir = existsSync(rigPaths(cluster).log) ? rigPaths(cluster).log : readCluster(cluster).rig.logDir;
+  // Logs outlive `down`. If there are none, `readClusterFiles` reports the missing cluster.
+  const logDir = existsSync(clusterPaths(cluster).log) ? clusterPaths(cluster).log : readClusterFiles(cluster).cluster.logDir;
   const parts = readdirSync(logDir).sort();
   if (part !== undefined && !parts.includes(part))
     throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });

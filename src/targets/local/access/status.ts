@@ -3,12 +3,12 @@ import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { labUrlOfConfig } from '../../../daemon/lab-url.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import type { RigDescription } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { partStates } from '../part-states.ts';
 import { daemonServices, serviceNames, servicePid } from '../services.ts';
 import { storageProblems } from '../storage-health.ts';
 import { servicesFolder } from '../up.ts';
-import { readCluster, socketPath } from './cluster-files.ts';
+import { readClusterFiles, socketPath } from './cluster-files.ts';
 import { readStatus } from './daemon-client.ts';
 import { enginePings } from '../../doctor/engine-pings.ts';
 import type { Problem, StatusReport } from '../../status/report.ts';
@@ -21,19 +21,19 @@ import { freeMibAt } from '../../../util/files.ts';
 import { minFreeMib } from '../../../domain/host-health.ts';
 
 export async function localStatus(name: string): Promise<StatusReport> {
-  const { rig, settings } = readCluster(name);
-  const services = servicesFolder(rig);
+  const { cluster, settings } = readClusterFiles(name);
+  const services = servicesFolder(cluster);
   const status = await readStatus(socketPath(name));
-  if (status === null) throw await explainNoDaemon(rig, services);
+  if (status === null) throw await explainNoDaemon(cluster, services);
   const processes = serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) }));
   const [isDockerUp, masters, zookeeper, imageMade, warnings] = await Promise.all([
-    enginePings(rig.dockerHost, pingMs),
-    partStates(rig, 'master'),
-    partStates(rig, 'zookeeper'),
-    createDockerEngine(rig.dockerHost, pingMs)
-      .imageMade(rig.image)
+    enginePings(cluster.dockerHost, pingMs),
+    partStates(cluster, 'master'),
+    partStates(cluster, 'zookeeper'),
+    createDockerEngine(cluster.dockerHost, pingMs)
+      .imageMade(cluster.image)
       .catch(() => null),
-    storageProblems(rig),
+    storageProblems(cluster),
   ]);
   return {
     status,
@@ -44,7 +44,7 @@ export async function localStatus(name: string): Promise<StatusReport> {
     imageMade,
     versions: { version: runningVersion(name), commandVersion: commandVersion(), upgradingTo: readUpgradeRecord(name)?.to },
     problems: [
-      ...problemsOf(processes, { path: rig.stateDir, freeMib: freeMibAt(rig.stateDir) }, imageMade),
+      ...problemsOf(processes, { path: cluster.stateDir, freeMib: freeMibAt(cluster.stateDir) }, imageMade),
       ...(isDockerUp ? [] : [{ message: 'the Docker engine does not answer', fix: 'Check `./regent logs dockerd`.' }]),
       ...warnings.map((message) => ({ message })),
     ],
@@ -76,7 +76,7 @@ export function problemsOf(
   ];
 }
 
-async function explainNoDaemon({ name, infraEtcd }: RigDescription, services: string): Promise<RegentError> {
+async function explainNoDaemon({ name, infraEtcd }: LocalCluster, services: string): Promise<RegentError> {
   const etcd = createEtcdJsonClient(infraEtcd, pingMs);
   if (
     !(await etcd.get('/regent').then(

@@ -4,12 +4,12 @@ import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import type { ClusterStore } from '../../../ports/cluster-store.ts';
 import { hint } from '../../../domain/hint.ts';
-import { formatOf, readRig, type RigDescription } from '../description.ts';
+import { formatOf, readDescription, type LocalCluster } from '../description.ts';
 import { keyPath } from './cluster-files.ts';
 import { upgradeRequired } from './earlier-release.ts';
 
 /** The store of a local cluster, for commands. Only the daemon creates or migrates the key file and the secrets. */
-export function openReadOnlyStore({ name, infraEtcd }: RigDescription): ClusterStore {
+export function openReadOnlyStore({ name, infraEtcd }: LocalCluster): ClusterStore {
   return createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile: keyPath(name), readOnly: true });
 }
 
@@ -19,8 +19,8 @@ export function readAuthority(clusterName: string, store: ClusterStore): Promise
 }
 
 export function readEtcdAuthority(clusterName: string, store: ClusterStore): Promise<EtcdAuthority> {
-  const rig = readRig(clusterName);
-  if (rig !== null && formatOf(rig) === 1) return Promise.reject(upgradeRequired(clusterName));
+  const cluster = readDescription(clusterName);
+  if (cluster !== null && formatOf(cluster) === 1) return Promise.reject(upgradeRequired(clusterName));
   return openEtcdAuthority(clusterName, onlyRead(clusterName, store));
 }
 

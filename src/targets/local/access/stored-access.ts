@@ -4,7 +4,7 @@ import { RegentError } from '../../../domain/errors.ts';
 import type { NamedContainer } from '../../../domain/find-container.ts';
 import { nameAt } from '../../../domain/naming.ts';
 import type { ClusterStore } from '../../../ports/cluster-store.ts';
-import { readCluster } from './cluster-files.ts';
+import { readClusterFiles } from './cluster-files.ts';
 import { openReadOnlyStore, readAuthority } from './store.ts';
 
 export function storedTokens(name: string): Promise<{ jupyter: string; inspector: string; control: string | null }> {
@@ -13,7 +13,7 @@ export function storedTokens(name: string): Promise<{ jupyter: string; inspector
   return withStore(name, async (store) => ({
     jupyter: await store.secret('jupyter-token', missing),
     inspector: await store.secret('inspector-token', missing),
-    control: readCluster(name).settings['allow-control'] === 'true' ? await store.secret('control-token', missing) : null,
+    control: readClusterFiles(name).settings['allow-control'] === 'true' ? await store.secret('control-token', missing) : null,
   }));
 }
 
@@ -31,7 +31,7 @@ export function grantLoginFromStore(name: string, publicKey: string, user: strin
 }
 
 async function withStore<T>(name: string, read: (store: ClusterStore) => Promise<T>): Promise<T> {
-  const store = openReadOnlyStore(readCluster(name).rig);
+  const store = openReadOnlyStore(readClusterFiles(name).cluster);
   try {
     return await read(store);
   } finally {

@@ -7,7 +7,7 @@ import { ApiClient } from '../../../api/client.ts';
 import { toSpec, type ContainerSettings } from '../../../domain/changes.ts';
 import { isActive } from '../../../domain/rollout.ts';
 import { writeDurably } from '../../../util/files.ts';
-import { readRig, rigPaths, writeRig } from '../description.ts';
+import { readDescription, clusterPaths, writeDescription } from '../description.ts';
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
 import { withLock } from '../../../util/lock.ts';
@@ -41,19 +41,19 @@ export function recordPendingChange(name: string, change: PendingChange): Promis
 export function settlePendingChange(name: string): Promise<boolean> {
   return locked(name, async () => {
     const file = pendingChangeFile(name);
-    const rig = readRig(name);
-    if (rig === null || !existsSync(file)) return true;
+    const cluster = readDescription(name);
+    if (cluster === null || !existsSync(file)) return true;
     const pending = JSON.parse(readFileSync(file, 'utf8')) as PendingChange;
-    const { rollout, applied, frameworkId } = await new ApiClient({ socket: join(rig.runDir, 'daemon.sock') }).status();
+    const { rollout, applied, frameworkId } = await new ApiClient({ socket: join(cluster.runDir, 'daemon.sock') }).status();
     const mayStart = (rollout?.id ?? 0) < pending.rolloutId && Date.now() - statSync(file).mtimeMs < startsWithinMs;
     // A daemon that has not loaded its state reports no framework.
     if (applied === undefined || frameworkId === null || mayStart || isActive(rollout)) return false;
     if (isDeepStrictEqual(toSpec(applied), toSpec(pending.to))) {
-      writeRig({ ...rig, image: applied.image });
+      writeDescription({ ...cluster, image: applied.image });
       write(name, pending);
     }
     if (rollout?.id === pending.rolloutId) {
-      await pruneImages(rig, applied.image);
+      await pruneImages(cluster, applied.image);
       removeOtherArchives(name, applied.image);
     }
     rmSync(file);
@@ -66,8 +66,8 @@ export function saveSettings(name: string, update: SettingsUpdate): Promise<void
 }
 
 function write(name: string, { saved, daemon, imageInputs }: SettingsUpdate): void {
-  const folders = rigPaths(name);
-  const before = readSavedSettings(folders, readRig(name));
+  const folders = clusterPaths(name);
+  const before = readSavedSettings(folders, readDescription(name));
   writeSavedSettings(folders, { ...before, settings: patched(before.settings, saved), ...(imageInputs && { imageInputs }) });
   const config = join(folders.run, 'regent.yaml');
   writeDurably(config, stringify(patched(parse(readFileSync(config, 'utf8')) as Record<string, unknown>, daemon)), 0o600);

@@ -2,12 +2,12 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { rigPaths } from '../description.ts';
+import { clusterPaths } from '../description.ts';
 
 const checkEveryMs = 5_000;
 
 /** In the run folder: `down` and a reboot discard it, as they discard the rollout. */
-export const pendingChangeFile = (name: string): string => join(rigPaths(name).run, 'pending-change.json');
+export const pendingChangeFile = (name: string): string => join(clusterPaths(name).run, 'pending-change.json');
 
 /** A child process does the work, so that its modules do not stay in memory. */
 export function watchPendingChange(name: string): void {

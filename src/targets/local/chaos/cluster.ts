@@ -7,17 +7,17 @@ import { readMesosAccess } from '../../../adapters/mesos/access.ts';
 import { createMesosContainers } from '../../../adapters/mesos-containerizer/engine.ts';
 import { activeAgents, frameworkTasks } from '../../../adapters/mesos/operator.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
-import { cutOff } from '../cut-off.ts';
+import { injectNetworkFault } from '../network-fault.ts';
 import { servicesFolder } from '../description.ts';
 import { Canary } from '../../../verify/listeners.ts';
 import { controlListeners } from '../listeners.ts';
 import { partStates } from '../part-states.ts';
 import { serviceNames, servicePid } from '../services.ts';
-import { keyPath, readCluster, socketPath } from '../access/cluster-files.ts';
+import { keyPath, readClusterFiles, socketPath } from '../access/cluster-files.ts';
 import { readToken } from '../lifecycle/start.ts';
-import { giveOrder, readStatus } from '../access/daemon-client.ts';
+import { sendCommand, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
-import { Outside } from '../../../adapters/outside.ts';
+import { GatewayClient } from '../../../adapters/gateway-client.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
 import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 import { rootCommandTimeoutMs } from '../../../verify/cluster-view.ts';
@@ -26,52 +26,52 @@ import { rootCommandTimeoutMs } from '../../../verify/cluster-view.ts';
 const daemonTimeoutMs = 300;
 
 export async function openChaosCluster(name: string): Promise<ChaosCluster> {
-  const { rig, settings } = readCluster(name);
-  const services = servicesFolder(rig);
+  const { cluster, settings } = readClusterFiles(name);
+  const services = servicesFolder(cluster);
   const frozen = new Frozen();
-  const canary = new Canary(rig.hostAddress);
+  const canary = new Canary(cluster.hostAddress);
   const access = readMesosAccess({
-    mesos: settings['mesos'] ?? rig.mesosMaster,
+    mesos: settings['mesos'] ?? cluster.mesosMaster,
     mesosPrincipal: settings['mesos-principal'],
     mesosSecretFile: settings['mesos-secret-file'],
     mesosCa: settings['mesos-ca'],
   });
-  const calico = createCalicoDatastore(rig.infraEtcd);
-  const store = openReadOnlyStore(rig);
+  const calico = createCalicoDatastore(cluster.infraEtcd);
+  const store = openReadOnlyStore(cluster);
   const authority = await readEtcdAuthority(name, store);
   const etcd = createEtcdCluster(authority);
   const registers = createEtcdRegisters(authority);
   const engine =
     settings['containerizer'] === 'mesos'
       ? createMesosContainers(
-          rig.agents.map(({ address }) => `${address}:5051`),
+          cluster.agents.map(({ address }) => `${address}:5051`),
           access,
         )
-      : createDockerEngine(rig.dockerHost);
-  const outside = new Outside(settings['listen'] ?? '', settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
+      : createDockerEngine(cluster.dockerHost);
+  const outside = new GatewayClient(settings['listen'] ?? '', settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
   return {
     name,
     size: Number(settings['nodes']),
-    pool: rig.pool,
+    pool: cluster.pool,
     outside,
-    token: await readToken(rig, keyPath(name)),
+    token: await readToken(cluster, keyPath(name)),
     engine,
     etcd,
     registers,
     parts: {
       list: () => serviceNames(services).map((role) => ({ role, pid: servicePid(services, role) })),
-      states: (kind) => partStates(rig, kind),
+      states: (kind) => partStates(cluster, kind),
       signal: (pid, signal) => frozen.signal(pid, signal),
       ...(settings['on-quorum-loss'] !== 'ask' && {
-        confirmRecovery: () => giveOrder(socketPath(name), { type: 'etcd.recover', taskId: null }),
+        confirmRecovery: () => sendCommand(socketPath(name), { type: 'etcd.recover', taskId: null }),
       }),
       daemon: () => readStatus(socketPath(name), daemonTimeoutMs),
     },
     tasks: () => frameworkTasks(access, name),
     agents: () => activeAgents(access),
     endpoints: () => calico.endpoints(),
-    allocations: () => calico.allocations(rig.network),
-    listeners: async () => [...(await controlListeners(rig)), await canary.open()],
+    allocations: () => calico.allocations(cluster.network),
+    listeners: async () => [...(await controlListeners(cluster)), await canary.open()],
     async asRoot(address, command) {
       const { daemonKeys } = await readAuthority(name, store);
       const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
@@ -82,7 +82,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
         connection.close();
       }
     },
-    cutOff: (cut) => cutOff(rig, cut),
+    cutOff: (cut) => injectNetworkFault(cluster, cut),
     exposure: () => store.readExposure(),
     async close() {
       frozen.thaw();

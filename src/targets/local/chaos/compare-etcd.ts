@@ -9,28 +9,28 @@ import { table } from '../../../util/output.ts';
 import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 
 /** A leader and its term. */
-export interface Led {
+export interface LeaderTerm {
   readonly leader: string;
   readonly term: string;
 }
 
 export interface Comparison {
   readonly did: string;
-  readonly lab: { readonly before: Led; readonly after: Led };
-  readonly etcd: { readonly before: Led; readonly after: Led & { readonly afterMs: number } };
+  readonly lab: { readonly before: LeaderTerm; readonly after: LeaderTerm };
+  readonly etcd: { readonly before: LeaderTerm; readonly after: LeaderTerm & { readonly afterMs: number } };
 }
 
 const electionTimeoutMs = 15_000;
 
-const leaderIn = ({ nodes }: Pick<Frame, 'nodes'>): Led | null => {
+const leaderIn = ({ nodes }: Pick<Frame, 'nodes'>): LeaderTerm | null => {
   const row = nodes.find((candidate) => candidate['state'] === 'leader');
   return row === undefined ? null : { leader: row['node'] ?? '', term: row['term'] ?? '' };
 };
 
 /** The first leader that the scenario kills, and its successor; `null` if it kills none. */
-export function killIn(scenario: Scenario): Comparison['lab'] | null {
+export function firstLeaderKill(scenario: Scenario): Comparison['lab'] | null {
   const moments = play(scenario).frames.flatMap(({ moves }) => moves);
-  let before: Led | null = null;
+  let before: LeaderTerm | null = null;
   for (const [k, { move, nodes }] of moments.entries()) {
     if (move.kind === 'event' && move.event.type === 'crash' && move.node === before?.leader) {
       const after = moments.slice(k).flatMap((moment) => leaderIn(moment) ?? [])[0];
@@ -41,7 +41,7 @@ export function killIn(scenario: Scenario): Comparison['lab'] | null {
   return null;
 }
 
-const toLeaderTerm = ({ taskId, raftTerm }: Leader): Led => ({ leader: taskId, term: raftTerm });
+const toLeaderTerm = ({ taskId, raftTerm }: Leader): LeaderTerm => ({ leader: taskId, term: raftTerm });
 
 /** Kills the running cluster's leader. @throws {RegentError} `REGENT_CHAOS` if there is no leader, or no successor is elected in time */
 export async function compareEtcd(cluster: ChaosCluster, lab: Comparison['lab'], withinMs = electionTimeoutMs): Promise<Comparison> {
@@ -69,7 +69,7 @@ export async function compareEtcd(cluster: ChaosCluster, lab: Comparison['lab'],
 }
 
 export function comparisonText({ did, lab, etcd }: Comparison): string {
-  const led = ({ leader, term }: Led): string => `${leader} leads term ${term}`;
+  const led = ({ leader, term }: LeaderTerm): string => `${leader} leads term ${term}`;
   return `The same in the running cluster: ${did}.\n\n${table([
     ['', 'lab', 'etcd'],
     ['before', led(lab.before), led(etcd.before)],

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, readFileSync, realpathSync, statfsSy
 import { availableParallelism, machine, totalmem } from 'node:os';
 import { basename, join } from 'node:path';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
-import { rigPaths, stateRoot } from '../description.ts';
+import { clusterPaths, stateRoot } from '../description.ts';
 import { isMountPoint } from '../mounts.ts';
 import { checkCgroups, checkExecutable, checkFileSystem, checkForwarding, checkNetworking, programPackages } from '../preconditions.ts';
 import { checkDisk, checkPrograms, findProgram, missingPrograms } from '../../../provision/checks/host.ts';
@@ -21,7 +21,7 @@ const controlPlaneMib = 1024;
 const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
 
 export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
-  const { state } = rigPaths(name);
+  const { state } = clusterPaths(name);
   const stateDisk = (folder: string): Result => {
     const result = checkDisk(folder, diskMib);
     if (isRoot) accessSync(existingParent(folder), constants.W_OK);

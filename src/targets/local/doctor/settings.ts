@@ -1,7 +1,7 @@
 /** Whether `up` can start with these settings, and with the ones that the cluster has saved. */
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
-import { membersOf } from '../cgroups.ts';
+import { clusterPids } from '../cgroups.ts';
 import { bridgePortChecks } from '../preconditions.ts';
 import { checkPool, masterPorts } from '../settings.ts';
 import { configPath } from '../access/cluster-files.ts';
@@ -15,7 +15,7 @@ import { runTrial } from './trial.ts';
 type Options = Readonly<Record<string, unknown>>;
 
 /** A failed `up` also leaves processes, so check for the configuration too. Only root can see that file. */
-const isStarted = (name: string): boolean => membersOf(name).length > 0 && (!isRoot || existsSync(configPath(name)));
+const isStarted = (name: string): boolean => clusterPids(name).length > 0 && (!isRoot || existsSync(configPath(name)));
 
 export async function examineLocalCluster(given: Settings, options: Options, output: Output): Promise<readonly Finding[]> {
   const findings = await runChecks(localClusterChecks(given, options, output));

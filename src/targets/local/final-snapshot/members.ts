@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { snapshotKey } from '../../../adapters/store/key-file.ts';
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { MemberProgress, Survey } from '../../../domain/snapshot-source.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
-import type { RigDescription } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { keyPath } from '../access/cluster-files.ts';
 import { openRootShells, type RootShell } from './root-shells.ts';
 
@@ -36,10 +36,10 @@ export interface Members {
   save(sources: readonly MemberProgress[], mayLag: boolean): Promise<Saved>;
 }
 
-export async function openMembers(rig: RigDescription): Promise<Members> {
+export async function openMembers(cluster: LocalCluster): Promise<Members> {
   const script = readFileSync(join(import.meta.dirname, 'member.py'), 'utf8');
-  const input = `${snapshotKey(keyPath(rig.name))}\n`;
-  const shells = await openRootShells(rig);
+  const input = `${snapshotKey(keyPath(cluster.name))}\n`;
+  const shells = await openRootShells(cluster);
   if (shells.length === 0) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'no container is reachable through Docker or SSH');
 
   async function run(shell: RootShell, args: readonly string[], timeoutMs = commandTimeoutMs): Promise<string> {
@@ -97,7 +97,7 @@ export async function openMembers(rig: RigDescription): Promise<Members> {
         try {
           if (shell !== undefined) return await saveFrom(shell, revision, mayLag);
         } catch (error) {
-          failures.push(`the snapshot failed in container ${id}: ${wordsOf(error)}`);
+          failures.push(`the snapshot failed in container ${id}: ${errorMessageOf(error)}`);
         }
       }
       throw new RegentError('REGENT_SNAPSHOT_FAILED', failures[0] ?? 'no etcd member responds');

@@ -3,7 +3,7 @@ import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { connect } from '../../../adapters/ssh/connection.ts';
 import { tryCommand, type CommandResult } from '../../../util/process.ts';
 import { shellQuote } from '../../../util/shell.ts';
-import type { RigDescription } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { containerPids } from '../replication-block.ts';
 import { openReadOnlyStore, readAuthority } from '../access/store.ts';
 
@@ -18,12 +18,12 @@ export interface RootShell {
 const engineTimeoutMs = 5_000;
 
 /** Prefers Docker, which needs neither the network nor the infra etcd. SSH covers the Mesos containerizer and an unresponsive engine. */
-export async function openRootShells(rig: RigDescription): Promise<readonly RootShell[]> {
-  const shells = await throughDocker(rig).catch(() => []);
-  return shells.length > 0 ? shells : throughSsh(rig);
+export async function openRootShells(cluster: LocalCluster): Promise<readonly RootShell[]> {
+  const shells = await throughDocker(cluster).catch(() => []);
+  return shells.length > 0 ? shells : throughSsh(cluster);
 }
 
-async function throughDocker({ name, dockerHost }: RigDescription): Promise<readonly RootShell[]> {
+async function throughDocker({ name, dockerHost }: LocalCluster): Promise<readonly RootShell[]> {
   const engine = createDockerEngine(dockerHost, engineTimeoutMs);
   const own = containerPids(name);
   const containers = await Promise.all((await engine.list()).map(async ({ id }) => ({ id, pid: await engine.pid(id) })));
@@ -36,12 +36,12 @@ async function throughDocker({ name, dockerHost }: RigDescription): Promise<read
     }));
 }
 
-async function throughSsh(rig: RigDescription): Promise<readonly RootShell[]> {
-  const store = openReadOnlyStore(rig);
-  const [{ intents }, { daemonKeys }] = await Promise.all([store.load(), readAuthority(rig.name, store)]);
+async function throughSsh(cluster: LocalCluster): Promise<readonly RootShell[]> {
+  const store = openReadOnlyStore(cluster);
+  const [{ intents }, { daemonKeys }] = await Promise.all([store.load(), readAuthority(cluster.name, store)]);
   const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
   // The store still lists containers that died while no daemon was active.
-  const live = await liveAddresses(rig.name);
+  const live = await liveAddresses(cluster.name);
   return intents.flatMap(({ taskId, address, hostKeyFingerprint: fingerprint }): RootShell[] => {
     if (address === null || !live.includes(address)) return [];
     const run: RootShell['run'] = async (command, { input, timeoutMs }) => {

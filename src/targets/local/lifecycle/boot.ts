@@ -2,7 +2,7 @@
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { alignBootService, installBootService, requireSystemd } from '../boot-service.ts';
-import { readFormerRig, readRig, requireKnownState, rigPaths, servicesFolder } from '../description.ts';
+import { readFormerDescription, readDescription, requireKnownState, clusterPaths, servicesFolder } from '../description.ts';
 import { isRunning } from '../services.ts';
 import { addCommandVersion, runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
@@ -19,12 +19,12 @@ function notCreated(name: string): RegentError {
 export async function startAtBoot(name: string): Promise<void> {
   requireSystemd(name);
   requireKnownState(name);
-  const running = readRig(name);
+  const running = readDescription(name);
   if (running !== null && running.isVersioned !== true) throw upgradeRequired(name);
-  const rig = running ?? readFormerRig(name);
+  const cluster = running ?? readFormerDescription(name);
   const current = versions.current(name);
-  if (rig?.isVersioned !== true || current === null) throw notCreated(name);
-  if (rig.mesos === 'external')
+  if (cluster?.isVersioned !== true || current === null) throw notCreated(name);
+  if (cluster.mesos === 'external')
     throw new UsageError(`the cluster ${name} uses your own Mesos agents, which Regent cannot start at boot`, {
       next: 'Start `./regent rig up`, the agents and `./regent up` from your own units.',
     });
@@ -36,8 +36,8 @@ export async function startAtBoot(name: string): Promise<void> {
 }
 
 export async function startForService(name: string, output: Output): Promise<void> {
-  if (readFormerRig(name) === null) throw notCreated(name);
-  const isStarted = runningVersion(name) !== null && (await isRunning(servicesFolder({ runDir: rigPaths(name).run }), 'gateway'));
+  if (readFormerDescription(name) === null) throw notCreated(name);
+  const isStarted = runningVersion(name) !== null && (await isRunning(servicesFolder({ runDir: clusterPaths(name).run }), 'gateway'));
   try {
     if (!isStarted) await (await import('./start.ts')).startCluster({ name }, output, { isInitSystem: isInUnit() });
   } catch (error) {
@@ -48,7 +48,7 @@ export async function startForService(name: string, output: Output): Promise<voi
 }
 
 export async function stopForService(name: string, output: Output): Promise<void> {
-  if (readRig(name) !== null) await (await import('./stop.ts')).stopCluster(name, { isShutdown: isInUnit() }, output);
+  if (readDescription(name) !== null) await (await import('./stop.ts')).stopCluster(name, { isShutdown: isInUnit() }, output);
 }
 
 /** Whether the systemd unit runs this command. If so, it must not call systemctl on the unit, which would deadlock. */

@@ -2,10 +2,10 @@
 import type { MesosAccess } from '../../../adapters/mesos/access.ts';
 import { callOperator } from '../../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
-import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/task-info.ts';
 import { waitUntil } from '../../../util/wait.ts';
-import type { RigDescription } from '../description.ts';
+import type { LocalCluster } from '../description.ts';
 import { agentsOf, type MesosAgent } from '../../../adapters/mesos/agents.ts';
 
 /** How long to wait for newly started agents to register. */
@@ -26,7 +26,7 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
   let why: string | null = null;
   await waitUntil(
     async () => {
-      why = await callOperator(access, { type: 'GET_AGENTS' }, withinMs).then(() => null, wordsOf);
+      why = await callOperator(access, { type: 'GET_AGENTS' }, withinMs).then(() => null, errorMessageOf);
       return why === null;
     },
     withinMs,
@@ -49,19 +49,19 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
  *
  * @throws {MachineError} if agents are missing, or Mesos has others, which lack the cluster's network and storage
  */
-export async function joinMesos(rig: RigDescription, access: MesosAccess, requested: Containerizer | undefined): Promise<Containerizer> {
+export async function joinMesos(cluster: LocalCluster, access: MesosAccess, requested: Containerizer | undefined): Promise<Containerizer> {
   const mesos = access.masters;
   let problem: string | null = null;
   await waitUntil(
     async () => {
-      problem = await agentsOf(access).then((agents) => doubtAbout(rig, mesos, agents), wordsOf);
+      problem = await agentsOf(access).then((agents) => whyAgentsUnusable(cluster, mesos, agents), errorMessageOf);
       return problem === null;
     },
     registrationTimeoutMs,
     pollIntervalMs,
   );
   if (problem !== null) {
-    const name = rig.name === 'regent' ? '' : ` --name ${rig.name}`;
+    const name = cluster.name === 'regent' ? '' : ` --name ${cluster.name}`;
     throw new MachineError(problem, {
       next:
         `\`./regent rig up${name} --mesos ${mesos}\` prints the command for each agent. Start them, ` +
@@ -69,26 +69,26 @@ export async function joinMesos(rig: RigDescription, access: MesosAccess, reques
     });
   }
   if (requested !== undefined) return requested;
-  const [first] = rig.agents;
+  const [first] = cluster.agents;
   return first === undefined ? 'docker' : containerizerOf(await agentFlagsOf(`${first.address}:5051`, access));
 }
 
 /** The reason why the cluster cannot run on these agents; `null` if it can. */
-export function doubtAbout(
-  rig: Pick<RigDescription, 'name' | 'agents'>,
+export function whyAgentsUnusable(
+  cluster: Pick<LocalCluster, 'name' | 'agents'>,
   mesos: string,
   agents: readonly Omit<MesosAgent, 'port'>[],
 ): string | null {
   const listed = (items: typeof agents): string => items.map(({ hostname, address }) => `${hostname} (${address})`).join(', ');
   if (agents.length === 0) return `the Mesos at ${mesos} has no agent`;
-  const missing = rig.agents.filter(({ address }) => agents.every((agent) => agent.address !== address));
-  const foreign = agents.filter(({ address }) => rig.agents.every((agent) => agent.address !== address));
-  if (missing.length === rig.agents.length)
-    return `no agent of the Mesos at ${mesos} is in the namespaces of the cluster ${rig.name}: it has ${listed(foreign)}`;
+  const missing = cluster.agents.filter(({ address }) => agents.every((agent) => agent.address !== address));
+  const foreign = agents.filter(({ address }) => cluster.agents.every((agent) => agent.address !== address));
+  if (missing.length === cluster.agents.length)
+    return `no agent of the Mesos at ${mesos} is in the namespaces of the cluster ${cluster.name}: it has ${listed(foreign)}`;
   if (missing.length > 0)
     return `the Mesos at ${mesos} lacks the agents ` + `${listed(missing.map(({ name, address }) => ({ hostname: name, address })))}`;
   if (foreign.length > 0)
-    return `the Mesos at ${mesos} has agents outside the cluster ${rig.name}, which lack its network and storage: ` + listed(foreign);
+    return `the Mesos at ${mesos} has agents outside the cluster ${cluster.name}, which lack its network and storage: ` + listed(foreign);
   return null;
 }
 

@@ -2,19 +2,19 @@
 import { UsageError } from '../../../domain/errors.ts';
 import type { Settings } from '../../../domain/settings.ts';
 import { agentCommand } from '../mesos.ts';
-import type { RigDescription } from '../description.ts';
-import { upRig } from '../up.ts';
+import type { LocalCluster } from '../description.ts';
+import { provisionCluster } from '../up.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
-import { rigSettings } from './start-settings.ts';
+import { localSettings } from './start-settings.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import type { Options } from '../../../config/options.ts';
 
 export interface Infrastructure {
-  readonly rig: RigDescription;
+  readonly cluster: LocalCluster;
   readonly given: Settings;
   /** The value for each agent's `--master`. */
   readonly master: string;
-  readonly agents: readonly (RigDescription['agents'][number] & { readonly command: ReturnType<typeof agentCommand> })[];
+  readonly agents: readonly (LocalCluster['agents'][number] & { readonly command: ReturnType<typeof agentCommand> })[];
 }
 
 export async function startInfrastructure(options: Options, output: Output): Promise<Infrastructure> {
@@ -24,13 +24,13 @@ export async function startInfrastructure(options: Options, output: Output): Pro
   if (options['mesos'] !== undefined && given.mesos !== undefined) refuseLoopback(given.mesos);
   const phases = phasesOf(output);
   if (!output.quiet && !output.json) output.err(`regent: rig ${given.name}\n`);
-  const wanted = { ...(await rigSettings(plan, phases, warn)), mesos: 'external' as const };
-  const rig = await upRig(wanted, phases, warn);
+  const wanted = { ...(await localSettings(plan, phases, warn)), mesos: 'external' as const };
+  const cluster = await provisionCluster(wanted, phases, warn);
   savePlan(plan);
-  const master = masterOf(rig, given);
+  const master = masterOf(cluster, given);
   const resources = { cpus: wanted.agentCpus, memMib: wanted.agentMemMib };
-  const agents = rig.agents.map((agent) => ({ ...agent, command: agentCommand(rig, agent, master, resources) }));
-  return { rig, given, master, agents };
+  const agents = cluster.agents.map((agent) => ({ ...agent, command: agentCommand(cluster, agent, master, resources) }));
+  return { cluster, given, master, agents };
 }
 
 /** Rejects a master on a loopback address, which the agents cannot reach from their own network namespaces. */
@@ -46,7 +46,7 @@ export function refuseLoopback(mesos: string): void {
 }
 
 /** The value for an agent's `--master`, which takes a `zk://` URL or one `host:port`, but no list (Mesos, "Configuration"). */
-function masterOf(rig: RigDescription, { mesos }: Pick<Settings, 'mesos'>): string {
-  const given = mesos ?? rig.mesosMaster;
+function masterOf(cluster: LocalCluster, { mesos }: Pick<Settings, 'mesos'>): string {
+  const given = mesos ?? cluster.mesosMaster;
   return given.startsWith('zk://') ? given : (given.split(',')[0] ?? '').replace(/^https?:\/\//, '').replace(/\/$/, '');
 }

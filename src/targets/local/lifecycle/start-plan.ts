@@ -2,11 +2,11 @@
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, type SettingSource } from '../../../domain/settings.ts';
 import { shellQuote } from '../../../util/shell.ts';
-import { membersOf } from '../cgroups.ts';
-import { readFormerRig, readRig, requireKnownState, rigPaths, type RigDescription } from '../description.ts';
+import { clusterPids } from '../cgroups.ts';
+import { readFormerDescription, readDescription, requireKnownState, clusterPaths, type LocalCluster } from '../description.ts';
 import {
   isFile,
-  nothingSaved,
+  emptySavedSettings,
   readSavedSettings,
   savedSpecs,
   writeSavedSettings,
@@ -41,10 +41,10 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const sources = sourcesOf(options, process.env, { imageIsPath: true });
   const { name } = readSettings(sources);
   requireKnownState(name);
-  const rig = readRig(name) ?? readFormerRig(name);
-  const running = afterStop || membersOf(name).length === 0 ? null : readRig(name);
+  const cluster = readDescription(name) ?? readFormerDescription(name);
+  const running = afterStop || clusterPids(name).length === 0 ? null : readDescription(name);
   const config = running === null ? null : readConfig(name);
-  const saved = readSaved(name, rig, options['reset'] === true);
+  const saved = readSaved(name, cluster, options['reset'] === true);
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const runningImage = config?.['image'] ?? null;
@@ -56,16 +56,16 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const inherited = asOptions(merged.inherited);
   if (inherited !== '' && !output.quiet && !output.json) warn(`using saved settings: ${inherited} (--unset NAME or --reset forgets them)`);
   // Earlier releases recorded only the tag of a custom image, not the path of its archive.
-  if (rig !== null && !rig.image.startsWith('regent-node:') && (merged.settings.image ?? saved.settings['image']) === undefined)
-    warn(`this cluster last ran the image ${rig.image}, and now gets the default image; pass --image FILE to use your own`);
+  if (cluster !== null && !cluster.image.startsWith('regent-node:') && (merged.settings.image ?? saved.settings['image']) === undefined)
+    warn(`this cluster last ran the image ${cluster.image}, and now gets the default image; pass --image FILE to use your own`);
   // An address that the user has changed or dropped must not come back as the previous one.
   const addresses = Object.entries(saved.addresses).filter(
     ([flag]) => options['reset'] !== true && saved.settings[flag] === merged.explicit[flag],
   );
   const plan = { ...merged, runningImage, addresses: Object.fromEntries(addresses) };
   const isSameImage = imageFlags.every((flag) => saved.settings[flag] === merged.explicit[flag]);
-  if (rig?.isVersioned === true && isSameImage && isCommandInCopy())
-    return { ...plan, imageInputs: saved.imageInputs, lastImage: rig.image };
+  if (cluster?.isVersioned === true && isSameImage && isCommandInCopy())
+    return { ...plan, imageInputs: saved.imageInputs, lastImage: cluster.image };
   return { ...plan, imageInputs: readImageInputs(merged, saved, warn) };
 }
 
@@ -73,28 +73,28 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
 export function savePlan({ settings, explicit, addresses, imageInputs }: StartPlan): void {
   // The number of agents may come from an interrupted `up`, and the shared storage depends on it.
   const agents = settings.agents === readSettings([]).agents ? {} : { agents: String(settings.agents) };
-  writeSavedSettings(rigPaths(settings.name), { settings: { ...explicit, ...agents }, addresses, imageInputs });
+  writeSavedSettings(clusterPaths(settings.name), { settings: { ...explicit, ...agents }, addresses, imageInputs });
 }
 
-function readSaved(name: string, rig: RigDescription | null, isReset: boolean): SavedSettings {
+function readSaved(name: string, cluster: LocalCluster | null, isReset: boolean): SavedSettings {
   try {
-    return readSavedSettings(rigPaths(name), rig);
+    return readSavedSettings(clusterPaths(name), cluster);
   } catch (error) {
-    if (isReset) return nothingSaved;
+    if (isReset) return emptySavedSettings;
     throw error;
   }
 }
 
-export function valuesInEffect(rig: RigDescription | null, config: SettingValues | null): SettingSource['values'] {
-  if (rig === null) return {};
+export function valuesInEffect(cluster: LocalCluster | null, config: SettingValues | null): SettingSource['values'] {
+  if (cluster === null) return {};
   // The two files are compared by content, in `refuseOtherImage`.
   const flags = config === null ? [] : savedSpecs.map(({ flag }) => flag).filter((flag) => flag !== 'image' && flag !== 'requirements');
   return {
     ...Object.fromEntries(flags.map((flag) => [flag, config?.[flag]])),
-    ...(rig.mesos === 'embedded' && { mesos: undefined }),
-    agents: String(rig.agents.length),
-    pool: rig.pool,
-    'calico-bin': rig.calicoBinDir,
+    ...(cluster.mesos === 'embedded' && { mesos: undefined }),
+    agents: String(cluster.agents.length),
+    pool: cluster.pool,
+    'calico-bin': cluster.calicoBinDir,
   };
 }
 

@@ -5,10 +5,10 @@ import { UsageError } from '../../../domain/errors.ts';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
 import { cacheDirectory, nodeImage, packagesOf, type NodeImage } from '../../../provision/image/image.ts';
-import { keptArchive } from '../image-archives.ts';
+import { savedArchivePath } from '../image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../saved-settings.ts';
-import type { RigSettings } from '../settings.ts';
+import type { LocalSettings } from '../settings.ts';
 import { etcdOf, nodeOf } from '../../../provision/versions/contents.ts';
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
@@ -27,7 +27,7 @@ interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
  *
  * @throws {MachineError} if a package source is unreachable
  */
-export async function rigSettings(plan: ImagePlan, phase: Phase, warn: (message: string) => void): Promise<RigSettings> {
+export async function localSettings(plan: ImagePlan, phase: Phase, warn: (message: string) => void): Promise<LocalSettings> {
   const { settings } = plan;
   const image = await chooseImage(plan, phase, warn);
   const sourceDir = versions.path(commandVersion());
@@ -68,14 +68,14 @@ async function chooseImage(
 ): Promise<Pick<NodeImage, 'path' | 'tag'>> {
   const { image } = settings;
   const packages = packagesOf(settings, imageInputs['requirements']);
-  if (lastImage !== undefined) return { tag: lastImage, path: keptArchive(settings.name, lastImage) };
+  if (lastImage !== undefined) return { tag: lastImage, path: savedArchivePath(settings.name, lastImage) };
   if (runningImage === null) {
     const built = await provideImage(image, packages, phase);
     return image === undefined ? built : imageArchive(image);
   }
   if (image === undefined && !isCommandInCopy() && nodeImage(cacheDirectory(), packages).tag !== runningImage)
     warn('the running cluster keeps its node image; to switch to the current one, run `./regent upgrade`');
-  const kept = keptArchive(settings.name, runningImage);
+  const kept = savedArchivePath(settings.name, runningImage);
   if (existsSync(kept)) return { tag: runningImage, path: kept };
   return { tag: runningImage, path: image ?? join(cacheDirectory(), 'image', `${runningImage.split(':').at(-1)}.tar`) };
 }

@@ -13,7 +13,7 @@ import { waitUntil } from '../../../util/wait.ts';
 import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
-import { readRig, rigPaths, type RigDescription } from '../description.ts';
+import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../preconditions.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { logTail } from '../service-logs.ts';
@@ -22,16 +22,16 @@ import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
 import { measureStalls } from '../stalls.ts';
 import { storageProblems } from '../storage-health.ts';
-import { servicesFolder, upRig } from '../up.ts';
+import { servicesFolder, provisionCluster } from '../up.ts';
 import { restartMarker } from '../upgrade/record.ts';
 import type { Runtime } from '../../../provision/program.ts';
 import { checkBackupSettings, concludeRestore } from '../restore/start-checks.ts';
 import { checkCertificate, makeCertificate, ownCertificate } from './certificate.ts';
-import { keyPath, noteSize, socketPath, writeConfig } from '../access/cluster-files.ts';
+import { keyPath, recordSize, socketPath, writeConfig } from '../access/cluster-files.ts';
 import { readStatus } from '../access/daemon-client.ts';
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import { findMaster, joinMesos } from './join-mesos.ts';
-import { rigSettings } from './start-settings.ts';
+import { localSettings } from './start-settings.ts';
 import { inspectAddress, listenAddress } from '../access/urls.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import { hint } from '../../../domain/hint.ts';
@@ -40,7 +40,7 @@ import { hint } from '../../../domain/hint.ts';
 const healthyTimeoutMs = 120_000;
 
 export interface StartedCluster {
-  readonly rig: RigDescription;
+  readonly cluster: LocalCluster;
   /** The daemon's effective settings. */
   readonly settings: Settings;
   readonly status: ClusterStatus;
@@ -49,7 +49,7 @@ export interface StartedCluster {
 
 export interface StartOptions {
   /** Runs when the share and the infra etcd are available, before a daemon starts. */
-  readonly beforeDaemon?: (rig: RigDescription) => Promise<void>;
+  readonly beforeDaemon?: (cluster: LocalCluster) => Promise<void>;
   /** Whether the caller is the cluster's systemd unit. */
   readonly isInitSystem?: boolean;
 }
@@ -71,7 +71,7 @@ export async function startCluster(
   if (beforeDaemon === undefined) concludeRestore(name);
   checkBackupSettings(plan);
   await checkStart(settings);
-  const existing = readRig(name);
+  const existing = readDescription(name);
   const gatewayRuns = existing !== null && (await isRunning(servicesFolder(existing), 'gateway'));
   const isListenFixed = 'listen' in plan.explicit || plan.runningImage !== null;
   if (!gatewayRuns) settings.listen = await listenAddress(settings.listen, isListenFixed, plan.addresses['listen']);
@@ -82,28 +82,28 @@ export async function startCluster(
   if (!output.quiet && !output.json) output.err(`regent: cluster ${name}\n`);
   const stalls =
     settings.electionMs === 'auto' && settings.stallMs === undefined
-      ? measureStalls(rigPaths(name).state, settings.etcdFsync === 'always')
+      ? measureStalls(clusterPaths(name).state, settings.etcdFsync === 'always')
       : null;
-  const wanted = await rigSettings(plan, phases, warn);
-  const rig = await upRig(wanted, phases, warn);
-  await beforeDaemon?.(rig);
+  const wanted = await localSettings(plan, phases, warn);
+  const cluster = await provisionCluster(wanted, phases, warn);
+  await beforeDaemon?.(cluster);
   const { mesos } = settings;
   const containerizer =
     mesos === undefined
       ? (settings.containerizer ?? 'docker')
-      : await phases('Mesos agents', () => joinMesos(rig, readMesosAccess({ ...settings, mesos }), settings.containerizer));
-  const infra = infraEtcdOf(rig, 'daemon');
-  const own = mesosCredentials(rig.runDir);
+      : await phases('Mesos agents', () => joinMesos(cluster, readMesosAccess({ ...settings, mesos }), settings.containerizer));
+  const infra = infraEtcdOf(cluster, 'daemon');
+  const own = mesosCredentials(cluster.runDir);
   const daemonSettings: Settings = {
     ...settings,
     ...(hasOwnCertificate(settings) && certificateFor(settings)),
-    pool: rig.pool,
-    mesos: mesos ?? rig.mesosMaster,
+    pool: cluster.pool,
+    mesos: mesos ?? cluster.mesosMaster,
     ...(mesos === undefined && { mesosPrincipal: own.principal, mesosSecretFile: own.secretFile }),
     containerizer,
     mem: settings.mem ?? (mesos === undefined ? defaultMemoryMib(totalmem() / 1024 ** 2, settings.nodes) : undefined),
-    image: rig.image,
-    network: rig.network,
+    image: cluster.image,
+    network: cluster.network,
     networkPolicy: 'off',
     infraEtcd: infra.endpoints,
     infraEtcdCa: infra.ca,
@@ -113,24 +113,24 @@ export async function startCluster(
     keyFile: keyPath(name),
     socket: socketPath(name),
     inspect: await inspectAddress(settings.inspect, plan.addresses['inspect']),
-    calicoBinDir: rig.calicoBinDir,
-    storageBricks: bricksOf(rig).map((agent) => brickOf(rig, agent)),
+    calicoBinDir: cluster.calicoBinDir,
+    storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };
   savePlan({ ...plan, addresses: { listen: daemonSettings.listen, inspect: daemonSettings.inspect } });
   writeConfig(name, daemonSettings);
-  await Promise.all(addClusterServices(rig, wanted, daemonSettings).map((service) => startService(servicesFolder(rig), service)));
+  await Promise.all(addClusterServices(cluster, wanted, daemonSettings).map((service) => startService(servicesFolder(cluster), service)));
   rmSync(restartMarker(name), { force: true });
   if (!isInitSystem) await alignBootService(name, 'start');
 
   progress.begin('cluster');
-  const status = await awaitHealthy(rig, progress);
+  const status = await awaitHealthy(cluster, progress);
   // The size can also be changed through the daemon's socket or the inspector.
-  if (status.size !== settings.nodes) noteSize(name, status.size);
+  if (status.size !== settings.nodes) recordSize(name, status.size);
   progress.end();
-  const token = await readToken(rig, keyPath(name));
-  for (const problem of [...(await storageProblems(rig)), ...status.waitingFor]) warn(`warning: ${problem}`);
-  return { rig, settings: daemonSettings, status, token };
+  const token = await readToken(cluster, keyPath(name));
+  for (const problem of [...(await storageProblems(cluster)), ...status.waitingFor]) warn(`warning: ${problem}`);
+  return { cluster, settings: daemonSettings, status, token };
 }
 
 /** Checks the settings' files and the machine, and changes nothing. */
@@ -147,7 +147,7 @@ export async function checkStart(settings: Settings): Promise<void> {
     });
   }
   if (settings.mesos !== undefined) await findMaster(access);
-  await checkMachine(rigPaths(settings.name).state);
+  await checkMachine(clusterPaths(settings.name).state);
 }
 
 async function checkMetricsPorts({ metrics, standbys }: Settings): Promise<void> {
@@ -163,7 +163,7 @@ export function authorityFileOf(settings: Settings): string | null {
   return hasOwnCertificate(settings) ? ownCertificate(certificateFolder(settings.name)).authority : null;
 }
 
-const certificateFolder = (name: string): string => join(rigPaths(name).state, 'tls');
+const certificateFolder = (name: string): string => join(clusterPaths(name).state, 'tls');
 
 /** Whether the certificate is the one that `up` creates, rather than the user's. */
 function hasOwnCertificate({ name, tls, tlsCert }: Settings): boolean {
@@ -180,17 +180,17 @@ function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pi
 }
 
 /** Writes the services of the gateway and the daemons, and returns their names. Running services are not restarted. */
-export function addClusterServices(rig: RigDescription, runtime: Runtime, settings: Settings): readonly string[] {
-  const access = { infraEtcd: infraEtcdOf(rig, 'gateway'), pool: rig.pool, signer: routeSignerOf(keyPath(rig.name)) };
+export function addClusterServices(cluster: LocalCluster, runtime: Runtime, settings: Settings): readonly string[] {
+  const access = { infraEtcd: infraEtcdOf(cluster, 'gateway'), pool: cluster.pool, signer: routeSignerOf(keyPath(cluster.name)) };
   const services = clusterServices(runtime, { ...settings, ...access });
-  for (const service of services) addService(servicesFolder(rig), rig.logDir, service);
+  for (const service of services) addService(servicesFolder(cluster), cluster.logDir, service);
   return services.map(({ name }) => name);
 }
 
-async function awaitHealthy(rig: RigDescription, progress: Progress): Promise<ClusterStatus> {
+async function awaitHealthy(cluster: LocalCluster, progress: Progress): Promise<ClusterStatus> {
   let status: ClusterStatus | null = null;
   const isHealthy = await waitUntil(async () => {
-    status = await readStatus(socketPath(rig.name));
+    status = await readStatus(socketPath(cluster.name));
     const sentence = status?.waitingFor.at(0);
     // Show only the first sentence. The rest is advice, which matters only if the wait persists.
     if (sentence !== undefined) progress.detail(sentence.split(/\. (?=[A-Z])/)[0] ?? sentence);
@@ -201,16 +201,16 @@ async function awaitHealthy(rig: RigDescription, progress: Progress): Promise<Cl
   throw new RegentError(
     'REGENT_NOT_WHOLE',
     `the cluster is not healthy after ${healthyTimeoutMs / 1000} s: ` +
-      `${last?.waitingFor.at(0) ?? `the daemon is not responding${logTail(rig, 'daemon')}`}`,
+      `${last?.waitingFor.at(0) ?? `the daemon is not responding${logTail(cluster, 'daemon')}`}`,
     {
-      next: `Regent keeps trying. Check ${hint('status', rig.name)} and ${hint('logs daemon', rig.name)}.`,
+      next: `Regent keeps trying. Check ${hint('status', cluster.name)} and ${hint('logs daemon', cluster.name)}.`,
     },
   );
 }
 
 /** Reads Jupyter's token from the store. Any account that can read the key file may have it. */
-export async function readToken(rig: RigDescription, keyFile: string): Promise<string> {
-  const store = createClusterStore({ endpoints: rig.infraEtcd, clusterName: rig.name, keyFile, readOnly: true });
+export async function readToken(cluster: LocalCluster, keyFile: string): Promise<string> {
+  const store = createClusterStore({ endpoints: cluster.infraEtcd, clusterName: cluster.name, keyFile, readOnly: true });
   return store.secret('jupyter-token', () =>
     Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
   );

@@ -2,23 +2,23 @@
 import { join } from 'node:path';
 import { RegentError } from '../../../domain/errors.ts';
 import { tryCommand } from '../../../util/process.ts';
-import { servicesFolder, type RigDescription } from '../description.ts';
+import { servicesFolder, type LocalCluster } from '../description.ts';
 import { daemonServices, servicePid, startService, stopService } from '../services.ts';
 import { readConfig, socketPath } from '../access/cluster-files.ts';
 import { readStatus, tearDown } from '../access/daemon-client.ts';
-import { awaitTearDownReady, endFramework, type RunningDaemon } from '../../operations/end-framework.ts';
+import { awaitTearDownReady, tearDownFramework, type RunningDaemon } from '../../operations/tear-down.ts';
 import { openReadOnlyStore } from '../access/store.ts';
 
 /** How long to wait for a daemon to subscribe, if it has just started or has lost its connection to Mesos. */
 const subscribeTimeoutMs = 30_000;
 
-export async function stopDaemons(rig: RigDescription): Promise<void> {
-  const services = servicesFolder(rig);
+export async function stopDaemons(cluster: LocalCluster): Promise<void> {
+  const services = servicesFolder(cluster);
   await Promise.all(daemonServices(services).map((daemon) => stopService(services, daemon)));
 }
 
-export async function startDaemons(rig: RigDescription): Promise<void> {
-  const services = servicesFolder(rig);
+export async function startDaemons(cluster: LocalCluster): Promise<void> {
+  const services = servicesFolder(cluster);
   await Promise.all(daemonServices(services).map((daemon) => startService(services, daemon)));
 }
 
@@ -27,12 +27,12 @@ export async function startDaemons(rig: RigDescription): Promise<void> {
  *
  * @throws {RegentError} `REGENT_FRAMEWORK_LEFT`
  */
-export async function requireMesosReachable(rig: RigDescription): Promise<void> {
-  const frameworkId = await externalFramework(rig);
+export async function requireMesosReachable(cluster: LocalCluster): Promise<void> {
+  const frameworkId = await externalFramework(cluster);
   if (frameworkId === null) return;
-  await startDaemons(rig);
-  const obstacle = await awaitTearDownReady(daemonOf(rig), subscribeTimeoutMs);
-  if (obstacle !== null) throw frameworkLeft(rig, frameworkId, obstacle);
+  await startDaemons(cluster);
+  const obstacle = await awaitTearDownReady(daemonOf(cluster), subscribeTimeoutMs);
+  if (obstacle !== null) throw frameworkLeft(cluster, frameworkId, obstacle);
 }
 
 /**
@@ -41,48 +41,48 @@ export async function requireMesosReachable(rig: RigDescription): Promise<void> 
  *
  * @throws {RegentError} `REGENT_FRAMEWORK_LEFT`, unless forced
  */
-export async function leaveMesos(rig: RigDescription, force: boolean): Promise<void> {
-  const frameworkId = await externalFramework(rig);
+export async function leaveMesos(cluster: LocalCluster, force: boolean): Promise<void> {
+  const frameworkId = await externalFramework(cluster);
   if (frameworkId === null) return;
-  await runOneDaemonOnce(rig);
-  const ending = await endFramework(daemonOf(rig), subscribeTimeoutMs);
+  await runOneDaemonOnce(cluster);
+  const ending = await tearDownFramework(daemonOf(cluster), subscribeTimeoutMs);
   if (ending.kind === 'ended' || force) return;
-  if (ending.kind === 'notTold') await startDaemons(rig);
-  throw frameworkLeft(rig, frameworkId, ending.why);
+  if (ending.kind === 'notTold') await startDaemons(cluster);
+  throw frameworkLeft(cluster, frameworkId, ending.why);
 }
 
 /**
  * Leaves one daemon running, without automatic restart. One that restarted or took over after the teardown would relaunch the containers.
  */
-async function runOneDaemonOnce(rig: RigDescription): Promise<void> {
-  const services = servicesFolder(rig);
+async function runOneDaemonOnce(cluster: LocalCluster): Promise<void> {
+  const services = servicesFolder(cluster);
   const daemons = daemonServices(services);
-  const activePid = daemons.length > 1 ? (await readStatus(socketPath(rig.name)))?.pid : undefined;
+  const activePid = daemons.length > 1 ? (await readStatus(socketPath(cluster.name)))?.pid : undefined;
   const kept = daemons.find((daemon) => servicePid(services, daemon) === activePid) ?? daemons[0];
   await Promise.all(daemons.filter((daemon) => daemon !== kept).map((daemon) => stopService(services, daemon)));
   // This also starts a daemon that is not running (sv(8)).
   if (kept !== undefined) await tryCommand('sv', ['once', join(services, kept)]);
 }
 
-function daemonOf({ name }: RigDescription): RunningDaemon {
+function daemonOf({ name }: LocalCluster): RunningDaemon {
   return { status: () => readStatus(socketPath(name)), tearDown: () => tearDown(socketPath(name)) };
 }
 
 /** The id of the framework in an external Mesos; `null` if there is none, or a placeholder if the store does not respond. */
-async function externalFramework(rig: RigDescription): Promise<string | null> {
-  if (rig.mesos !== 'external' || readConfig(rig.name) === null) return null;
+async function externalFramework(cluster: LocalCluster): Promise<string | null> {
+  if (cluster.mesos !== 'external' || readConfig(cluster.name) === null) return null;
   try {
-    return (await openReadOnlyStore(rig).load()).frameworkId;
+    return (await openReadOnlyStore(cluster).load()).frameworkId;
   } catch {
     return '(its id is in the infra etcd, which does not answer)';
   }
 }
 
-function frameworkLeft(rig: RigDescription, frameworkId: string, reason: string): RegentError {
-  const masters = readConfig(rig.name)?.['mesos'] ?? rig.mesosMaster;
+function frameworkLeft(cluster: LocalCluster, frameworkId: string, reason: string): RegentError {
+  const masters = readConfig(cluster.name)?.['mesos'] ?? cluster.mesosMaster;
   return new RegentError(
     'REGENT_FRAMEWORK_LEFT',
-    `cannot remove the framework ${frameworkId} of ${rig.name} from the Mesos at ${masters}: ${reason}`,
+    `cannot remove the framework ${frameworkId} of ${cluster.name} from the Mesos at ${masters}: ${reason}`,
     {
       next:
         'Nothing was removed. Check that the masters are reachable, then repeat the command. ' +

@@ -1,15 +1,15 @@
 /** Stops a local cluster after saving its etcd keys. */
 import { existsSync } from 'node:fs';
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
 import { alignBootService, uninstallBootService } from '../boot-service.ts';
-import { readRig, requireKnownState, servicesFolder, type RigDescription } from '../description.ts';
-import { takeAway, type Removal } from '../down.ts';
-import { noteFrameworkEnded } from '../forget.ts';
-import { requestInfraEtcdCheck } from '../infra-etcd-copy.ts';
-import { upkeepMs, withLock } from '../../../util/lock.ts';
+import { readDescription, requireKnownState, servicesFolder, type LocalCluster } from '../description.ts';
+import { removeClusterLocked, type Removal } from '../down.ts';
+import { markFrameworkRemoved } from '../stale-records.ts';
+import { requestInfraEtcdCheck } from '../infra-etcd-snapshot.ts';
+import { upkeepLockWaitMs, withLock } from '../../../util/lock.ts';
 import { blockReplication, containerPids, unblockReplication } from '../replication-block.ts';
 import { isRunning } from '../services.ts';
 import { keyPath, readConfig } from '../access/cluster-files.ts';
@@ -37,62 +37,62 @@ export async function stopCluster(
   requireKnownState(name);
   // Without a daemon the outcome is unknown, and the saved settings stay as they are.
   if (!purge) await settlePendingChange(name).catch(() => undefined);
-  const stopped = await withLock(name, isShutdown ? shutdownWaitMs : upkeepMs, async () => {
+  const stopped = await withLock(name, isShutdown ? shutdownWaitMs : upkeepLockWaitMs, async () => {
     const phase = phasesOf(output);
-    const rig = readRig(name);
+    const cluster = readDescription(name);
     // Without the key file the stored secrets cannot be decrypted, and would keep the next daemon from starting.
-    const forgetStore = force && rig !== null && !existsSync(keyPath(name));
-    const hasKeys = rig !== null && readConfig(name) !== null && containerPids(name).length > 0;
-    const snapshot = hasKeys && !purge ? await saveKeys(rig, force || isShutdown, output) : null;
-    if (rig !== null) await phase('daemon and its framework', () => stopFramework(rig, force || isShutdown));
+    const forgetStore = force && cluster !== null && !existsSync(keyPath(name));
+    const hasKeys = cluster !== null && readConfig(name) !== null && containerPids(name).length > 0;
+    const snapshot = hasKeys && !purge ? await saveKeys(cluster, force || isShutdown, output) : null;
+    if (cluster !== null) await phase('daemon and its framework', () => stopFramework(cluster, force || isShutdown));
     if (purge) await uninstallBootService(name);
-    return { ...(await takeAway(name, { purge, phase, forgetStore })), snapshot };
+    return { ...(await removeClusterLocked(name, { purge, phase, forgetStore })), snapshot };
   });
   if (!isShutdown) await alignBootService(name, 'stop');
   return stopped;
 }
 
 /** On success the daemons are stopped and etcd accepts no more writes. */
-async function saveKeys(rig: RigDescription, force: boolean, output: Output): Promise<Snapshot | null> {
-  if (!force) await requireMesosReachable(rig);
+async function saveKeys(cluster: LocalCluster, force: boolean, output: Output): Promise<Snapshot | null> {
+  if (!force) await requireMesosReachable(cluster);
   let hasStoppedDaemons = false;
   try {
     return await phasesOf(output)('final etcd snapshot', async () => {
-      const members = await openMembers(rig);
+      const members = await openMembers(cluster);
       return takeFinalSnapshot(members, async () => {
         // A running daemon would restart Jupyter, and treat the block as a loss of quorum.
         hasStoppedDaemons = true;
-        await stopDaemons(rig);
+        await stopDaemons(cluster);
         await members.stopJupyter();
-        await blockReplication(rig.name);
+        await blockReplication(cluster.name);
       });
     });
   } catch (cause) {
-    const problem = `cannot save all etcd keys of ${rig.name}: ${wordsOf(cause)}`;
+    const problem = `cannot save all etcd keys of ${cluster.name}: ${errorMessageOf(cause)}`;
     if (force) {
       warn(output, `${problem}. Changes since the newest snapshot are lost.`);
       return null;
     }
-    await unblockReplication(rig.name);
-    if (hasStoppedDaemons) await startDaemons(rig);
+    await unblockReplication(cluster.name);
+    if (hasStoppedDaemons) await startDaemons(cluster);
     throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, {
       cause,
       next:
         'The cluster is still running. Fix the cause and try again, ' +
-        `or run ${hint('down --force', rig.name)} and lose the changes since the newest snapshot.`,
+        `or run ${hint('down --force', cluster.name)} and lose the changes since the newest snapshot.`,
     });
   }
 }
 
-async function stopFramework(rig: RigDescription, force: boolean): Promise<void> {
+async function stopFramework(cluster: LocalCluster, force: boolean): Promise<void> {
   try {
-    await leaveMesos(rig, force);
+    await leaveMesos(cluster, force);
   } catch (error) {
-    await unblockReplication(rig.name);
+    await unblockReplication(cluster.name);
     throw error;
   }
-  await stopDaemons(rig);
-  noteFrameworkEnded(rig.name);
+  await stopDaemons(cluster);
+  markFrameworkRemoved(cluster.name);
   // If the infra etcd is down, its files may be damaged, so have the next `up` check them.
-  if (!(await isRunning(servicesFolder(rig), 'infra-etcd'))) requestInfraEtcdCheck(rig.stateDir);
+  if (!(await isRunning(servicesFolder(cluster), 'infra-etcd'))) requestInfraEtcdCheck(cluster.stateDir);
 }

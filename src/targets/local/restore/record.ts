@@ -1,7 +1,7 @@
 /** The progress of a local cluster's restore. It is the first file in the state folder, and is deleted once the cluster runs. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rigPaths } from '../description.ts';
+import { clusterPaths } from '../description.ts';
 
 export interface RestoreRecord {
   readonly backupId: string;
@@ -9,7 +9,7 @@ export interface RestoreRecord {
   readonly step: 'data' | 'cleanup' | 'start';
 }
 
-export const restoreRecordPath = (name: string): string => join(rigPaths(name).state, 'restore.json');
+export const restoreRecordPath = (name: string): string => join(clusterPaths(name).state, 'restore.json');
 
 export function readRestoreRecord(name: string): RestoreRecord | null {
   const path = restoreRecordPath(name);

@@ -8,7 +8,7 @@ import { hint, nameHints } from '../../../domain/hint.ts';
 import { parseInspect } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
-import { readRig, rigPaths, type RigDescription } from '../description.ts';
+import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
@@ -24,7 +24,7 @@ import { readRestoreRecord, restoreRecordPath, type RestoreRecord } from './reco
 import { unfinishedRestore } from './start-checks.ts';
 import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
 import { requireRoot } from '../../../util/require-root.ts';
-import { sayWhenInterrupted } from '../../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../../util/interrupted.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -35,7 +35,7 @@ const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
 export async function restoreLocally(request: RestoreRequest, output: Output): Promise<void> {
   requireRoot();
   const job = await openBackup(request, (name) => readRestoreRecord(name)?.backupId);
-  sayWhenInterrupted(output.err, 'Repeat the command to continue.');
+  exitOnInterrupt(output.err, 'Repeat the command to continue.');
   await restoreJob(job, { ...request.options, name: job.name }, withClusterName(output, job.name, process.env));
 }
 
@@ -55,7 +55,7 @@ async function restoreAndStart(job: RestoreJob, options: Options, output: Output
   if (step === 'data') await writeStateFolder(job, options, output);
   else output.err('regent: an earlier attempt has restored the data; starting the cluster\n');
   announceRestore(job, output);
-  const beforeDaemon = (rig: RigDescription): Promise<void> => restoreData(job, rig, step, output);
+  const beforeDaemon = (cluster: LocalCluster): Promise<void> => restoreData(job, cluster, step, output);
   const { settings, status, token } = await startCluster(options, output, { beforeDaemon });
   rmSync(restoreRecordPath(name), { force: true });
   if (status.etcdRestore?.snapshot === null)
@@ -69,8 +69,8 @@ function nextStep({ name, backup }: RestoreJob): RestoreRecord['step'] {
   const record = readRestoreRecord(name);
   if (record?.backupId === backup.id) return record.step;
   if (record !== null && record.step !== 'start') throw unfinishedRestore(name, record.backupId);
-  const { state } = rigPaths(name);
-  if (readRig(name) === null && !(existsSync(state) && hasFiles(state, `${restoreRecordPath(name)}.new`))) return 'data';
+  const { state } = clusterPaths(name);
+  if (readDescription(name) === null && !(existsSync(state) && hasFiles(state, `${restoreRecordPath(name)}.new`))) return 'data';
   throw new RegentError('REGENT_CLUSTER_EXISTS', `the cluster ${name} already has data on this machine`, {
     next: `Restore beside it with --from ${backup.cluster} --name NEW, or delete it first with ${hint('down --purge', name)}.`,
   });
@@ -90,7 +90,7 @@ function recordStep({ name, backup }: RestoreJob, step: RestoreRecord['step']): 
 
 async function writeStateFolder(job: RestoreJob, options: Options, output: Output): Promise<void> {
   const { name, manifest } = job;
-  const paths = rigPaths(name);
+  const paths = clusterPaths(name);
   const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
   const settings = await usableHere(values, job, output);
   // Rejects invalid options while nothing is written yet.
@@ -117,13 +117,13 @@ async function usableHere(values: SettingValues, { manifest }: RestoreJob, outpu
   return usable;
 }
 
-async function restoreData(job: RestoreJob, rig: RigDescription, step: RestoreRecord['step'], output: Output): Promise<void> {
-  const [agent] = rig.agents;
+async function restoreData(job: RestoreJob, cluster: LocalCluster, step: RestoreRecord['step'], output: Output): Promise<void> {
+  const [agent] = cluster.agents;
   if (step === 'start' || agent === undefined) return;
-  const { share } = agentFolders(rig, agent);
+  const { share } = agentFolders(cluster, agent);
   if (step === 'data') {
-    await importSecrets({ servers: rig.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
-    const bricks = bricksOf(rig).map((each) => brickOf(rig, each));
+    await importSecrets({ servers: cluster.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
+    const bricks = bricksOf(cluster).map((each) => brickOf(cluster, each));
     await restoreFiles(job, share, output, bricks);
     recordStep(job, 'cleanup');
   }

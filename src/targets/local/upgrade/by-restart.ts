@@ -4,7 +4,7 @@ import { hasCode } from '../../../api/errors.ts';
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
-import { readRig, type RigDescription } from '../description.ts';
+import { readDescription, type LocalCluster } from '../description.ts';
 import { pruneImages } from '../images.ts';
 import { checkKernel } from '../preconditions.ts';
 import { restartMarker } from './record.ts';
@@ -22,12 +22,12 @@ const stopStep = 'save the etcd keys and stop the cluster; Jupyter goes offline 
 const startStep = 'start the cluster with the same files, etcd keys, tokens and settings';
 const notes = ['This upgrade cannot be rolled back.'];
 
-export async function planRestart(rig: RigDescription, from: string | null, output: Output): Promise<UpgradePlan> {
-  const { name } = rig;
-  const plan = await checkRestart(rig, output);
+export async function planRestart(cluster: LocalCluster, from: string | null, output: Output): Promise<UpgradePlan> {
+  const { name } = cluster;
+  const plan = await checkRestart(cluster, output);
   const run = async (): Promise<void> => {
     await checkKernel();
-    await prepareUpgrade(rig, plan, output);
+    await prepareUpgrade(cluster, plan, output);
     await restart(name, output);
   };
   return { name, from, to: commandVersion(), strategy: 'restart', steps: [prepareStep, stopStep, startStep], notes, run };
@@ -45,7 +45,7 @@ export function planResumedRestart(name: string, output: Output): UpgradePlan {
 }
 
 /** Fails now if the start would be refused after the stop. */
-async function checkRestart({ name, mesos, image }: RigDescription, output: Output): Promise<StartPlan> {
+async function checkRestart({ name, mesos, image }: LocalCluster, output: Output): Promise<StartPlan> {
   try {
     if (mesos === 'external')
       throw new UsageError('a restart stops your own Mesos agents', { next: `Start them as ${hint('rig up', name)} describes.` });
@@ -62,7 +62,7 @@ async function checkRestart({ name, mesos, image }: RigDescription, output: Outp
   }
 }
 
-const mustStop = (name: string): boolean => readRig(name) !== null && runningVersion(name) !== commandVersion();
+const mustStop = (name: string): boolean => readDescription(name) !== null && runningVersion(name) !== commandVersion();
 
 async function restart(name: string, output: Output): Promise<void> {
   writeFileSync(restartMarker(name), commandVersion(), { flush: true });
@@ -73,7 +73,7 @@ async function restart(name: string, output: Output): Promise<void> {
     if (hasCode(error, 'REGENT_KEYS_NOT_SAVED') || hasCode(error, 'REGENT_BUSY')) rmSync(restartMarker(name));
     throw error;
   }
-  const { rig } = await startCluster({ name }, output);
-  await pruneImages(rig, rig.image);
+  const { cluster } = await startCluster({ name }, output);
+  await pruneImages(cluster, cluster.image);
   if (isBootServiceInstalled(name)) await writeBootService(name);
 }

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeDurably } from '../../../util/files.ts';
-import { rigPaths } from '../description.ts';
+import { clusterPaths } from '../description.ts';
 
 export interface UpgradeRecord {
   /** Ids of the versioned copies. */
@@ -19,7 +19,7 @@ export interface UpgradeRecord {
   readonly failure?: string;
 }
 
-export const upgradeRecordFile = (name: string): string => join(rigPaths(name).run, 'upgrade.json');
+export const upgradeRecordFile = (name: string): string => join(clusterPaths(name).run, 'upgrade.json');
 
 export function readUpgradeRecord(name: string): UpgradeRecord | null {
   const file = upgradeRecordFile(name);
@@ -33,4 +33,4 @@ export function writeUpgradeRecord(name: string, record: UpgradeRecord | null): 
 }
 
 /** Exists from the moment that an upgrade by restart stops the cluster until the cluster has started again. */
-export const restartMarker = (name: string): string => join(rigPaths(name).state, 'upgrade-restart');
+export const restartMarker = (name: string): string => join(clusterPaths(name).state, 'upgrade-restart');

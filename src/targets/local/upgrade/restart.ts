@@ -2,7 +2,7 @@
 import { readlinkSync, realpathSync } from 'node:fs';
 import { RegentError } from '../../../domain/errors.ts';
 import { waitUntil } from '../../../util/wait.ts';
-import { servicesFolder, type RigDescription } from '../description.ts';
+import { servicesFolder, type LocalCluster } from '../description.ts';
 import { logTail } from '../service-logs.ts';
 import { servicePid, signalService, startService } from '../services.ts';
 import { nodeOf } from '../../../provision/versions/contents.ts';
@@ -11,17 +11,17 @@ const readyWithinMs = 90_000;
 /** The third process within one wait means that two have exited. */
 const crashLoopStarts = 3;
 
-export function runsFrom(rig: RigDescription, service: string, copy: string): boolean {
+export function runsFrom(cluster: LocalCluster, service: string, copy: string): boolean {
   try {
-    return readlinkSync(`/proc/${servicePid(servicesFolder(rig), service)}/exe`) === realpathSync(nodeOf(copy));
+    return readlinkSync(`/proc/${servicePid(servicesFolder(cluster), service)}/exe`) === realpathSync(nodeOf(copy));
   } catch {
     return false;
   }
 }
 
 /** Resolves when the service's process has exited. After `graceMs` it is killed. */
-export async function endProcess(rig: RigDescription, service: string, signal: 'TERM' | 'USR2', graceMs: number): Promise<void> {
-  const folder = servicesFolder(rig);
+export async function stopProcess(cluster: LocalCluster, service: string, signal: 'TERM' | 'USR2', graceMs: number): Promise<void> {
+  const folder = servicesFolder(cluster);
   const pid = servicePid(folder, service);
   if (pid === null) return;
   const hasExited = (): boolean => servicePid(folder, service) !== pid;
@@ -31,9 +31,9 @@ export async function endProcess(rig: RigDescription, service: string, signal: '
   await waitUntil(hasExited, 5_000);
 }
 
-export async function restartService(rig: RigDescription, service: string): Promise<void> {
-  await endProcess(rig, service, 'TERM', 10_000);
-  await startService(servicesFolder(rig), service);
+export async function restartService(cluster: LocalCluster, service: string): Promise<void> {
+  await stopProcess(cluster, service, 'TERM', 10_000);
+  await startService(servicesFolder(cluster), service);
 }
 
 /** Describes what is still wrong, or returns `null`. */
@@ -45,7 +45,7 @@ export type Check = () => Promise<string | null> | string | null;
  * @throws {RegentError} `REGENT_NOT_WHOLE` at the deadline, or as soon as a service crashes repeatedly
  */
 export async function awaitServices(
-  rig: RigDescription,
+  cluster: LocalCluster,
   services: readonly string[],
   copy: string,
   check: Check,
@@ -56,14 +56,14 @@ export async function awaitServices(
   let problem: string | null = null;
   const isReady = async (): Promise<boolean> => {
     for (const [service, pids] of starts) {
-      const pid = servicePid(servicesFolder(rig), service);
+      const pid = servicePid(servicesFolder(cluster), service);
       if (pid === null || pids.has(pid)) continue;
       lastStartMs = performance.now();
       if (pids.add(pid).size >= crashLoopStarts)
-        throw new RegentError('REGENT_NOT_WHOLE', `the service ${service} keeps exiting${logTail(rig, service, 12)}`);
+        throw new RegentError('REGENT_NOT_WHOLE', `the service ${service} keeps exiting${logTail(cluster, service, 12)}`);
     }
-    const stopped = services.find((service) => !runsFrom(rig, service, copy));
-    problem = stopped === undefined ? await check() : `the service ${stopped} is not running${logTail(rig, stopped)}`;
+    const stopped = services.find((service) => !runsFrom(cluster, service, copy));
+    problem = stopped === undefined ? await check() : `the service ${stopped} is not running${logTail(cluster, stopped)}`;
     return problem === null && performance.now() - lastStartMs >= stableMs;
   };
   if (!(await waitUntil(isReady, readyWithinMs, 100)))

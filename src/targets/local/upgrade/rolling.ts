@@ -8,11 +8,11 @@ import { parseListen, type Settings } from '../../../domain/settings.ts';
 import { isOperational } from '../../../domain/status.ts';
 import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
 import { addControlPlaneServices } from '../control-plane.ts';
-import { servicesFolder, writeRig, type RigDescription } from '../description.ts';
+import { servicesFolder, writeDescription, type LocalCluster } from '../description.ts';
 import { removeOtherArchives } from '../image-archives.ts';
 import { pruneImages } from '../images.ts';
 import { withLock } from '../../../util/lock.ts';
-import type { RigSettings } from '../settings.ts';
+import type { LocalSettings } from '../settings.ts';
 import { readUpgradeRecord, writeUpgradeRecord, type UpgradeRecord } from './record.ts';
 import { runsFrom } from './restart.ts';
 import { recordFor, runUpgrade, type UpgradeSteps } from './sequence.ts';
@@ -20,7 +20,7 @@ import { readServiceFiles, restoreServiceFiles, serviceGroups, switchInfraEtcd, 
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
-import { configPath, readCluster, socketPath, writeConfig } from '../access/cluster-files.ts';
+import { configPath, readClusterFiles, socketPath, writeConfig } from '../access/cluster-files.ts';
 import { readStatus } from '../access/daemon-client.ts';
 import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
@@ -34,34 +34,34 @@ import { localApi } from '../access/api.ts';
 
 const lockWaitMs = 30_000;
 
-export async function planRolling(rig: RigDescription, running: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {
-  const { name } = rig;
+export async function planRolling(cluster: LocalCluster, running: string, wait: KernelWaitRequest, output: Output): Promise<UpgradePlan> {
+  const { name } = cluster;
   const to = commandVersion();
   const unfinished = readUpgradeRecord(name);
-  const record = recordFor(to, unfinished, { from: running, previousFiles: readServiceFiles(rig) });
+  const record = recordFor(to, unfinished, { from: running, previousFiles: readServiceFiles(cluster) });
   const plan = planStart({ name }, output);
   const { settings, imageInputs } = plan;
   await checkStart(settings);
 
   const keepsImage = settings.image !== undefined || isCommandInCopy();
   const packages = packagesOf(settings, imageInputs['requirements']);
-  const image = keepsImage ? rig.image : nodeImage(cacheDirectory(), packages).tag;
+  const image = keepsImage ? cluster.image : nodeImage(cacheDirectory(), packages).tag;
   const notes = settings.image === undefined ? [] : [`Your own image is kept. To replace it, run ${hint('apply --image FILE', name)}.`];
   const summary = { name, from: record.from, to, notes };
   const status = await readStatus(socketPath(name));
   if (unfinished === null && isActive(status?.rollout))
     throw new RegentError('REGENT_NOT_NOW', 'a rollout is in progress', { next: `Wait for it with ${hint('apply', name)}, then upgrade.` });
-  if (unfinished === null && running === to && image === (status?.applied?.image ?? rig.image))
+  if (unfinished === null && running === to && image === (status?.applied?.image ?? cluster.image))
     return { ...summary, strategy: 'none', steps: [] };
 
   const steps =
-    unfinished === null ? await describeSteps(rig, settings, image) : [`resume the unfinished upgrade at its ${record.step} step`];
+    unfinished === null ? await describeSteps(cluster, settings, image) : [`resume the unfinished upgrade at its ${record.step} step`];
   const run = async (): Promise<void> => {
-    const wanted = await prepareUpgrade(rig, { ...plan, runningImage: null, ...(keepsImage && { lastImage: image }) }, output);
+    const wanted = await prepareUpgrade(cluster, { ...plan, runningImage: null, ...(keepsImage && { lastImage: image }) }, output);
     if (unfinished !== null) await abortOtherRollout(name, wanted.imageTag, output);
-    await runUpgrade(record, upgradeSteps(rig, record, wanted, settings, wait, output), (next) => {
+    await runUpgrade(record, upgradeSteps(cluster, record, wanted, settings, wait, output), (next) => {
       // Fails if `down` has stopped the cluster in the meantime.
-      readCluster(name);
+      readClusterFiles(name);
       writeUpgradeRecord(name, next);
     });
   };
@@ -69,14 +69,16 @@ export async function planRolling(rig: RigDescription, running: string, wait: Ke
 }
 
 /** @throws {RegentError} `REGENT_NOT_NOW` if the cluster is unhealthy, because a faulty new version could then not be detected */
-async function describeSteps(rig: RigDescription, settings: Settings, image: string): Promise<readonly string[]> {
-  const { name } = rig;
+async function describeSteps(cluster: LocalCluster, settings: Settings, image: string): Promise<readonly string[]> {
+  const { name } = cluster;
   const problem = await healthProblem(settings);
   if (problem !== null)
     throw new RegentError('REGENT_NOT_NOW', `a rolling upgrade needs a healthy cluster: ${problem}`, {
       next: `Check ${hint('status', name)}, or upgrade with ${hint('down', name)} and ${hint('up', name)}.`,
     });
-  const outdated = serviceGroups(rig).filter((group) => !group.every((service) => runsFrom(rig, service, versions.path(commandVersion()))));
+  const outdated = serviceGroups(cluster).filter(
+    (group) => !group.every((service) => runsFrom(cluster, service, versions.path(commandVersion()))),
+  );
   return [
     prepareStep,
     ...outdated.map((group) => `restart ${group.join(', ')}`),
@@ -101,37 +103,37 @@ async function healthProblem(settings: Settings): Promise<string | null> {
 }
 
 function upgradeSteps(
-  rig: RigDescription,
+  cluster: LocalCluster,
   record: UpgradeRecord,
-  wanted: RigSettings,
+  wanted: LocalSettings,
   settings: Settings,
   wait: KernelWaitRequest,
   output: Output,
 ): UpgradeSteps {
-  const { name } = rig;
+  const { name } = cluster;
   const phase = phasesOf(output);
   const locked = (work: () => Promise<void>): Promise<void> => withLock(name, lockWaitMs, work);
-  const upgraded: RigDescription = { ...rig, calicoBinDir: wanted.calicoBinDir, image: wanted.imageTag };
+  const upgraded: LocalCluster = { ...cluster, calicoBinDir: wanted.calicoBinDir, image: wanted.imageTag };
   const target = { gatewayPort: parseListen(settings.listen)?.port ?? 0, checkHealth: () => healthProblem(settings) };
 
   const services = async (): Promise<void> => {
-    addControlPlaneServices(upgraded, servicesFolder(rig), wanted);
+    addControlPlaneServices(upgraded, servicesFolder(cluster), wanted);
     addClusterServices(upgraded, wanted, settings);
-    await switchServices(rig, { ...target, copy: wanted.sourceDir, isRollback: false });
+    await switchServices(cluster, { ...target, copy: wanted.sourceDir, isRollback: false });
   };
   const rollback = async (): Promise<void> => {
     restoreServiceFiles(record.previousFiles);
     versions.select(name, record.from);
-    await switchServices(rig, { ...target, copy: versions.path(record.from), isRollback: true });
+    await switchServices(cluster, { ...target, copy: versions.path(record.from), isRollback: true });
     // An unfinished upgrade that this one superseded may have replaced the containers.
     const api = localApi(name);
-    if ((await api.status()).applied?.image !== rig.image) await rollOut(api, { image: rig.image, ...wait }, output);
-    await removeUnused(rig);
+    if ((await api.status()).applied?.image !== cluster.image) await rollOut(api, { image: cluster.image, ...wait }, output);
+    await removeUnused(cluster);
   };
   const commit = async (): Promise<void> => {
     await locked(async () => {
       versions.select(name, record.to);
-      writeRig(upgraded);
+      writeDescription(upgraded);
       writeConfig(name, { ...gatherSettings({ config: configPath(name) }, {}), image: upgraded.image });
       await switchInfraEtcd(upgraded, wanted);
     });
@@ -148,8 +150,8 @@ function upgradeSteps(
   };
 }
 
-async function removeUnused(rig: RigDescription): Promise<void> {
-  await pruneImages(rig, rig.image);
-  removeOtherArchives(rig.name, rig.image);
-  await versions.collect(rig.name);
+async function removeUnused(cluster: LocalCluster): Promise<void> {
+  await pruneImages(cluster, cluster.image);
+  removeOtherArchives(cluster.name, cluster.image);
+  await versions.collect(cluster.name);
 }

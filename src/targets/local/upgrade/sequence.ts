@@ -1,5 +1,5 @@
 /** The order of a rolling upgrade's steps, and what follows a failure. The effects are injected. */
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { UpgradeRecord } from './record.ts';
 
 /** Each step must be safe to repeat. */
@@ -28,7 +28,7 @@ export async function runUpgrade(record: UpgradeRecord, steps: UpgradeSteps, sav
     await steps[step]();
   } catch (error) {
     if (!needsRollback(step, error)) throw error;
-    return runUpgrade({ ...record, step: 'rollback', failure: wordsOf(error) }, steps, save);
+    return runUpgrade({ ...record, step: 'rollback', failure: errorMessageOf(error) }, steps, save);
   }
   if (step === 'services') return runUpgrade({ ...record, step: 'containers' }, steps, save);
   if (step === 'containers') return runUpgrade({ ...record, step: 'commit' }, steps, save);

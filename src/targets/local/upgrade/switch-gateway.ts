@@ -1,9 +1,9 @@
 /** Restarts the gateway while a spare one serves on the same port (see src/gateway/handover.ts). */
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { servicesFolder, type RigDescription } from '../description.ts';
+import { servicesFolder, type LocalCluster } from '../description.ts';
 import { addService, removeService, servicePid, signalService, startService } from '../services.ts';
-import { awaitServices, endProcess, restartService, runsFrom } from './restart.ts';
+import { awaitServices, stopProcess, restartService, runsFrom } from './restart.ts';
 
 const spare = 'gateway-spare';
 /** Longer than the gateway waits for its open requests. */
@@ -12,34 +12,34 @@ const retiresWithinMs = 35_000;
 const migrateSwitch = '/proc/sys/net/ipv4/tcp_migrate_req';
 
 /** Call this early, because the supervisor finds a new service only after up to 5 s. */
-export function prepareSpareGateway(rig: RigDescription): void {
-  const folder = servicesFolder(rig);
-  addService(folder, rig.logDir, { name: spare, command: [join(folder, 'gateway/run')] });
+export function prepareSpareGateway(cluster: LocalCluster): void {
+  const folder = servicesFolder(cluster);
+  addService(folder, cluster.logDir, { name: spare, command: [join(folder, 'gateway/run')] });
 }
 
-export async function switchGateway(rig: RigDescription, copy: string, port: number): Promise<void> {
-  const folder = servicesFolder(rig);
+export async function switchGateway(cluster: LocalCluster, copy: string, port: number): Promise<void> {
+  const folder = servicesFolder(cluster);
   const listens = (service: string): boolean => isListening(servicePid(folder, service), port);
   const awaitListening = (service: string): Promise<void> =>
-    awaitServices(rig, [service], copy, () => (listens(service) ? null : `${service} does not listen on port ${port}`));
+    awaitServices(cluster, [service], copy, () => (listens(service) ? null : `${service} does not listen on port ${port}`));
 
-  if (!runsFrom(rig, 'gateway', copy)) {
+  if (!runsFrom(cluster, 'gateway', copy)) {
     if (!listens(spare)) {
-      await restartService(rig, spare);
+      await restartService(cluster, spare);
       await awaitListening(spare);
     }
-    await retire(rig, 'gateway');
+    await retire(cluster, 'gateway');
     await startService(folder, 'gateway');
   }
   await awaitListening('gateway');
   if (listens(spare)) {
     signalService(folder, spare, 'once');
-    await retire(rig, spare);
+    await retire(cluster, spare);
   }
   await removeService(folder, spare);
 }
 
-async function retire(rig: RigDescription, service: string): Promise<void> {
+async function retire(cluster: LocalCluster, service: string): Promise<void> {
   const isOff = existsSync(migrateSwitch) && readFileSync(migrateSwitch, 'utf8').trim() === '0';
   const reset = (): void => {
     if (isOff) writeFileSync(migrateSwitch, '0');
@@ -47,7 +47,7 @@ async function retire(rig: RigDescription, service: string): Promise<void> {
   process.once('exit', reset);
   try {
     if (isOff) writeFileSync(migrateSwitch, '1');
-    await endProcess(rig, service, 'USR2', retiresWithinMs);
+    await stopProcess(cluster, service, 'USR2', retiresWithinMs);
   } finally {
     process.off('exit', reset);
     reset();

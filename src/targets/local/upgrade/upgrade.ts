@@ -5,8 +5,8 @@ import { hint } from '../../../domain/hint.ts';
 import { settingSpecs } from '../../../domain/settings.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
-import { membersOf } from '../cgroups.ts';
-import { readRig, requireKnownState } from '../description.ts';
+import { clusterPids } from '../cgroups.ts';
+import { readDescription, requireKnownState } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
@@ -32,22 +32,22 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
   if (canResumeRestart(name)) return planResumedRestart(name, output);
   // If the daemon does not respond, the health check reports it.
   await settlePendingChange(name).catch(() => undefined);
-  const rig = readRig(name);
+  const cluster = readDescription(name);
   const config = readConfig(name);
-  const hasProcesses = membersOf(name).length > 0;
-  if (rig === null || config === null || !hasProcesses)
+  const hasProcesses = clusterPids(name).length > 0;
+  if (cluster === null || config === null || !hasProcesses)
     throw new RegentError('REGENT_NOT_UP', `the cluster ${name} is not running on this machine`, {
       next: hasProcesses
         ? `It started only in part. Run ${hint('down', name)}, then ${hint('up', name)}.`
         : `${hint('up', name)} starts it with this version.`,
     });
-  const running = rig.isVersioned === true ? versions.current(name) : null;
-  if (running === null) return planRestart(rig, null, output);
+  const running = cluster.isVersioned === true ? versions.current(name) : null;
+  if (running === null) return planRestart(cluster, null, output);
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
     Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
   );
-  if (strategy === 'restart') return planRestart(rig, running.id, output);
-  return planRolling(rig, running.id, wait, output);
+  if (strategy === 'restart') return planRestart(cluster, running.id, output);
+  return planRolling(cluster, running.id, wait, output);
 }

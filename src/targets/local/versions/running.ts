@@ -5,15 +5,15 @@ import { hint } from '../../../domain/hint.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { cacheDirectory } from '../../../provision/image/image.ts';
 import { isBootServiceInstalled } from '../boot-service.ts';
-import { membersOf } from '../cgroups.ts';
-import { readRig } from '../description.ts';
+import { clusterPids } from '../cgroups.ts';
+import { readDescription } from '../description.ts';
 import { launcherOf } from '../../../provision/versions/contents.ts';
 import { versions } from './store.ts';
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 
 /** `null` if the cluster is stopped, or was started by a release without versioned copies. */
 export function runningVersion(name: string): string | null {
-  return readRig(name)?.isVersioned === true && membersOf(name).length > 0 ? (versions.current(name)?.id ?? null) : null;
+  return readDescription(name)?.isVersioned === true && clusterPids(name).length > 0 ? (versions.current(name)?.id ?? null) : null;
 }
 
 /** @throws {RegentError} `REGENT_OTHER_VERSION` if the cluster runs another version than this command */

@@ -9,7 +9,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { command } from '../../../util/process.ts';
 import { stateRoot } from '../description.ts';
@@ -103,7 +103,7 @@ export class VersionStore {
       writeFileSync(join(partial, manifestFile), JSON.stringify({ id, formats, bootId: bootId() } satisfies Manifest));
     } catch (cause) {
       this.#remove('.partial');
-      throw new MachineError(`cannot copy ${installation.root} to ${this.#folder}: ${wordsOf(cause)}`, {
+      throw new MachineError(`cannot copy ${installation.root} to ${this.#folder}: ${errorMessageOf(cause)}`, {
         cause,
         next: 'Fix the cause, then run the same command again.',
       });

@@ -10,7 +10,7 @@ import { issueCredentials } from '../../../api/routes/access.ts';
 import { isAuthenticationError, openConnection } from '../../../api/transport.ts';
 import { controlHosts, type Deployment } from '../deployment.ts';
 import { HostCall } from '../host-service/protocol.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import { saveKnown, type KnownDeployment } from './cache.ts';
 import type { SshRoute } from './selection.ts';
 import type { Servers } from './servers.ts';
@@ -40,7 +40,7 @@ export function throughHosts({ open, deployment }: Servers): Dial {
     const hosts = JSON.stringify(control);
     if (current?.hosts !== hosts) current = { hosts, group: new DaemonGroup(dials) };
     return current.group.connect(connecting).catch((cause: unknown) => {
-      throw new Error(connecting.aborted ? 'no daemon is active' : wordsOf(cause), { cause });
+      throw new Error(connecting.aborted ? 'no daemon is active' : errorMessageOf(cause), { cause });
     });
   };
 }

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Host } from '../deployment.ts';
 import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../host-service/protocol.ts';
 import { hasCode } from '../../../api/errors.ts';
-import { UsageError, wordsOf } from '../../../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { warn, type Output } from '../../../util/output.ts';
 import type { Servers } from './servers.ts';
 
@@ -46,7 +46,7 @@ export async function printDeployedLogs(
           return false;
         }
         if (refused.signal.aborted) return false;
-        if (!isReported) warn(output, `no logs from ${host.name}: ${wordsOf(error)}${query.follow ? '; retrying' : ''}`);
+        if (!isReported) warn(output, `no logs from ${host.name}: ${errorMessageOf(error)}${query.follow ? '; retrying' : ''}`);
         isReported = true;
       }
     } while (query.follow && (await delay(reconnectMs, true)));

@@ -8,7 +8,7 @@ import { readPlacement } from '../host-service/this-host.ts';
 import { hostPaths } from '../paths.ts';
 import { parseRecord } from '../record.ts';
 import { SshHost } from '../ssh.ts';
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { parseHostEntry } from '../../../domain/settings/host-list.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { rememberDeployment } from './cache.ts';
@@ -86,7 +86,11 @@ async function fetchDeployment(name: string, hosts: readonly SshHost[]): Promise
     throw new RegentError('REGENT_NOT_UP', `the cluster ${name} is not deployed on ${hosts.map(({ label }) => label).join(', ')}`, {
       next: 'Check the name and the hosts, or run `./regent deploy FILE`.',
     });
-  throw new RegentError('REGENT_NO_DAEMON', [`cannot read the deployment of ${name} from any host`, ...errors.map(wordsOf)].join('\n  '), {
-    next: errors.find((error) => error instanceof RegentError)?.next ?? 'Check that SSH reaches the hosts.',
-  });
+  throw new RegentError(
+    'REGENT_NO_DAEMON',
+    [`cannot read the deployment of ${name} from any host`, ...errors.map(errorMessageOf)].join('\n  '),
+    {
+      next: errors.find((error) => error instanceof RegentError)?.next ?? 'Check that SSH reaches the hosts.',
+    },
+  );
 }

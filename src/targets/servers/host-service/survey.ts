@@ -1,4 +1,4 @@
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import type { DeploymentStatus, HostStatus } from '../../../domain/host-health.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
 import { askHost, type OpenHost } from './protocol.ts';
@@ -13,7 +13,7 @@ export async function surveyHosts({ hosts, floatingAddress, mesos, calico }: Dep
     try {
       return { ...identity, report: await askHost(open(host), 'report', AbortSignal.timeout(reportTimeoutMs)), error: null };
     } catch (error) {
-      return { ...identity, report: null, error: wordsOf(error) };
+      return { ...identity, report: null, error: errorMessageOf(error) };
     }
   });
   return { floatingAddress, mesos: mesos.kind, calico: calico.kind, hosts: await Promise.all(statuses) };

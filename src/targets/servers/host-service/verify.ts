@@ -15,7 +15,7 @@ import { overMesh } from './mesh-channel.ts';
 import { HostCall, type Inventory } from './protocol.ts';
 import { surveyHosts } from './survey.ts';
 import type { Placement } from '../part.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import { addressProblems, hostProblems, type DeploymentStatus } from '../../../domain/host-health.ts';
 import { isWithin } from '../../../util/ipv4.ts';
 import { mesosAgentPort } from '../../../provision/mesos.ts';
@@ -34,7 +34,7 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
     await using opened = new AsyncDisposableStack();
     const takeInventory = async (host: Host): Promise<Inventories[number]> => {
       const call = opened.use(new HostCall(overMesh(paths)(host), 'inventory', null));
-      return { host, inventory: await call.next(AbortSignal.timeout(inventoryTimeoutMs)).catch(wordsOf) };
+      return { host, inventory: await call.next(AbortSignal.timeout(inventoryTimeoutMs)).catch(errorMessageOf) };
     };
     const [survey, inventories] = await Promise.all([
       surveyHosts(deployment, overMesh(paths)),

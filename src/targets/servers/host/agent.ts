@@ -5,7 +5,7 @@ import { ApiClient } from '../../../api/client.ts';
 import type { Route } from '../../../api/route.ts';
 import { tearDown } from '../../../api/routes/cluster.ts';
 import { defaultSocketPath } from '../../../api/socket-path.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import type { NotebookPackages } from '../../../provision/image/image.ts';
 import { installFile, syncFolder } from '../../../util/files.ts';
 import { isControlHost, type Host, type Secrets } from '../deployment.ts';
@@ -93,8 +93,8 @@ export class Agent {
     for (const name of names) {
       const health = this.#activePart(name)?.health;
       if (health === undefined) continue;
-      const problem = await Promise.try(health, context).catch(wordsOf);
-      if (problem !== null && (!mayBeOutdated || (await Promise.try(health, previous).catch(wordsOf)) !== null))
+      const problem = await Promise.try(health, context).catch(errorMessageOf);
+      if (problem !== null && (!mayBeOutdated || (await Promise.try(health, previous).catch(errorMessageOf)) !== null))
         return reportedBy(name, problem);
     }
     return null;
@@ -102,7 +102,7 @@ export class Agent {
 
   async canLose(leaving: Host): Promise<Obstacle | null> {
     for (const { name } of this.#parts) {
-      const problem = await Promise.try(() => this.#activePart(name)?.canLose?.(this.#context(), leaving)).catch(wordsOf);
+      const problem = await Promise.try(() => this.#activePart(name)?.canLose?.(this.#context(), leaving)).catch(errorMessageOf);
       if (problem != null) return reportedBy(name, problem);
     }
     return null;

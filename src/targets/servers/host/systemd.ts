@@ -1,4 +1,4 @@
-import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { HookContext } from '../part.ts';
 
 export interface UnitState {
@@ -38,7 +38,7 @@ export class Systemd {
     try {
       await this.#run('systemctl', ['--no-reload', verb, unit], { timeoutMs: jobTimeoutMs });
     } catch (error) {
-      throw new MachineError(`cannot ${verb} ${unit}: ${wordsOf(error).split('\n', 1).join()}\n${await this.log([unit])}`);
+      throw new MachineError(`cannot ${verb} ${unit}: ${errorMessageOf(error).split('\n', 1).join()}\n${await this.log([unit])}`);
     }
   }
 

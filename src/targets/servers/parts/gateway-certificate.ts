@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { createBrowserSeries, isUsable, type BrowserSeries } from '../../../adapters/tls/series.ts';
-import { UsageError, wordsOf } from '../../../domain/errors.ts';
+import { UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { controlHosts, settingsOf, type Deployment, type Secrets } from '../deployment.ts';
 import type { HostFile, PartContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
@@ -45,7 +45,7 @@ function userPem(secrets: Secrets): string {
     if (cert === '' || key === '') throw new Error('one of them is missing or empty');
     if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) throw new Error('the key does not match the certificate');
   } catch (cause) {
-    throw new UsageError(`tls-cert, tls-key: ${wordsOf(cause)}`, {
+    throw new UsageError(`tls-cert, tls-key: ${errorMessageOf(cause)}`, {
       cause,
       next: 'Give a certificate and its unencrypted key in PEM, or neither.',
     });

@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setEtcdUsers, type EtcdUser } from '../../../adapters/store/etcd-users.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import { infraEtcdProgram, infraPeerUrl, infraUsers, permissionsOf, type InfraUser } from '../../../provision/infra-etcd.ts';
 import { flags } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';
@@ -70,7 +70,7 @@ async function probe(context: PartContext): Promise<string | null> {
     return null;
   } catch (error) {
     const advice = `check that firewalls allow all traffic on ${meshDevice(context.deployment.name)}, and ${seeLog(context, 'infra-etcd')}`;
-    return hasMember(context) ? `${wordsOf(error)}; ${advice}` : wordsOf(error);
+    return hasMember(context) ? `${errorMessageOf(error)}; ${advice}` : errorMessageOf(error);
   }
 }
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { volume } from '../../../provision/bricks.ts';
-import { giveShare } from '../../../provision/give-folder.ts';
+import { chownShare } from '../../../provision/owned-folder.ts';
 import { mountOptions } from '../../../provision/storage.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
@@ -83,7 +83,7 @@ export const share: Part = {
   async configure(context) {
     const problem = mountProblem(context);
     if (problem !== null) throw new MachineError(problem);
-    giveShare(glusterLayout(context.paths).share);
+    chownShare(glusterLayout(context.paths).share);
   },
 
   async health(context) {

@@ -1,7 +1,7 @@
 /** Helpers that several parts use. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { installFile } from '../../../util/files.ts';
 import { retry } from '../../../util/wait.ts';
 import { controlHosts, type Host, type Secrets } from '../deployment.ts';
@@ -56,7 +56,7 @@ const changeTimeoutMs = 40_000;
 /** Retries a membership change. It must read the state itself, because a request that timed out may have been applied. */
 export function retryMembershipChange(failure: string, change: () => Promise<void>): Promise<void> {
   return retry(change, changeTimeoutMs, 1_000).catch((cause: unknown) => {
-    throw new MachineError(`${failure}: ${wordsOf(cause)}`, {
+    throw new MachineError(`${failure}: ${errorMessageOf(cause)}`, {
       cause,
       next: 'Bring the other two control hosts online, then deploy again.',
     });

@@ -1,5 +1,5 @@
 /** Surveys the servers, and finds the current record and the secrets among them. */
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { HostEntry } from '../../../domain/settings/host-list.ts';
 import type { Secrets } from '../deployment.ts';
 import type { DeploymentRecord, HostRecord } from '../record.ts';
@@ -59,7 +59,7 @@ export async function surveyFleet(entries: readonly HostEntry[], connect: (ssh: 
 
 function toProblem(error: unknown): Problem {
   if (!(error instanceof RegentError) || error.code === 'REGENT_UNKNOWN_FORMAT') throw error;
-  return { message: wordsOf(error), fix: error.next ?? '' };
+  return { message: errorMessageOf(error), fix: error.next ?? '' };
 }
 
 function requireOneCluster(listed: readonly Listed[]): void {

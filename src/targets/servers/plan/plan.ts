@@ -9,7 +9,7 @@ import type { Artifact, Server, Surveyed } from '../server.ts';
 import { clockProblems, serverProblems } from './checks.ts';
 import type { Fleet } from './fleet.ts';
 import { identify, installedRecord } from './identify.ts';
-import { preflight, type Supplies } from './preflight.ts';
+import { preflight, type MissingInstallables } from './preflight.ts';
 import { requireNone } from './problems.ts';
 import { firstStage, planStages, type Stage } from './stages.ts';
 import { requireChangeable, type Target } from './target.ts';
@@ -22,7 +22,7 @@ export interface Plan {
   readonly servers: ReadonlyMap<number, Surveyed>;
   /** Listed servers with the remains of an earlier membership, which are removed before they join. */
   readonly stale: readonly { readonly server: Server; readonly record: HostRecord }[];
-  readonly supplies: readonly Supplies[];
+  readonly supplies: readonly MissingInstallables[];
   readonly secrets: Secrets;
   readonly lastIndex: number;
 }

@@ -13,7 +13,7 @@ import type { Problem } from '../../../provision/checks/result.ts';
 const buildMib = 2_048;
 
 /** The packages and artifacts that a server lacks. */
-export interface Supplies extends Surveyed {
+export interface MissingInstallables extends Surveyed {
   readonly packages: readonly string[];
   readonly program: readonly Artifact[];
   readonly artifacts: readonly Artifact[];
@@ -33,7 +33,7 @@ interface Subject {
 }
 
 /** @throws {MachineError} that lists all problems */
-export async function preflight(subject: Subject): Promise<readonly Supplies[]> {
+export async function preflight(subject: Subject): Promise<readonly MissingInstallables[]> {
   const results = await inParallel([...subject.servers], ([index, surveyed]) => checkHost(subject, index, surveyed));
   const problems = [
     ...clockProblems(subject.fleet.listed),
@@ -61,7 +61,7 @@ async function checkHost(
   subject: Subject,
   index: number,
   surveyed: Surveyed,
-): Promise<{ supplies: Supplies; problems: readonly Problem[] }> {
+): Promise<{ supplies: MissingInstallables; problems: readonly Problem[] }> {
   const { server, facts } = surveyed;
   const lacking = (artifacts: readonly Artifact[]): readonly Artifact[] => artifacts.filter(({ path }) => !facts.artifacts.includes(path));
   const program = lacking(subject.program);

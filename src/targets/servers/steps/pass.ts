@@ -1,6 +1,6 @@
 /** A pass applies one part to all hosts. The pass of an upgrade, whose part is `null`, applies all parts to one host after another. */
 import { hasCode } from '../../../api/errors.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import { controlHosts, type Host } from '../deployment.ts';
 import type { ApplyMode } from '../host/agent.ts';
 import type { Hook } from '../part.ts';
@@ -86,7 +86,7 @@ async function runHookOn(session: Session, host: Host, name: string, hook: Hook)
       return null;
     } catch (error) {
       if (hasCode(error, 'REGENT_HOST_LOST')) throw error;
-      return wordsOf(error);
+      return errorMessageOf(error);
     }
   };
   await session.waitUntil(attempt, () => adviceFor(session, host, name));

@@ -1,6 +1,6 @@
 /** Gives every host its packages and artifacts. Nothing here affects a running service. */
 import { hasCode } from '../../../api/errors.ts';
-import { MachineError, wordsOf } from '../../../domain/errors.ts';
+import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Package } from '../part.ts';
 import type { Target } from '../plan/target.ts';
@@ -81,7 +81,7 @@ async function buildOnHost(builder: Server, packages: Target['packages']): Promi
     return await builder.call('build', packages);
   } catch (cause) {
     if (hasCode(cause, 'REGENT_HOST_LOST') || hasCode(cause, 'REGENT_USAGE')) throw cause;
-    throw new MachineError(`cannot build the node image: ${wordsOf(cause)}`, {
+    throw new MachineError(`cannot build the node image: ${errorMessageOf(cause)}`, {
       cause,
       next: 'If the servers cannot reach Debian and PyPI, run `./regent image --config FILE` as root here, then deploy again.',
     });

@@ -11,7 +11,7 @@ import { runDeployment } from '../run-deployment.ts';
 import type { Environment, Session } from '../steps/session.ts';
 import type { Options } from '../../../config/options.ts';
 import { rememberDeployment } from '../access/cache.ts';
-import { sayWhenInterrupted } from '../../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import { Progress, type Output } from '../../../util/output.ts';
 import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { startCountdown } from '../../operations/deadline.ts';
@@ -56,7 +56,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
     isForced: options['force'] === true,
     backup,
   };
-  sayWhenInterrupted(output.err, 'Repeat the command to resume.');
+  exitOnInterrupt(output.err, 'Repeat the command to resume.');
 
   return withServers(file, async (survey) => {
     let steps: readonly string[] = [];

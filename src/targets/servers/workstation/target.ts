@@ -16,7 +16,7 @@ import { hostPaths } from '../paths.ts';
 import type { Fleet } from '../plan/fleet.ts';
 import type { Target } from '../plan/target.ts';
 import type { Artifact } from '../server.ts';
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
@@ -108,7 +108,12 @@ function readNamedFiles(request: TargetRequest): Secrets {
     try {
       createSecureContext({ cert, key });
     } catch (error) {
-      refuse(file, `${owner}-cert`, `unusable with ${owner}-key (${wordsOf(error)})`, 'Give a PEM certificate and its unencrypted key.');
+      refuse(
+        file,
+        `${owner}-cert`,
+        `unusable with ${owner}-key (${errorMessageOf(error)})`,
+        'Give a PEM certificate and its unencrypted key.',
+      );
     }
   }
   return secrets;
@@ -125,7 +130,7 @@ async function chooseEngine(request: TargetRequest, name: 'mesos' | 'calico'): P
   if (isFile(path) && !path.endsWith('.deb')) refuse(file, flag, `"${path}" is not a .deb file`, next);
   if (existsSync(path)) checkEnginePackage(name, path);
   const artifact = existsSync(path)
-    ? await engineArtifact(name, path).catch((error: unknown) => refuse(file, flag, wordsOf(error), next))
+    ? await engineArtifact(name, path).catch((error: unknown) => refuse(file, flag, errorMessageOf(error), next))
     : absentArtifact(relative(install, keepDeployed(request, flag, record?.deployment[name].folder)));
   if (artifact === null) refuse(file, flag, `"${path}" has no files`, next);
   return { engine: { kind, folder: join(install, artifact.path) }, artifacts: [artifact] };

@@ -5,7 +5,7 @@ import type { Fleet } from '../plan/fleet.ts';
 import { requireNone } from '../plan/problems.ts';
 import { inParallel, type Server } from '../server.ts';
 import { undeployFleet } from '../undeploy.ts';
-import { RegentError, wordsOf } from '../../../domain/errors.ts';
+import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
 import { AgentApi } from './agent-api.ts';
 import { programArtifacts } from './artifacts.ts';
@@ -13,7 +13,7 @@ import type { ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
 import { forgetDeployment } from '../access/cache.ts';
 import { saveKeys } from '../../operations/etcd-operations.ts';
-import { sayWhenInterrupted } from '../../../util/interrupted.ts';
+import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import { phasesOf, warn, type Output } from '../../../util/output.ts';
 
 const tearDownMs = 60_000;
@@ -48,7 +48,7 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
     const hosts = reached.map(({ server }) => server.label);
     if (!(await approve(hosts))) return null;
 
-    sayWhenInterrupted(output.err, 'Repeat the command to resume.');
+    exitOnInterrupt(output.err, 'Repeat the command to resume.');
     let snapshot = null as Snapshot | null;
     await undeployFleet(fleet, {
       parts,
@@ -57,7 +57,7 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
       phase: phasesOf(output),
       saveKeys: async (servers) => {
         snapshot = await finalSnapshot(fleet, servers).catch((cause: unknown) => {
-          const problem = `cannot save all etcd keys of ${name}: ${wordsOf(cause)}`;
+          const problem = `cannot save all etcd keys of ${name}: ${errorMessageOf(cause)}`;
           const next = 'Nothing was stopped. Fix the cause, or add --force and lose the changes since the newest snapshot.';
           if (!force) throw new RegentError('REGENT_KEYS_NOT_SAVED', problem, { next });
           warn(output, `${problem}. Changes since the newest snapshot are lost.`);
@@ -66,7 +66,7 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
       },
       tearDown: (servers) =>
         tearDown(fleet, servers).catch((cause: unknown) => {
-          const problem = `cannot confirm that Mesos has removed the framework: ${wordsOf(cause)}`;
+          const problem = `cannot confirm that Mesos has removed the framework: ${errorMessageOf(cause)}`;
           const next = 'Its containers may still run. Repeat the command, or remove the framework in Mesos and add --force.';
           // Only an external Mesos can leave containers behind. Regent's own agents stop theirs when they are removed.
           const isExternal = fleet.record?.deployment.mesos.kind === 'external';

@@ -2,7 +2,7 @@
 import { egressOf, settingsOf } from '../deployment.ts';
 import type { Server } from '../server.ts';
 import type { Workload } from '../steps/session.ts';
-import { wordsOf } from '../../../domain/errors.ts';
+import { errorMessageOf } from '../../../domain/errors.ts';
 import { externalMesosMemoryMib } from '../../../domain/settings/topics/cluster.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
 import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
@@ -14,7 +14,7 @@ export function workloadOf(servers: readonly Server[], timeoutMs: number, output
   const api = new AgentApi(servers);
   const probe = (): Promise<ClusterStatus> => new AgentApi(servers, 0).status();
   return {
-    problem: () => probe().then((status) => (isOperational(status) ? null : (status.waitingFor[0] ?? status.state)), wordsOf),
+    problem: () => probe().then((status) => (isOperational(status) ? null : (status.waitingFor[0] ?? status.state)), errorMessageOf),
     isPaused: () =>
       probe().then(
         ({ state }) => state.startsWith('paused.'),

@@ -16,7 +16,7 @@ import { isCorrupt } from './values.ts';
  * @param keepsFramework whether to keep the framework id, because its Mesos master is still running
  * @throws {RegentError} `REGENT_STORE_UNREACHABLE`
  */
-export async function forgetContainers(
+export async function deleteContainerState(
   endpoints: EtcdServers,
   clusterName: string,
   keyFile: string,

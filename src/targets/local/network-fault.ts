@@ -2,16 +2,16 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { MachineError } from '../../domain/errors.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 import type { BlackHole, Cut } from '../../verify/chaos/cluster.ts';
 
 /**
  * Injects the fault, and resolves to a function that removes it. A child process removes the rules when its stdin closes, so they also
  * disappear if this process is killed.
  */
-export async function cutOff(rig: Pick<RigDescription, 'agents'>, cut: Cut | BlackHole): Promise<() => Promise<void>> {
+export async function injectNetworkFault(cluster: Pick<LocalCluster, 'agents'>, cut: Cut | BlackHole): Promise<() => Promise<void>> {
   const { agent } = cut;
-  const netns = rig.agents.find(({ name }) => name === agent)?.netns;
+  const netns = cluster.agents.find(({ name }) => name === agent)?.netns;
   if (netns === undefined) throw new MachineError(`the agent ${agent} is not part of this cluster`);
   const { begin, end } = 'largest' in cut ? blackHole(cut) : rulesOf(cut);
   const script = `trap : INT TERM HUP; ${begin}; echo cut; cat >/dev/null; ${end}`;

@@ -21,7 +21,7 @@ const pathsIn = (stateDir: string) => ({
 });
 
 /** Deletes the infra etcd's data and its snapshot. */
-export function forgetInfraEtcd(stateDir: string): void {
+export function deleteInfraEtcdData(stateDir: string): void {
   for (const path of Object.values(pathsIn(stateDir))) rmSync(path, { recursive: true, force: true });
 }
 
@@ -31,10 +31,10 @@ export function requestInfraEtcdCheck(stateDir: string): void {
 }
 
 /** Saves a snapshot every minute until the process exits. */
-export function keepInfraEtcdCopied(stateDir: string, servers: EtcdServers, etcdctl: string): void {
+export function scheduleInfraEtcdSnapshots(stateDir: string, servers: EtcdServers, etcdctl: string): void {
   const copy = async (): Promise<void> => {
     // After a failure, the previous snapshot remains until the next attempt.
-    await copyInfraEtcd(stateDir, servers, etcdctl).catch(() => undefined);
+    await snapshotInfraEtcd(stateDir, servers, etcdctl).catch(() => undefined);
     setTimeout(() => void copy(), copyEveryMs);
   };
   void copy();
@@ -48,7 +48,7 @@ export function etcdctlOptions(servers: EtcdServers): readonly string[] {
   return ['--endpoints', endpointsOf(servers).join(), ...tls];
 }
 
-export async function copyInfraEtcd(stateDir: string, servers: EtcdServers, etcdctl: string): Promise<void> {
+export async function snapshotInfraEtcd(stateDir: string, servers: EtcdServers, etcdctl: string): Promise<void> {
   // etcdctl syncs the new snapshot to disk before it replaces the previous one.
   await command(etcdctl, [...etcdctlOptions(servers), 'snapshot', 'save', pathsIn(stateDir).copy]);
 }
@@ -60,7 +60,7 @@ export async function copyInfraEtcd(stateDir: string, servers: EtcdServers, etcd
  *
  * @returns a warning about lost data, or `null` if none was lost
  */
-export async function mendInfraEtcd(stateDir: string, peerUrl: string, etcdctl: string): Promise<string | null> {
+export async function repairInfraEtcd(stateDir: string, peerUrl: string, etcdctl: string): Promise<string | null> {
   const { data, former, boot } = pathsIn(stateDir);
   // An earlier call was interrupted while it swapped the data folders.
   if (!existsSync(data) && existsSync(former)) renameSync(former, data);

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Agent as SocketAgent } from 'node:https';
 import { Agent, fetch, type RequestInit, type Response } from 'undici';
 
-export class Outside {
+export class GatewayClient {
   /** Jupyter's URL, without a trailing slash. */
   readonly url: string;
   readonly socketUrl: string;
@@ -52,7 +52,7 @@ const retryMs = 250;
  * @param onResult called after each probe with the reason for its failure, or `null`
  * @returns a function that stops the probing
  */
-export function startGatewayProbe(outside: Outside, onResult: (failure: string | null) => void): () => void {
+export function startGatewayProbe(outside: GatewayClient, onResult: (failure: string | null) => void): () => void {
   let timer: NodeJS.Timeout | undefined;
   let isStopped = false;
   const probe = async (): Promise<void> => {

@@ -9,7 +9,7 @@ export interface RunningDaemon {
   tearDown(): Promise<boolean>;
 }
 
-export type Ending =
+export type TearDownResult =
   | { readonly kind: 'ended' }
   /** No teardown was requested. */
   | { readonly kind: 'notTold'; readonly why: string }
@@ -19,7 +19,7 @@ export type Ending =
 const pollIntervalMs = 50;
 
 /** @param withinMs how long to wait for the daemon to subscribe to Mesos */
-export async function endFramework(daemon: RunningDaemon, withinMs: number): Promise<Ending> {
+export async function tearDownFramework(daemon: RunningDaemon, withinMs: number): Promise<TearDownResult> {
   const why = await awaitTearDownReady(daemon, withinMs);
   if (why !== null) return { kind: 'notTold', why };
   return (await daemon.tearDown()) ? { kind: 'ended' } : { kind: 'notEnded', why: 'the daemon could not tear it down' };

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { giveFolder } from '../../../src/provision/give-folder.ts';
+import { createOwnedFolder } from '../../../src/provision/owned-folder.ts';
 
 const uid = process.getuid?.() ?? 0;
 
@@ -15,16 +15,16 @@ test('a folder is created for its user, and a symbolic link in its place is not 
     const notebooks = join(share, 'notebooks');
     for (const target of [secret, join(share, 'nowhere')]) {
       symlinkSync(target, notebooks);
-      giveFolder(notebooks, uid);
+      createOwnedFolder(notebooks, uid);
       assert.equal(statSync(secret).mode & 0o777, 0o700);
       rmSync(notebooks);
     }
     writeFileSync(notebooks, 'a file');
-    giveFolder(notebooks, uid);
+    createOwnedFolder(notebooks, uid);
     rmSync(notebooks);
-    giveFolder(notebooks, uid);
+    createOwnedFolder(notebooks, uid);
     assert.equal(statSync(notebooks).mode & 0o755, 0o755);
-    assert.throws(() => giveFolder(join(share, 'missing/notebooks'), uid));
+    assert.throws(() => createOwnedFolder(join(share, 'missing/notebooks'), uid));
   } finally {
     rmSync(share, { recursive: true });
   }

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 const regentUid = 1000;
 
 /** Gives the share and its notebook folder to the containers' user. */
-export function giveShare(share: string): void {
-  giveFolder(share, regentUid);
-  giveFolder(join(share, 'notebooks'), regentUid);
+export function chownShare(share: string): void {
+  createOwnedFolder(share, regentUid);
+  createOwnedFolder(join(share, 'notebooks'), regentUid);
 }
 
 /**
@@ -18,7 +18,7 @@ export function giveShare(share: string): void {
  *
  * @throws if the location is not writable
  */
-export function giveFolder(path: string, uid: number): void {
+export function createOwnedFolder(path: string, uid: number): void {
   let folder: number;
   try {
     mkdirSync(path);

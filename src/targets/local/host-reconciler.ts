@@ -8,14 +8,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { ipMonitor, monitorChanges, nftMonitor } from '../../util/change-monitor.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { createEvent, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
-import { makeAgentFolders, missingMounts } from './agent-mounts.ts';
-import { servicesFolder, type RigDescription } from './description.ts';
-import { letThroughFirewall } from './firewall.ts';
+import { createAgentFolders, missingMounts } from './agent-mounts.ts';
+import { servicesFolder, type LocalCluster } from './description.ts';
+import { ensureFirewallOpen } from './firewall.ts';
 import { journalOf, type Journal } from './journal.ts';
 import { machineLock, withLock } from '../../util/lock.ts';
-import { missingOnMachine, prepareMachine } from './machine.ts';
-import { makeNetwork, missingInNetwork } from './network.ts';
-import { keepShares } from './storage.ts';
+import { missingSharedFolders, prepareMachine } from './machine.ts';
+import { createNetwork, missingInNetwork } from './network.ts';
+import { restartUnmountedClients } from './storage.ts';
 
 const checkIntervalMs = 4_000;
 const legacyTables = '/proc/net/ip_tables_names';
@@ -29,12 +29,12 @@ function monitorHost(): () => boolean {
     mounts = readFileSync('/proc/self/mountinfo', 'utf8');
     // iptables-legacy sends no notifications.
     const hasLegacyFirewall = existsSync(legacyTables) && readFileSync(legacyTables, 'utf8') !== '';
-    return hasNetworkChanged() || mounts !== previousMounts || hasLegacyFirewall || missingOnMachine().length > 0;
+    return hasNetworkChanged() || mounts !== previousMounts || hasLegacyFirewall || missingSharedFolders().length > 0;
   };
 }
 
 /** Runs until the process exits. Reports each repair, and each distinct failure once. */
-export function keepMade(rig: RigDescription, report: ReportEvent, journal: Journal = journalOf(rig.name)): void {
+export function startHostReconciler(cluster: LocalCluster, report: ReportEvent, journal: Journal = journalOf(cluster.name)): void {
   let lastFailure = '';
   const suspects = new Set<number>();
   const mayHaveChanged = monitorHost();
@@ -42,7 +42,7 @@ export function keepMade(rig: RigDescription, report: ReportEvent, journal: Jour
   const reconcile = async (): Promise<void> => {
     try {
       if (mayHaveChanged() || !isSettled) {
-        const repairs = await putBack(rig, journal, suspects);
+        const repairs = await repairHostResources(cluster, journal, suspects);
         for (const event of repairs ?? []) report(event);
         isSettled = repairs?.length === 0 && suspects.size === 0;
       }
@@ -59,16 +59,20 @@ export function keepMade(rig: RigDescription, report: ReportEvent, journal: Jour
 }
 
 /** @returns an event for each repair; `null` if the lock is taken */
-export async function putBack(rig: RigDescription, journal: Journal, suspects: Set<number>): Promise<readonly RegentEvent[] | null> {
+export async function repairHostResources(
+  cluster: LocalCluster,
+  journal: Journal,
+  suspects: Set<number>,
+): Promise<readonly RegentEvent[] | null> {
   try {
-    return await withLock(rig.name, 0, async () => {
-      const missing = [...missingOnMachine(), ...(await missingInNetwork(rig)), ...missingMounts(rig)];
+    return await withLock(cluster.name, 0, async () => {
+      const missing = [...missingSharedFolders(), ...(await missingInNetwork(cluster)), ...missingMounts(cluster)];
       if (missing.length > 0) {
         await withLock(machineLock, 5_000, () => Promise.resolve(prepareMachine()));
       }
-      const opened = missing.length > 0 ? await makeNetwork(rig, journal, false) : await letThroughFirewall(rig, journal, false);
-      if (missing.length > 0) await makeAgentFolders(rig, journal);
-      const remounted = await keepShares(rig, servicesFolder(rig), suspects);
+      const opened = missing.length > 0 ? await createNetwork(cluster, journal, false) : await ensureFirewallOpen(cluster, journal, false);
+      if (missing.length > 0) await createAgentFolders(cluster, journal);
+      const remounted = await restartUnmountedClients(cluster, servicesFolder(cluster), suspects);
       return [
         ...missing.map((resource) => createEvent('host.resource_restored', { resource })),
         ...opened.map((chain) => createEvent('host.firewall_reopened', { chain })),

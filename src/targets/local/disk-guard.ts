@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { createDockerEngine } from '../../adapters/docker/engine.ts';
 import { chooseEviction, defaultMinFreeMib, evictionEvent } from '../../domain/disk-guard.ts';
 import type { RegentEvent, ReportEvent } from '../../domain/events/catalog.ts';
-import type { RigDescription } from './description.ts';
+import type { LocalCluster } from './description.ts';
 
 const checkIntervalMs = 5_000;
 
 /** Runs until the process exits. */
-export function keepDisk(rig: RigDescription, report: ReportEvent): void {
+export function startDiskGuard(cluster: LocalCluster, report: ReportEvent): void {
   const check = async (): Promise<void> => {
     // If Docker does not respond, the next check retries.
-    const event = await endGreediest(rig, defaultMinFreeMib * 1024 ** 2).catch(() => null);
+    const event = await evictLargestWriter(cluster, defaultMinFreeMib * 1024 ** 2).catch(() => null);
     if (event !== null) report(event);
     setTimeout(() => void check(), checkIntervalMs);
   };
@@ -23,7 +23,7 @@ export function keepDisk(rig: RigDescription, report: ReportEvent): void {
 }
 
 /** @returns the eviction event; `null` if at least `minFreeBytes` are free, or no container is responsible */
-export async function endGreediest({ stateDir, dockerHost }: RigDescription, minFreeBytes: number): Promise<RegentEvent | null> {
+export async function evictLargestWriter({ stateDir, dockerHost }: LocalCluster, minFreeBytes: number): Promise<RegentEvent | null> {
   const { bavail, bsize } = statfsSync(join(stateDir, 'docker'));
   const free = bavail * bsize;
   if (free >= minFreeBytes) return null;
