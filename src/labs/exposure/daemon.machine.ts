@@ -239,11 +239,12 @@ export const daemonMachine = setup({
   initial: 'waiting',
   states: {
     waiting: {
+      tags: 'waiting',
       entry: { type: 'send', params: ({ context: { id, store } }) => ({ messages: [{ type: 'takeCharge', from: id, to: store }] }) },
       on: { charged: { target: 'inCharge', actions: 'take' } },
     },
-    inCharge: { on: { ...activeTransitions, 'jupyter.done': take, lapse: { target: 'lapsed', actions: 'take' } } },
+    inCharge: { tags: 'active', on: { ...activeTransitions, 'jupyter.done': take, lapse: { target: 'lapsed', actions: 'take' } } },
     lapsed: { on: { ...activeTransitions, 'jupyter.done': take } },
-    down: { on: { restart: 'waiting' } },
+    down: { tags: 'down', on: { restart: 'waiting' } },
   },
 });

@@ -143,7 +143,7 @@ export function gatewayNode(rules: Rules = shippedRules) {
     initial: 'up',
     states: {
       up: { on: { '*': { actions: 'take' }, crash: { target: 'down', actions: 'take' } } },
-      down: { on: { restart: { target: 'up', actions: 'take' } } },
+      down: { tags: 'down', on: { restart: { target: 'up', actions: 'take' } } },
     },
   });
 }

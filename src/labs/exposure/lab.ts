@@ -62,7 +62,7 @@ const daemonViewOf = memoize((daemon): DaemonView | null => {
   const { exposure } = core.context;
   return {
     id,
-    isSure: daemon.matches('inCharge'),
+    isSure: daemon.hasTag('active'),
     exposure,
     isFollowed: exposure.container === null && !isWaiting(core),
     takesForExposed: exposure.container !== null && !isWaiting(core),
@@ -83,7 +83,7 @@ export function exposureLab({
   const servedBy = memoize((snapshot): { readonly epoch: number; readonly container: string } | null => {
     const { following } = snapshot.context as GatewayContext;
     const { epoch, container } = following.acted;
-    return !snapshot.matches('up') || container === null || rules.isOverdue(following, 0) ? null : { epoch, container };
+    return snapshot.hasTag('down') || container === null || rules.isOverdue(following, 0) ? null : { epoch, container };
   });
   /** Failsafe mode has its own invariant, in failsafe.ts. */
   const servedUnderLease = memoize((snapshot) =>
@@ -172,10 +172,10 @@ const externalEvent = (node: string, event: DaemonEvent | GatewayEvent | StoreEv
 
 function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly Outside[] {
   const { id, core } = daemon.context as DaemonContext;
-  if (daemon.matches('down')) return [externalEvent(id, { type: 'restart' })];
+  if (daemon.hasTag('down')) return [externalEvent(id, { type: 'restart' })];
   if (core === null) return [];
   const leader = core.context.leader?.taskId;
-  const isSure = daemon.matches('inCharge');
+  const isSure = daemon.hasTag('active');
   return [
     ...containers.filter((name) => name !== leader).map((name) => externalEvent(id, { type: 'leader.changed', leader: name })),
     ...(isWaiting(core) ? [externalEvent(id, { type: 'deadline' })] : []),
@@ -189,14 +189,12 @@ function movesOfDaemon(daemon: AnyMachineSnapshot, rules: Rules): readonly Outsi
 function storeMoves(world: World): readonly Outside[] {
   const { inCharge } = storeOf(world);
   const holder = inCharge === null ? undefined : world.nodes[inCharge];
-  return holder === undefined || holder.matches('inCharge') || holder.matches('waiting')
-    ? []
-    : [externalEvent(store, { type: 'charge.ends' })];
+  return holder === undefined || holder.hasTag('active') || holder.hasTag('waiting') ? [] : [externalEvent(store, { type: 'charge.ends' })];
 }
 
 function movesOfGateway(gateway: AnyMachineSnapshot): readonly Outside[] {
   const { id, following } = gateway.context as GatewayContext;
-  if (gateway.matches('down')) return [externalEvent(id, { type: 'restart' })];
+  if (gateway.hasTag('down')) return [externalEvent(id, { type: 'restart' })];
   return [
     ...(isDue(following) ? [externalEvent(id, { type: 'wake' })] : []),
     ...(isAsking(following) ? [externalEvent(id, { type: 'unanswered', channel: 'ask' })] : []),

@@ -101,6 +101,7 @@ export const multiAcceptorMachine = setup({
       },
     },
     down: {
+      tags: 'down',
       description: 'Messages to it are lost.',
       on: { restart: { target: 'up', actions: { type: 'say', params: ({ context }) => ({ sentence: `${context.id} restarts.` }) } } },
     },

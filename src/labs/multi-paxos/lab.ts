@@ -61,9 +61,9 @@ function remember(ghost: MultiGhost, _before: World, after: World): MultiGhost {
 function outsideOf(snapshot: AnyMachineSnapshot): readonly Extract<Move, { kind: 'event' }>[] {
   const { id } = snapshot.context as { readonly id: string };
   const externalEvent = (type: string) => ({ kind: 'event' as const, node: id, event: { type } });
-  if (snapshot.matches('down')) return [externalEvent('restart')];
+  if (snapshot.hasTag('down')) return [externalEvent('restart')];
   if (snapshot.machine.id !== leaderMachine.id) return [externalEvent('crash')];
-  if (snapshot.matches('leading'))
+  if (snapshot.hasTag('leader'))
     return [{ kind: 'event', node: id, event: { type: 'command', value: 'x' } as { type: 'command' } }, externalEvent('crash')];
   return [externalEvent('stand'), externalEvent('crash')];
 }

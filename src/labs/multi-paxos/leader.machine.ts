@@ -117,6 +117,7 @@ export const leaderMachine = setup({
       },
     },
     leading: {
+      tags: 'leader',
       entry: [
         { type: 'send', params: ({ context }) => ({ messages: accepts(context, Object.keys(context.proposed).map(Number)) }) },
         {
@@ -172,6 +173,6 @@ export const leaderMachine = setup({
         },
       },
     },
-    down: { on: { restart: 'standingBy' } },
+    down: { tags: 'down', on: { restart: 'standingBy' } },
   },
 });

@@ -132,6 +132,7 @@ export function acceptor(rules: AcceptorRules = paperAcceptor) {
         },
       },
       down: {
+        tags: 'down',
         description: 'Messages to it are lost.',
         on: {
           restart: {

@@ -26,6 +26,7 @@ export const clientMachine = setup({
   on: { crash: { target: '.down', actions: ['forgetOutcome', say(({ id }) => `${id} crashes.`)] } },
   states: {
     idle: {
+      tags: 'idle',
       on: {
         ask: {
           target: 'waiting',
@@ -48,6 +49,6 @@ export const clientMachine = setup({
       },
     },
     told: {},
-    down: { on: { restart: 'idle' } },
+    down: { tags: 'down', on: { restart: 'idle' } },
   },
 });

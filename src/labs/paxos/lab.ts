@@ -55,12 +55,12 @@ export function paxosLab(options: PaxosOptions = {}): Lab<PaxosGhost> {
 function outsideOf(snapshot: AnyMachineSnapshot, hasClients: boolean): readonly Extract<Move, { kind: 'event' }>[] {
   const { id } = snapshot.context as { id: string };
   const externalEvent = (type: string) => [{ kind: 'event' as const, node: id, event: { type } }];
-  if (snapshot.machine.id === 'proposer' && !hasClients && snapshot.matches('idle'))
+  if (snapshot.machine.id === 'proposer' && !hasClients && snapshot.hasTag('idle'))
     return [{ kind: 'event', node: id, event: { type: 'request', from: 'outside', to: id, value: `${id} wins` } as EventObject }];
   // A lab without clients is for the search. There only acceptors crash, because any other crash is equivalent to message loss.
   if (snapshot.machine.id !== 'acceptor' && !hasClients) return [];
-  const asks = snapshot.machine.id === 'client' && snapshot.matches('idle') ? externalEvent('ask') : [];
-  return [...asks, ...externalEvent(snapshot.matches('down') ? 'restart' : 'crash')];
+  const asks = snapshot.machine.id === 'client' && snapshot.hasTag('idle') ? externalEvent('ask') : [];
+  return [...asks, ...externalEvent(snapshot.hasTag('down') ? 'restart' : 'crash')];
 }
 
 function table(world: World): readonly Readonly<Record<string, string>>[] {

@@ -69,6 +69,6 @@ export const learnerMachine = setup({
     learning: {},
     learned: {},
     // The empty `accepted` transition overrides the root's, so that a crashed learner drops messages.
-    down: { on: { accepted: {}, restart: 'learning' } },
+    down: { tags: 'down', on: { accepted: {}, restart: 'learning' } },
   },
 });

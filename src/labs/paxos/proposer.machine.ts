@@ -89,7 +89,7 @@ export function proposer(rules: ProposerRules = paperProposer) {
     initial: 'idle',
     on: { crash: { target: '.down', actions: ['forgetRound', say(({ id }) => `${id} crashes.`)] } },
     states: {
-      idle: { on: { request: { target: 'preparing', actions: 'takeRequest' } } },
+      idle: { tags: 'idle', on: { request: { target: 'preparing', actions: 'takeRequest' } } },
       preparing: {
         entry: [
           'beginRound',
@@ -133,7 +133,7 @@ export function proposer(rules: ProposerRules = paperProposer) {
         entry: say(({ id, number, highest }) => `${id} cannot reach a majority under ${number}: ${highest} was promised.`),
         after: { backoff: 'preparing' },
       },
-      down: { on: { restart: [{ guard: 'wasAsked', target: 'preparing' }, { target: 'idle' }] } },
+      down: { tags: 'down', on: { restart: [{ guard: 'wasAsked', target: 'preparing' }, { target: 'idle' }] } },
       done: {
         entry: say(({ id, value, number }) => `${id} knows that "${value}" is chosen: a majority accepted it under ${number}.`),
       },

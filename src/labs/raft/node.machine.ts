@@ -329,6 +329,7 @@ export function raftNode(rules: Rules = paperRules) {
             },
           },
           leader: {
+            tags: 'leader',
             entry: [
               say(({ id, stable, volatile }) => `${id} leads term ${stable.term} with the votes of ${count(volatile.votes)}.`),
               'takeOffice',
@@ -358,6 +359,7 @@ export function raftNode(rules: Rules = paperRules) {
         },
       },
       down: {
+        tags: 'down',
         description: 'Messages to it are lost.',
         on: {
           restart: {

@@ -24,8 +24,8 @@ interface NodeView extends RaftContext {
 export function nodesOf(world: World): readonly NodeView[] {
   return Object.values(world.nodes).map((snapshot) => ({
     ...(snapshot.context as RaftContext),
-    isLeader: snapshot.matches({ up: 'leader' }),
-    isDown: snapshot.matches('down'),
+    isLeader: snapshot.hasTag('leader'),
+    isDown: snapshot.hasTag('down'),
   }));
 }
 
@@ -62,7 +62,7 @@ export const raftProperties: readonly Property<RaftGhost>[] = [
     broken(before, after) {
       for (const { id, isLeader, stable } of nodesOf(after)) {
         const previous = before.nodes[id];
-        if (!isLeader || previous === undefined || !previous.matches({ up: 'leader' })) continue;
+        if (!isLeader || previous === undefined || !previous.hasTag('leader')) continue;
         const { stable: old } = previous.context as RaftContext;
         const kept = old.log.every((entry, k) => stable.log[k]?.term === entry.term && stable.log[k].value === entry.value);
         if (old.term === stable.term && !kept)
