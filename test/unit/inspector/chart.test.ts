@@ -235,9 +235,12 @@ test('a collapsed state hides what is in it, and the arrows to its inner states 
 });
 
 test('the JSON of a machine makes the same machine again', () => {
+  // JSON has no implementations, so it holds a constant delay's duration in place of its name, which is part of the event type.
   const structure = (state: StateDefinition): object => ({
     ...state,
-    transitions: state.transitions.toSorted((a, b) => (a.event < b.event ? -1 : a.event > b.event ? 1 : a.index - b.index)),
+    transitions: state.transitions
+      .map((transition) => (transition.kind === 'after' ? { ...transition, event: `after ${transition.delay}` } : transition))
+      .toSorted((a, b) => (a.event < b.event ? -1 : a.event > b.event ? 1 : a.index - b.index)),
     states: state.states.map(structure),
   });
   for (const machine of machines) {
