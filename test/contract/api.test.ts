@@ -1,4 +1,4 @@
-/** The API of a real daemon on a real etcd. Its Mesos is unavailable, so it has no containers; test/rig/operator.test.ts covers those. */
+/** The API of a real daemon on a real etcd. Its Mesos is unavailable, so it has no containers; the rig suite covers those. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

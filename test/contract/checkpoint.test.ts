@@ -19,7 +19,7 @@ describe('kernel checkpoints', { skip: noNode, concurrency: 2 }, () => {
   after(() => root.remove());
 
   for (const [, name = ''] of scenarios)
-    (slowScenarios.test(name) ? slowTest : test)(name.slice('test_'.length).replaceAll('_', ' '), async () => {
+    void (slowScenarios.test(name) ? slowTest : test)(name.slice('test_'.length).replaceAll('_', ' '), async () => {
       const args = [join(folder, 'container.sh'), root.image, name, join(root.folder, name)];
       const { exitCode, stdout, stderr } = await tryCommand('sh', args, { timeoutMs: 600_000 });
       assert.equal(exitCode, 0, stdout + stderr);

@@ -313,8 +313,8 @@ describe('the gateway', { skip: noEtcd, concurrency: 4 }, () => {
     const one = await gateway();
     await one.follow(breaking.under(1));
     await assert.rejects(ask(one.port, '/'));
-    const whole = await ask(one.port, '/.regent/health');
-    assert.equal(whole.status, 200, 'the gateway is still running');
+    const health = await ask(one.port, '/.regent/health');
+    assert.equal(health.status, 200, 'the gateway is still running');
   });
 
   test('exits with 2 for invalid arguments, and with 3 if its address is in use', async () => {

@@ -96,7 +96,7 @@ describe('the source of etcd', { skip: process.getuid?.() !== 0 && 'mmdebstrap n
     [test, '3.5.31-1', 'libc6 (>= 2.38)', 'needs glibc 2.38'],
     [slowTest, '3.5.31-1', 'libc6 (>= 2.34), libsystemd0', 'needs libsystemd0'],
   ] as const)
-    run(`a package that ${reason} leads to a compilation, which reports why, its needs and its progress`, async () => {
+    void run(`a package that ${reason} leads to a compilation, which reports why, its needs and its progress`, async () => {
       using archive = await serveArchive(debian, packagesWith(version, depends));
       const cache = newCache();
       const { output } = await build(cache, archive);
