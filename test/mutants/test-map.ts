@@ -43,7 +43,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'adapters/store/tamper-check': ['contract/store/route-store', 'contract/store/fenced-writes', ...store],
   'adapters/store/etcd-users': ['contract/infra-etcd-users'],
   'adapters/store/failure': ['unit/adapters/errors', ...store],
-  'adapters/store/forget-containers': ['contract/forget'],
+  'adapters/store/delete-container-state': ['contract/forget'],
   'adapters/store/infra-etcd': [],
   'adapters/store/store-format': ['contract/store/forget-containers', ...store],
 
