@@ -143,6 +143,8 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
     const opened = (error: Error | undefined, stream: ClientChannel): void => {
       if (error !== undefined) return unreachable(error.message);
       channel = stream;
+      // Output is discarded, so that the channel can close.
+      if (signal.aborted) return stream.resume().close();
       let stdout = '';
       let stderr = '';
       let exitCode: number | null = null;

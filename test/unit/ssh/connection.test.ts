@@ -147,6 +147,17 @@ test('a request that is cancelled before its channel opens is never sent', async
   assert.equal(received, '');
 });
 
+test('a command that is cancelled before its channel opens gets no input, and its channel is closed', async (t) => {
+  const { server, connection, controller, signal } = await connected(t);
+  let received = '';
+  server.handle = (channel) => void channel.on('data', (chunk: Buffer) => (received += String(chunk)));
+  const result = connection.run('x', { stdin: 'input', signal });
+  controller.abort();
+  await fails(result, /cancelled/);
+  await until('the input or the close', () => received !== '' || isClosed(server.channels[0]));
+  assert.equal(received, '');
+});
+
 test('a followed command reports its lines, also after it was throttled, and then its end', async (t) => {
   const { server, connection } = await connected(t);
   const lines: string[] = [];
