@@ -1,8 +1,9 @@
 /** Finds a process's descendants through the host's /proc, across container boundaries (proc(5)). */
 import { readdirSync, readFileSync } from 'node:fs';
+import { tryRead } from '../util/files.ts';
 
 /** Reads every thread's `children` file, because each lists only the processes that this thread started (proc(5)). */
-export function childrenOf(pid: number): readonly number[] {
+function childrenOf(pid: number): readonly number[] {
   try {
     return readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
       readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8')
@@ -16,20 +17,16 @@ export function childrenOf(pid: number): readonly number[] {
   }
 }
 
-/** The nearest process named `program` among `pid` and its descendants, or `null`. */
-export function findDescendant(pid: number, program: string): number | null {
+/** The nearest process that matches, among `pid` and its descendants; `null` if there is none. */
+export function findNearest(pid: number, matches: (pid: number) => boolean): number | null {
   for (let generation: readonly number[] = [pid]; generation.length > 0; generation = generation.flatMap(childrenOf)) {
-    const found = generation.find((one) => nameOf(one) === program);
+    const found = generation.find(matches);
     if (found !== undefined) return found;
   }
   return null;
 }
 
-function nameOf(pid: number): string | null {
-  try {
-    return readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
-  } catch {
-    // The process has exited.
-    return null;
-  }
+/** The nearest process named `program` among `pid` and its descendants, or `null`. */
+export function findDescendant(pid: number, program: string): number | null {
+  return findNearest(pid, (one) => tryRead(`/proc/${one}/comm`)?.trim() === program);
 }

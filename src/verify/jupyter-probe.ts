@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { RequestInit, Response } from 'undici';
 import { WebSocket, type ClientOptions } from 'ws';
+import { readAtMost } from '../util/streams.ts';
 import type { Probes } from './probes.ts';
 import { execIn, type Snapshot, type ClusterView } from './cluster-view.ts';
 
@@ -68,16 +69,9 @@ export async function probeJupyter(
 /** The notebook user controls Jupyter, so its responses are untrusted. No legitimate response to these probes is this large. */
 const maxResponseBytes = 1024 * 1024;
 
-async function bodyOf(response: Response): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response.body ?? []) {
-    bytes += chunk.length;
-    if (bytes > maxResponseBytes)
-      throw new Error(`Jupyter answered ${new URL(response.url).pathname} with more than ${maxResponseBytes / 1024} KiB`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+async function bodyOf({ body, url }: Response): Promise<Buffer> {
+  const tooLong = (): Error => new Error(`Jupyter answered ${new URL(url).pathname} with more than ${maxResponseBytes / 1024} KiB`);
+  return body === null ? Buffer.alloc(0) : readAtMost(body, maxResponseBytes, tooLong);
 }
 
 /** A one-pixel PNG. */

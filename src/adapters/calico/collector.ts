@@ -11,6 +11,7 @@ import { addressOf, parseBlock, release, stringifyExact, type Block } from '../.
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
+import { tryJson } from '../../util/json.ts';
 
 export interface CollectorOptions {
   /** The CNI network name, which prefixes the IPAM handles of its addresses. */
@@ -147,7 +148,7 @@ export function groupByContainer(
   };
   const idIn = (handle: string): string | null => (handle.startsWith(`${network}.`) ? handle.slice(network.length + 1) : null);
   for (const entry of endpoints) {
-    const spec = parsed<Resource<EndpointSpec>>(entry.value)?.spec;
+    const spec = (tryJson(entry.value) as Resource<EndpointSpec> | undefined)?.spec;
     if (spec?.containerID === undefined || spec.profiles?.includes(network) !== true) continue;
     const holding = recordsOf(spec.containerID);
     holding.nodes.add(spec.node);
@@ -174,14 +175,6 @@ export function groupByContainer(
     });
   }
   return [...found].map(([containerId, holding]) => ({ containerId, ...holding }));
-}
-
-function parsed<T>(text: string): T | null {
-  try {
-    return JSON.parse(text) as T;
-  } catch {
-    return null;
-  }
 }
 
 /** Returns `null` for a corrupted block, which the datastore repair restores. */

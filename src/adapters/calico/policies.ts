@@ -4,6 +4,7 @@
  */
 import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { resourceKey, type PolicySpec, type Resource } from '../../protocols/calico/resources.ts';
+import { tryJson } from '../../util/json.ts';
 import { newResource } from './new-resource.ts';
 
 const keyOf = (name: string): string => resourceKey('globalnetworkpolicies', name);
@@ -37,10 +38,6 @@ export async function deletePolicy(etcd: EtcdJsonClient, shortName: string): Pro
 }
 
 function parsePolicy(value = ''): Resource<PolicySpec> | null {
-  try {
-    const policy = JSON.parse(value) as Resource<PolicySpec>;
-    return typeof policy.metadata.name === 'string' ? policy : null;
-  } catch {
-    return null;
-  }
+  const policy = tryJson(value) as Partial<Resource<PolicySpec>> | undefined;
+  return typeof policy?.metadata?.name === 'string' ? (policy as Resource<PolicySpec>) : null;
 }

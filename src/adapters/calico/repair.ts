@@ -8,6 +8,7 @@ import { isWithin } from '../../protocols/calico/ipam.ts';
 import { ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
+import { tryJson } from '../../util/json.ts';
 
 export interface RepairOptions {
   /**
@@ -171,17 +172,9 @@ function neededIpamKeys(lost: Iterable<string>, endpoints: readonly Pick<Endpoin
 
 function endpointIn(key: string, value: string): EndpointSpec | null {
   if (!key.startsWith(resourcesOf('workloadendpoints'))) return null;
-  try {
-    return (JSON.parse(value) as Resource<EndpointSpec>).spec;
-  } catch {
-    return null;
-  }
+  return (tryJson(value) as Resource<EndpointSpec> | undefined)?.spec ?? null;
 }
 
 function isJson(text: string): boolean {
-  try {
-    return typeof JSON.parse(text) === 'object';
-  } catch {
-    return false;
-  }
+  return typeof tryJson(text) === 'object';
 }

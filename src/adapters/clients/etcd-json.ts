@@ -3,6 +3,7 @@
  * milliseconds: nothing but node:http. Keys and values are UTF-8; revisions are 64-bit and stay decimal strings.
  */
 import type { ClientRequest, OutgoingHttpHeaders } from 'node:http';
+import { tryJson } from '../../util/json.ts';
 import { EtcdEndpoints } from './etcd-endpoints.ts';
 import { contentOf, requesterOf, type Request, type TlsFiles } from './etcd-transport.ts';
 
@@ -309,12 +310,8 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
           nextCheck = setTimeout(check, checkWatchMs).unref();
         };
         const handleLine = (line: string): void => {
-          let message: WatchMessage;
-          try {
-            message = JSON.parse(line) as WatchMessage;
-          } catch {
-            return fail('the response is not JSON');
-          }
+          const message = tryJson(line) as WatchMessage | undefined;
+          if (message === undefined) return fail('the response is not JSON');
           const { result } = message;
           if (result === undefined || result.canceled === true)
             return fail(message.error?.message ?? result?.cancel_reason ?? 'the watch was cancelled');
@@ -448,9 +445,5 @@ function post(
 
 /** Extracts the message from an error of the JSON gateway, `{"code": …, "message": …}`. */
 function gatewayMessage(text: string): string {
-  try {
-    return (JSON.parse(text) as { message?: string }).message ?? text.trim();
-  } catch {
-    return text.trim();
-  }
+  return (tryJson(text) as { message?: string } | undefined)?.message ?? text.trim();
 }

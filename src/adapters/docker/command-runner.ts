@@ -6,6 +6,7 @@ import { RegentError } from '../../domain/errors.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
 import { FrameReader } from '../../protocols/docker/frames.ts';
 import { createLines } from '../lines.ts';
+import { tryJson } from '../../util/json.ts';
 
 /** The helper's command line. Python's isolated mode (`-I`) ignores modules that the container's user has installed. */
 export const runnerCommand = ['python3', '-I', '-c', readFileSync(join(import.meta.dirname, 'run-commands.py'), 'utf8')] as const;
@@ -77,8 +78,8 @@ export class CommandRunner {
 
   /** Validates each response, because the container's user controls the helper. */
   #handleLine(line: string): void {
-    const response = parsed(line);
-    if (response === null) return this.close();
+    const response = tryJson(line) as Record<string, unknown> | null;
+    if (typeof response !== 'object' || response === null) return this.close();
     if (response['ready'] === true) return this.#resolveReady();
     const { id, exitCode, stdout, stderr } = response;
     const pending = this.#pending.get(Number(id));
@@ -87,14 +88,5 @@ export class CommandRunner {
     if (typeof exitCode === 'number' && typeof stdout === 'string' && typeof stderr === 'string')
       pending.resolve({ exitCode, stdout, stderr });
     else pending.reject(new RegentError('REGENT_DOCKER', 'a container returned an invalid command result'));
-  }
-}
-
-function parsed(line: string): Record<string, unknown> | null {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : null;
-  } catch {
-    return null;
   }
 }

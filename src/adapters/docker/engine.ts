@@ -5,6 +5,7 @@ import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { ContainerEngine, ExecResult, RunningContainer } from '../../ports/container-engine.ts';
 import { readFrames } from '../../protocols/docker/frames.ts';
 import { findDescendant } from '../processes.ts';
+import { readAtMost } from '../../util/streams.ts';
 import { CommandRunner, runnerCommand } from './command-runner.ts';
 
 export interface DockerContainer extends RunningContainer {
@@ -134,13 +135,6 @@ export function createDockerEngine(dockerHost: string, requestTimeoutMs = 10_000
   };
 }
 
-async function readOutput(stream: Readable): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of stream as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > maxOutputBytes) throw new Error(`the output is longer than ${maxOutputBytes / 1024 ** 2} MiB`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+function readOutput(stream: Readable): Promise<Buffer> {
+  return readAtMost(stream, maxOutputBytes, () => new Error(`the output is longer than ${maxOutputBytes / 1024 ** 2} MiB`));
 }

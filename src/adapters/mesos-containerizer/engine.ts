@@ -5,7 +5,7 @@
 import { readlinkSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
-import { childrenOf, findDescendant } from '../processes.ts';
+import { findDescendant, findNearest } from '../processes.ts';
 import { queryAgent, type AgentAccess } from './agent.ts';
 import { runInside } from './enter.ts';
 
@@ -80,14 +80,7 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
  */
 function taskProcess(containerPid: number): number | null {
   const outside = mountNamespace(containerPid);
-  let generation: readonly number[] = [containerPid];
-  while (generation.length > 0) {
-    const children = generation.flatMap(childrenOf);
-    const found = children.find((pid) => ![null, outside].includes(mountNamespace(pid)));
-    if (found !== undefined) return found;
-    generation = children;
-  }
-  return null;
+  return findNearest(containerPid, (pid) => pid !== containerPid && ![null, outside].includes(mountNamespace(pid)));
 }
 
 function mountNamespace(pid: number): string | null {

@@ -5,6 +5,7 @@ import type { PlacementOffer } from '../../domain/placement.ts';
 import { classifyTaskState } from '../../domain/task-states.ts';
 import type { InverseOffer, Offer, SchedulerEvent, TaskStatus } from '../../protocols/mesos/generated/messages.ts';
 import { countableOf, thousandthsOf } from '../../protocols/mesos/resources.ts';
+import { tryJson } from '../../util/json.ts';
 import { msUntilEvacuation } from './maintenance.ts';
 
 /** Returns no events for a message that no statechart needs. Inverse offers are reported later, by maintenance.ts. */
@@ -84,11 +85,7 @@ function containerIdOf({ state, source, data, container_status }: TaskStatus): s
 
 /** Extracts Docker's container id from the `docker inspect` output in a Docker task's TASK_RUNNING. */
 export function dockerIdOf(data: string): string | null {
-  try {
-    const inspected: unknown = JSON.parse(Buffer.from(data, 'base64').toString('utf8'));
-    const id = Array.isArray(inspected) ? (inspected[0] as { Id?: unknown } | undefined)?.Id : undefined;
-    return typeof id === 'string' ? id : null;
-  } catch {
-    return null;
-  }
+  const inspected = tryJson(Buffer.from(data, 'base64').toString('utf8'));
+  const id = Array.isArray(inspected) ? (inspected[0] as { Id?: unknown } | undefined)?.Id : undefined;
+  return typeof id === 'string' ? id : null;
 }

@@ -3,6 +3,7 @@ import { Agent, request, type Dispatcher } from 'undici';
 import { RegentError } from '../../domain/errors.ts';
 import { mediaTypes, type Encoding } from '../../protocols/mesos/codec.ts';
 import { defaultMaxRecordBytes } from '../../protocols/record-io.ts';
+import { readAtMost } from '../../util/streams.ts';
 
 export interface MasterAccess {
   /** The principal to authenticate as. Omit it if the master does not authenticate. */
@@ -90,15 +91,8 @@ export async function readText(body: Dispatcher.ResponseData['body']): Promise<s
 }
 
 /** Reads a whole response. Rejects with `REGENT_MESOS_REFUSED` if it exceeds `maxBytes`. */
-export async function readBytes(body: Dispatcher.ResponseData['body'], maxBytes = defaultMaxRecordBytes): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of body) {
-    size += (chunk as Buffer).length;
-    if (size > maxBytes) throw new RegentError('REGENT_MESOS_REFUSED', `an answer is longer than ${maxBytes} bytes`);
-    chunks.push(chunk as Buffer);
-  }
-  return Buffer.concat(chunks);
+export function readBytes(body: Dispatcher.ResponseData['body'], maxBytes = defaultMaxRecordBytes): Promise<Uint8Array> {
+  return readAtMost(body, maxBytes, () => new RegentError('REGENT_MESOS_REFUSED', `an answer is longer than ${maxBytes} bytes`));
 }
 
 /** Resolves a redirect; Mesos omits the scheme (`//host:port/path`). A downgrade from TLS is refused, because the secret is sent too. */

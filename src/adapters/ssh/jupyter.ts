@@ -4,6 +4,7 @@ import { RegentError } from '../../domain/errors.ts';
 import type { VersionedRoster } from '../../domain/kernel-lease.ts';
 import { summarizeFailure, type Death } from '../../domain/last-words.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
+import { tryJson } from '../../util/json.ts';
 import type { Credentials } from './credentials.ts';
 import { controlSocket } from './jupyter-config.ts';
 import type { LoginCheck } from './jupyter-token.ts';
@@ -108,10 +109,6 @@ export function jupyterCommands(pool: ConnectionPool, credentials: Credentials, 
 }
 
 function parseDeath(line: string): Death | null {
-  try {
-    const { exitCode, signal } = JSON.parse(line) as Partial<Death>;
-    return { exitCode: exitCode ?? null, signal: signal ?? null };
-  } catch {
-    return null;
-  }
+  const death = tryJson(line) as Partial<Death> | null | undefined;
+  return death == null ? null : { exitCode: death.exitCode ?? null, signal: death.signal ?? null };
 }

@@ -6,6 +6,7 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../clients/etcd-json.
 import { RegentError } from '../../domain/errors.ts';
 import { formats } from '../../domain/formats.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
+import { tryRead } from '../../util/files.ts';
 import type { StoreConnection } from './connection.ts';
 import { parseHolder, readValue, type Holder } from './values.ts';
 
@@ -196,10 +197,6 @@ function thisProcess(): { pid: number; bootId: string; startTicks: string } {
 
 /** The process's start time (proc(5), /proc/pid/stat field 22); `null` if there is no such process. */
 function startTicksOf(pid: number): string | null {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
-  } catch {
-    return null;
-  }
+  const stat = tryRead(`/proc/${pid}/stat`);
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
 }

@@ -4,8 +4,9 @@
  */
 import { createCipheriv, createDecipheriv, createHmac, createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { RegentError } from '../../domain/errors.ts';
+import { isRecord, tryJson } from '../../util/json.ts';
 import type { SealingKey } from './key-file.ts';
-import { isRecord, isText } from './values.ts';
+import { isText } from './values.ts';
 
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -32,12 +33,8 @@ const isKeyPair = (value: unknown): boolean =>
   isText(value['publicKey']) &&
   /^(ssh-ed25519|ecdsa-sha2-nistp256) /.test(value['publicKey']);
 const isKeyRing = (secret: string): boolean => {
-  try {
-    const ring = JSON.parse(secret) as Readonly<Record<string, unknown>>;
-    return isKeyPair(ring) && ['next', 'former'].every((other) => ring[other] === undefined || isKeyPair(ring[other]));
-  } catch {
-    return false;
-  }
+  const ring = tryJson(secret);
+  return isRecord(ring) && isKeyPair(ring) && ['next', 'former'].every((other) => ring[other] === undefined || isKeyPair(ring[other]));
 };
 
 const isTlsAuthority = (secret: string): boolean => {

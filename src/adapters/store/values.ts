@@ -9,6 +9,7 @@ import type { NameTable } from '../../domain/naming.ts';
 import { isSize, type StoredCommands } from '../../domain/operator-commands.ts';
 import { rolloutPhases, type Rollout } from '../../domain/rollout.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
+import { isRecord } from '../../util/json.ts';
 
 /** The lock's value: the active daemon's process, and the lease of the lock key. */
 export interface Holder {
@@ -139,10 +140,6 @@ function effectOfDeleting(key: string): string {
 /** Quotes the start of a value for an error message. */
 function excerptOf(value: string): string {
   return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
-}
-
-export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function isText(value: unknown): value is string {

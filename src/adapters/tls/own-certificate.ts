@@ -7,6 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../../util/files.ts';
+import { tryJson } from '../../util/json.ts';
 import type { KeyedCertificate } from './authority.ts';
 import { authorityName, createBrowserSeries, isUsable } from './series.ts';
 
@@ -70,12 +71,8 @@ function createSeries(folder: string, clusterName: string, required: readonly st
 }
 
 function readSeries(folder: string): readonly KeyedCertificate[] {
-  const text = readIfPresent(seriesFile(folder));
-  try {
-    return [...(JSON.parse(text) as KeyedCertificate[])];
-  } catch {
-    return [];
-  }
+  const series = tryJson(readIfPresent(seriesFile(folder)));
+  return Array.isArray(series) ? (series as KeyedCertificate[]) : [];
 }
 
 function hostAddresses(): readonly string[] {

@@ -5,6 +5,7 @@
 import { decode, encode, type Message } from '../../protocols/mesos/codec.ts';
 import type { Resource } from '../../protocols/mesos/generated/messages.ts';
 import { resourcesOf } from '../../protocols/mesos/resources.ts';
+import { isRecord } from '../../util/json.ts';
 
 export const registerPath = '/embedded/agent/register';
 export const reportPath = '/embedded/agent/report';
@@ -137,8 +138,8 @@ function readResources(values: readonly unknown[]): readonly Resource[] {
 }
 
 function object(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error('an object was expected');
-  return value as Readonly<Record<string, unknown>>;
+  if (!isRecord(value)) throw new Error('an object was expected');
+  return value;
 }
 
 function requireId(value: unknown): void {

@@ -1,8 +1,10 @@
 /** Entry point of the embedded Mesos master. Its only interface is HTTP, on which it responds as Apache Mesos 1.12 does. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
+import { tryJson } from '../../util/json.ts';
+import { tryRead } from '../../util/files.ts';
 import {
   pongPath,
   readPong,
@@ -72,11 +74,7 @@ const registry = join(given['work-dir'], 'agents.json');
 
 /** Returns the ids of previously admitted agents, from the last leader's state in ZooKeeper or else from the local file. */
 function readRegistry(state: string | null): readonly string[] {
-  try {
-    return JSON.parse(state ?? readFileSync(registry, 'utf8')) as string[];
-  } catch {
-    return [];
-  }
+  return (tryJson(state ?? tryRead(registry) ?? '') ?? []) as string[];
 }
 
 const master = new Master({

@@ -1,6 +1,7 @@
 /** Lists, watches and configures the agent's network interfaces. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
+import { tryRead } from '../../../util/files.ts';
 import { command } from './command.ts';
 import type { Log } from './log.ts';
 
@@ -88,11 +89,7 @@ export function writeSysctl(path: string, value: string): boolean {
 }
 
 export function readSysctl(path: string): string | undefined {
-  try {
-    return readFileSync(`/proc/sys/net/${path}`, 'utf8').trim();
-  } catch {
-    return undefined;
-  }
+  return tryRead(`/proc/sys/net/${path}`)?.trim();
 }
 
 /** Sets the sysctls that make the agent a workload's gateway. Returns whether all IPv4 settings succeeded. */

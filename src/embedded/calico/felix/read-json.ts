@@ -1,4 +1,5 @@
 /** Validating accessors for parsed JSON. */
+import { isRecord } from '../../../util/json.ts';
 
 /** Thrown for an invalid resource, which Felix then ignores. */
 export class InvalidResourceError extends Error {
@@ -8,8 +9,8 @@ export class InvalidResourceError extends Error {
 export type Json = Readonly<Record<string, unknown>>;
 
 export function record(value: unknown, what: string): Json {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new InvalidResourceError(`${what} is not an object`);
-  return value as Json;
+  if (!isRecord(value)) throw new InvalidResourceError(`${what} is not an object`);
+  return value;
 }
 
 /** Treats a missing value as an empty list. */

@@ -3,9 +3,11 @@
  * survives the agent and a restarted agent can read the outcome.
  */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Message } from '../../../protocols/mesos/codec.ts';
+import { tryRead } from '../../../util/files.ts';
 
 /** A command's exit status or fatal signal; `null` if its executor died without recording it. */
 export type ExitStatus = { readonly status: number } | { readonly signal: number } | null;
@@ -51,10 +53,7 @@ export async function startExecutor(info: Message, folder: string, onEnd: (outco
     stdio: ['ignore', 'pipe', 'ignore'],
     env: { ...process.env, MESOS_SANDBOX: folder, ...variables },
   });
-  await new Promise<void>((resolve, reject) => {
-    child.once('spawn', resolve);
-    child.once('error', reject);
-  });
+  await once(child, 'spawn');
   child.once('exit', () => onEnd(readOutcome(folder)));
   const started = new Promise<void>((resolve) => {
     child.stdout.once('data', () => resolve());
@@ -92,10 +91,6 @@ function readOutcome(folder: string): ExitStatus {
 
 /** Returns `null` if the file is missing or holds no number, as it may after a power cut. */
 function readNumber(folder: string, file: string): number | null {
-  try {
-    const text = readFileSync(join(folder, file), 'utf8').trim();
-    return /^\d+$/.test(text) ? Number(text) : null;
-  } catch {
-    return null;
-  }
+  const text = tryRead(join(folder, file))?.trim() ?? '';
+  return /^\d+$/.test(text) ? Number(text) : null;
 }
