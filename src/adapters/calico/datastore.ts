@@ -12,9 +12,10 @@ import {
   type Rule,
 } from '../../protocols/calico/resources.ts';
 import { createEtcdJsonClient, endpointsOf, type EtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
+import { followPrefix } from '../clients/etcd-follow.ts';
 import { blockPrefix, groupByContainer, parsedBlock } from './collector.ts';
 import { newResource } from './new-resource.ts';
-import { storePolicy } from './policies.ts';
+import { storePolicy, admitting } from './policies.ts';
 
 export interface CalicoNode {
   readonly name: string;
@@ -127,18 +128,7 @@ export function createCalicoDatastore(endpoints: EtcdServers, timeoutMs = 5_000)
       ]);
     },
 
-    async allowSource(policyName, address) {
-      const spec: PolicySpec = {
-        order: 100,
-        ingress: [
-          { action: 'Allow', source: { nets: [`${address}/32`] }, destination: {} },
-          { action: 'Pass', source: {}, destination: {} },
-        ],
-        selector: 'all()',
-        types: ['Ingress'],
-      };
-      await storePolicy(etcd, policyName, spec, 'keep');
-    },
+    allowSource: (policyName, address) => storePolicy(etcd, policyName, admitting([`${address}/32`], 'all()'), 'keep'),
 
     async allowEachOther(network) {
       await create(etcd, 'profiles', 'Profile', network, profileOf(network));
@@ -183,48 +173,31 @@ export function createCalicoDatastore(endpoints: EtcdServers, timeoutMs = 5_000)
     },
 
     watchRoutes(onRoutes) {
-      let stopped = false;
-      let watch: { stop(): void } | undefined;
-      let retryTimer: NodeJS.Timeout | undefined;
-      const listAndWatch = async (): Promise<void> => {
-        const blocks = new Map<string, ReturnType<typeof routesTo>>();
-        const recordBlock = (key: string, value: string): void => {
-          const block = parsedBlock(value);
-          if (block !== null) blocks.set(key, routesTo(block));
-        };
-        const publish = (): void => onRoutes([...blocks.values()].flat());
-        const { keys, revision } = await etcd.list(blockPrefix);
-        for (const { key, value } of keys) recordBlock(key, value);
-        publish();
-        if (stopped) return;
-        watch = etcd.watch(
-          blockPrefix,
-          String(BigInt(revision) + 1n),
-          (events) => {
-            for (const event of events)
-              if (event.type === 'put') recordBlock(event.key, event.value);
-              else blocks.delete(event.key);
-            publish();
-          },
-          retryLater,
-        );
+      const blocks = new Map<string, ReturnType<typeof routesTo>>();
+      const recordBlock = (key: string, value: string): void => {
+        const block = parsedBlock(value);
+        if (block !== null) blocks.set(key, routesTo(block));
       };
-      const retryLater = (): void => {
-        if (!stopped) retryTimer = setTimeout(() => void listAndWatch().catch(retryLater), 500);
-      };
-      void listAndWatch().catch(retryLater);
-      return {
-        stop() {
-          stopped = true;
-          clearTimeout(retryTimer);
-          watch?.stop();
+      const publish = (): void => onRoutes([...blocks.values()].flat());
+      return followPrefix(etcd, blockPrefix, {
+        onList(keys) {
+          blocks.clear();
+          for (const { key, value } of keys) recordBlock(key, value);
+          publish();
         },
-      };
+        onEvents(events) {
+          for (const event of events)
+            if (event.type === 'put') recordBlock(event.key, event.value);
+            else blocks.delete(event.key);
+          publish();
+        },
+        onFailure: () => 500,
+      });
     },
   };
 }
 
-/** Wraps the client so that its errors name Calico's datastore and a next step. */
+/** Wraps the requests that this file makes, so that their errors name Calico's datastore and a next step. */
 function withCalicoErrors(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonClient {
   const rethrow = (error: unknown): never => {
     if (error instanceof RegentError) throw error;
@@ -239,18 +212,11 @@ function withCalicoErrors(etcd: EtcdJsonClient, servers: EtcdServers): EtcdJsonC
     );
   };
   return {
+    ...etcd,
     get: (key) => etcd.get(key).catch(rethrow),
-    getAll: (keys) => etcd.getAll(keys).catch(rethrow),
     list: (prefix) => etcd.list(prefix).catch(rethrow),
-    put: (key, value, lease) => etcd.put(key, value, lease).catch(rethrow),
-    delete: (key) => etcd.delete(key).catch(rethrow),
     deleteAll: (prefix) => etcd.deleteAll(prefix).catch(rethrow),
     transaction: (compares, operations) => etcd.transaction(compares, operations).catch(rethrow),
-    grantLease: (ttlSeconds) => etcd.grantLease(ttlSeconds).catch(rethrow),
-    keepAlive: (lease) => etcd.keepAlive(lease).catch(rethrow),
-    revokeLease: (lease) => etcd.revokeLease(lease).catch(rethrow),
-    manage: (call, what) => etcd.manage(call, what).catch(rethrow),
-    watch: (prefix, fromRevision, onEvents, onEnd) => etcd.watch(prefix, fromRevision, onEvents, onEnd),
   };
 }
 

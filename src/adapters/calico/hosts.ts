@@ -3,10 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { isWithin } from '../../util/ipv4.ts';
 import { assign, blockOf, emptyBlock, stringifyExact } from '../../protocols/calico/ipam.ts';
-import { ipamPrefix, resourceKey, resourcesOf, type PolicySpec, type Resource } from '../../protocols/calico/resources.ts';
+import { ipamPrefix, resourceKey, resourcesOf, type Resource } from '../../protocols/calico/resources.ts';
 import { blockPrefix } from './collector.ts';
 import { createCalicoDatastore } from './datastore.ts';
-import { storePolicy } from './policies.ts';
+import { storePolicy, admitting } from './policies.ts';
 
 export interface CalicoHost {
   readonly name: string;
@@ -72,16 +72,7 @@ async function reserveTunnelAddress(etcd: EtcdJsonClient, host: CalicoHost): Pro
 /** The network's profile admits only containers, which would shut out the daemons and the gateways. */
 async function admitHosts(etcd: EtcdJsonClient, { name, hosts }: CalicoNetwork): Promise<void> {
   const nets = hosts.filter(({ isAdmitted }) => isAdmitted).flatMap((host) => [`${host.address}/32`, `${tunnelAddress(host)}/32`]);
-  const spec: PolicySpec = {
-    order: 100,
-    ingress: [
-      { action: 'Allow', source: { nets }, destination: {} },
-      { action: 'Pass', source: {}, destination: {} },
-    ],
-    selector: `has(${name})`,
-    types: ['Ingress'],
-  };
-  await storePolicy(etcd, `${name}-control-hosts`, spec, 'replace');
+  await storePolicy(etcd, `${name}-control-hosts`, admitting(nets, `has(${name})`), 'replace');
 }
 
 /**

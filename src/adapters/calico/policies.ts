@@ -33,6 +33,19 @@ export async function storePolicy(etcd: EtcdJsonClient, shortName: string, spec:
   );
 }
 
+/** Allows ingress from these networks to the selected endpoints, and passes on all other traffic. */
+export function admitting(nets: readonly string[], selector: string): PolicySpec {
+  return {
+    order: 100,
+    ingress: [
+      { action: 'Allow', source: { nets }, destination: {} },
+      { action: 'Pass', source: {}, destination: {} },
+    ],
+    selector,
+    types: ['Ingress'],
+  };
+}
+
 export async function deletePolicy(etcd: EtcdJsonClient, shortName: string): Promise<void> {
   for (const name of [shortName, `default.${shortName}`]) await etcd.delete(keyOf(name));
 }

@@ -9,6 +9,7 @@ import { ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../..
 import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { tryJson } from '../../util/json.ts';
+import { followPrefix } from '../clients/etcd-follow.ts';
 
 export interface RepairOptions {
   /**
@@ -41,8 +42,6 @@ export function startCalicoRepair(
   const present = new Map<string, string>();
   const lost = new Map<string, { readonly value: string; readonly atMs: number }>();
   let isStopped = false;
-  let watch: { stop(): void } | undefined;
-  let retryTimer: NodeJS.Timeout | undefined;
   let repairTimer: NodeJS.Timeout | undefined;
   let lastFailure = '';
   const checks = new Set<NodeJS.Timeout>();
@@ -124,34 +123,25 @@ export function startCalicoRepair(
     }, settleMs);
     checks.add(check);
   };
-  const listAndWatch = async (): Promise<void> => {
-    const { keys, revision } = await etcd.list(prefix);
-    if (isStopped) return;
-    const listed = new Set(keys.map(({ key }) => key));
-    for (const key of present.keys()) if (!listed.has(key)) markLost(key);
-    for (const { key, value } of keys) put(key, value);
-    watch = etcd.watch(
-      prefix,
-      String(BigInt(revision) + 1n),
-      (events) => {
-        for (const { type, key, value } of events)
-          if (type === 'put') put(key, value);
-          else markLost(key);
-      },
-      retryLater,
-    );
-  };
-  const retryLater = (): void => {
-    if (!isStopped) retryTimer = setTimeout(() => void listAndWatch().catch(retryLater), retryMs);
-  };
-  void listAndWatch().catch(retryLater);
+  const following = followPrefix(etcd, prefix, {
+    onList(keys) {
+      const listed = new Set(keys.map(({ key }) => key));
+      for (const key of present.keys()) if (!listed.has(key)) markLost(key);
+      for (const { key, value } of keys) put(key, value);
+    },
+    onEvents(events) {
+      for (const { type, key, value } of events)
+        if (type === 'put') put(key, value);
+        else markLost(key);
+    },
+    onFailure: () => retryMs,
+  });
   return {
     stop() {
       isStopped = true;
-      clearTimeout(retryTimer);
       clearTimeout(repairTimer);
       for (const check of checks) clearTimeout(check);
-      watch?.stop();
+      following.stop();
     },
   };
 }

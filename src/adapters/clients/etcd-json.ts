@@ -4,6 +4,7 @@
  */
 import type { ClientRequest, OutgoingHttpHeaders } from 'node:http';
 import { tryJson } from '../../util/json.ts';
+import { createLines } from '../lines.ts';
 import { EtcdEndpoints } from './etcd-endpoints.ts';
 import { contentOf, requesterOf, type Request, type TlsFiles } from './etcd-transport.ts';
 
@@ -111,15 +112,10 @@ const decode = (text: string | undefined): string => Buffer.from(text ?? '', 'ba
 
 /** The etcd key range, in base64, of all keys with this prefix. */
 export function rangeOf(prefix: string): { readonly key: string; readonly range_end: string } {
-  return { key: encode(prefix), range_end: afterPrefix(prefix) };
-}
-
-/** The exclusive end of the range of keys with this prefix. */
-function afterPrefix(prefix: string): string {
-  const bytes = Buffer.from(prefix, 'utf8');
-  const last = bytes.length - 1;
-  bytes[last] = (bytes[last] ?? 0) + 1;
-  return bytes.toString('base64');
+  // The end is exclusive: the prefix with its last byte incremented.
+  const end = Buffer.from(prefix, 'utf8');
+  end[end.length - 1] = (end.at(-1) ?? 0) + 1;
+  return { key: encode(prefix), range_end: end.toString('base64') };
 }
 
 interface RawKeyValue {
@@ -127,6 +123,11 @@ interface RawKeyValue {
   readonly value?: string;
   readonly mod_revision: string;
   readonly create_revision: string;
+}
+
+interface Reply {
+  readonly header?: { readonly revision?: string };
+  readonly kvs?: readonly RawKeyValue[];
 }
 
 const toKeyValue = (raw: RawKeyValue): KeyValue => ({
@@ -193,32 +194,25 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
 
   return {
     async get(key) {
-      const reply = (await call('/v3/kv/range', { key: encode(key) })) as { kvs?: RawKeyValue[] };
+      const reply = (await call('/v3/kv/range', { key: encode(key) })) as Reply;
       const raw = reply.kvs?.[0];
       return raw === undefined ? null : toKeyValue(raw);
     },
     async getAll(keys) {
-      const { responses, header } = (await call('/v3/kv/txn', {
-        success: keys.map((key) => ({ request_range: { key: encode(key) } })),
-      })) as {
-        responses?: { response_range?: { kvs?: RawKeyValue[] } }[];
-        header?: { revision?: string };
-      };
+      const success = keys.map((key) => ({ request_range: { key: encode(key) } }));
+      const { responses, header } = (await call('/v3/kv/txn', { success })) as Reply & { responses?: { response_range?: Reply }[] };
       if (responses?.length !== keys.length || typeof header?.revision !== 'string')
         throw new EtcdError('etcd sent an incomplete response to /v3/kv/txn');
       const values = responses.map(({ response_range: range }) => (range?.kvs?.[0] === undefined ? null : decode(range.kvs[0].value)));
       return { values, revision: header.revision };
     },
     async list(prefix) {
-      const reply = (await call('/v3/kv/range', rangeOf(prefix))) as {
-        kvs?: RawKeyValue[];
-        header?: { revision?: string };
-      };
+      const reply = (await call('/v3/kv/range', rangeOf(prefix))) as Reply;
       if (typeof reply.header?.revision !== 'string') throw new EtcdError('etcd answered /v3/kv/range without a revision');
       return { keys: (reply.kvs ?? []).map(toKeyValue), revision: reply.header.revision };
     },
     async put(key, value, lease) {
-      await call('/v3/kv/put', { key: encode(key), value: encode(value), ...(lease === undefined ? {} : { lease }) });
+      await call('/v3/kv/put', { key: encode(key), value: encode(value), lease });
     },
     async delete(key) {
       const reply = (await call('/v3/kv/deleterange', { key: encode(key) })) as { deleted?: string };
@@ -238,16 +232,10 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
         ),
         success: operations.map((operation) =>
           'put' in operation
-            ? {
-                request_put: {
-                  key: encode(operation.put),
-                  value: encode(operation.value),
-                  ...(operation.lease === undefined ? {} : { lease: operation.lease }),
-                },
-              }
+            ? { request_put: { key: encode(operation.put), value: encode(operation.value), lease: operation.lease } }
             : { request_delete_range: { key: encode(operation.delete) } },
         ),
-      })) as { succeeded?: boolean; header?: { revision?: string } };
+      })) as Reply & { succeeded?: boolean };
       return reply.succeeded === true ? (reply.header?.revision ?? '') : null;
     },
     async grantLease(ttlSeconds) {
@@ -256,7 +244,7 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
     },
     async keepAlive(lease) {
       const { result, error } = (await call('/v3/lease/keepalive', { ID: lease })) as {
-        result?: { TTL?: string; header?: { revision?: string } };
+        result?: Reply & { TTL?: string };
         error?: { message?: string };
       };
       // A response without a result does not mean that the lease has expired, so it must not be reported as a TTL of 0.
@@ -337,16 +325,10 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
           `${member.replace(/\/$/, '')}/v3/watch`,
           { method: 'POST', headers: { ...headers, 'content-type': 'application/json', 'grpc-metadata-hasleader': 'true' } },
           (response) => {
-            let rest = '';
-            response.setEncoding('utf8');
-            response.on('data', (chunk: string) => {
-              rest += chunk;
-              for (let at = rest.indexOf('\n'); at >= 0; at = rest.indexOf('\n')) {
-                const line = rest.slice(0, at);
-                rest = rest.slice(at + 1);
-                if (line.trim() !== '' && !isStopped && streams.has(stream)) handleLine(line);
-              }
+            const lines = createLines(Infinity, (line) => {
+              if (line.trim() !== '' && !isStopped && streams.has(stream)) handleLine(line);
             });
+            response.setEncoding('utf8').on('data', (chunk: string) => lines.take(chunk));
             response.on('end', () => fail('the stream ended'));
             response.on('error', (error) => fail(error.message));
           },

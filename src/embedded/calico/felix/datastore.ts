@@ -3,6 +3,7 @@
  * etcd is unavailable, the last state stays in effect.
  */
 import type { EtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
+import { followPrefix } from '../../../adapters/clients/etcd-follow.ts';
 import type { Log } from './log.ts';
 
 const prefix = '/calico/';
@@ -19,10 +20,7 @@ export interface Datastore {
 /** @param onChange called with the parsed values by key, after each full listing and after each change */
 export function followDatastore(etcd: EtcdJsonClient, log: Log, onChange: (values: ReadonlyMap<string, unknown>) => void): Datastore {
   const values = new Map<string, unknown>();
-  let isStopped = false;
   let backoffMs = initialBackoffMs;
-  let retryTimer: NodeJS.Timeout | undefined;
-  let watch: { stop(): void } | undefined;
 
   const put = (key: string, value: string): void => {
     try {
@@ -32,43 +30,26 @@ export function followDatastore(etcd: EtcdJsonClient, log: Log, onChange: (value
       log('warning', `${key} is ignored: its value is not JSON`);
     }
   };
-  const retry = (reason: string): void => {
-    if (isStopped) return;
-    log('warning', `cannot read the datastore, retrying in ${backoffMs} ms: ${reason}`);
-    retryTimer = setTimeout(() => void listAndWatch(), backoffMs);
-    backoffMs = Math.min(backoffMs * 2, maxBackoffMs);
-  };
-  const listAndWatch = async (): Promise<void> => {
-    try {
-      const { keys, revision } = await etcd.list(prefix);
-      if (isStopped) return;
+  return followPrefix(etcd, prefix, {
+    onList(keys) {
       values.clear();
       for (const { key, value } of keys) if (isWanted(key)) put(key, value);
       onChange(values);
       backoffMs = initialBackoffMs;
-      watch = etcd.watch(
-        prefix,
-        String(BigInt(revision) + 1n),
-        (events) => {
-          const wanted = events.filter(({ key }) => isWanted(key));
-          for (const { type, key, value } of wanted) {
-            if (type === 'put') put(key, value);
-            else values.delete(key);
-          }
-          if (wanted.length > 0) onChange(values);
-        },
-        retry,
-      );
-    } catch (error) {
-      retry(error instanceof Error ? error.message : String(error));
-    }
-  };
-  void listAndWatch();
-  return {
-    stop() {
-      isStopped = true;
-      clearTimeout(retryTimer);
-      watch?.stop();
     },
-  };
+    onEvents(events) {
+      const wanted = events.filter(({ key }) => isWanted(key));
+      for (const { type, key, value } of wanted) {
+        if (type === 'put') put(key, value);
+        else values.delete(key);
+      }
+      if (wanted.length > 0) onChange(values);
+    },
+    onFailure(reason) {
+      const delayMs = backoffMs;
+      log('warning', `cannot read the datastore, retrying in ${delayMs} ms: ${reason}`);
+      backoffMs = Math.min(delayMs * 2, maxBackoffMs);
+      return delayMs;
+    },
+  });
 }
