@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import type { ControlPlane } from '../adapters/calico/isolation.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
-import { agentsOf } from '../adapters/mesos/agents.ts';
+import { agentsOf } from '../adapters/mesos/operator.ts';
 import { parseMasters } from '../domain/masters.ts';
 import type { Settings } from '../domain/settings.ts';
 import { mesosAgentPort } from './mesos.ts';

@@ -14,14 +14,9 @@ export const runnerCommand = ['python3', '-I', '-c', readFileSync(join(import.me
 /** In characters. Container output is untrusted, so a longer response is dropped. */
 const maxLineLength = 16 * 1024 ** 2;
 
-interface PendingCommand {
-  resolve(result: ExecResult): void;
-  reject(error: Error): void;
-}
-
 export class CommandRunner {
   readonly #stream: Duplex;
-  readonly #pending = new Map<number, PendingCommand>();
+  readonly #pending = new Map<number, PromiseWithResolvers<ExecResult>>();
   #lastId = 0;
   /** Resolves once the helper accepts commands. Rejects if it cannot run in that container. */
   readonly ready: Promise<void>;
@@ -56,20 +51,14 @@ export class CommandRunner {
   /** @throws {RegentError} `REGENT_DOCKER` if the command does not exit within `timeoutMs`; the helper then kills it */
   run(command: readonly string[], timeoutMs: number): Promise<ExecResult> {
     const id = (this.#lastId += 1);
-    return new Promise<ExecResult>((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.#pending.delete(id);
-        reject(new RegentError('REGENT_DOCKER', `a command in a container timed out after ${timeoutMs / 1_000} s`));
-      }, timeoutMs);
-      const settle =
-        <T>(how: (value: T) => void) =>
-        (value: T): void => {
-          clearTimeout(timer);
-          how(value);
-        };
-      this.#pending.set(id, { resolve: settle(resolve), reject: settle(reject) });
-      this.#stream.write(`${JSON.stringify({ id, command, seconds: timeoutMs / 1_000 })}\n`);
-    });
+    const pending = Promise.withResolvers<ExecResult>();
+    const timer = setTimeout(() => {
+      this.#pending.delete(id);
+      pending.reject(new RegentError('REGENT_DOCKER', `a command in a container timed out after ${timeoutMs / 1_000} s`));
+    }, timeoutMs);
+    this.#pending.set(id, pending);
+    this.#stream.write(`${JSON.stringify({ id, command, seconds: timeoutMs / 1_000 })}\n`);
+    return pending.promise.finally(() => clearTimeout(timer));
   }
 
   close(): void {

@@ -11,32 +11,25 @@ import { msUntilEvacuation } from './maintenance.ts';
 /** Returns no events for a message that no statechart needs. Inverse offers are reported later, by maintenance.ts. */
 export function toSubscriptionEvents(message: SchedulerEvent): readonly SubscriptionEvent[] {
   switch (message.type) {
-    case 'SUBSCRIBED': {
+    case 'SUBSCRIBED':
       return message.subscribed === undefined ? [] : [{ type: 'mesos.subscribed', frameworkId: message.subscribed.framework_id.value }];
-    }
-    case 'OFFERS': {
+    case 'OFFERS':
       return [{ type: 'mesos.offers', offers: (message.offers?.offers ?? []).map(toOffer) }];
-    }
-    case 'RESCIND': {
+    case 'RESCIND':
       return message.rescind === undefined ? [] : [{ type: 'mesos.rescind', offerId: message.rescind.offer_id.value }];
-    }
-    case 'RESCIND_INVERSE_OFFER': {
+    case 'RESCIND_INVERSE_OFFER':
       return message.rescind_inverse_offer === undefined
         ? []
         : [{ type: 'mesos.rescindInverse', offerId: message.rescind_inverse_offer.inverse_offer_id.value }];
-    }
-    case 'UPDATE': {
+    case 'UPDATE':
       return message.update === undefined ? [] : [{ type: 'mesos.update', news: toTaskUpdate(message.update.status) }];
-    }
-    case 'FAILURE': {
+    case 'FAILURE':
       // With an executor id, FAILURE means that this executor exited, not that its agent failed.
       return message.failure?.agent_id === undefined || message.failure.executor_id !== undefined
         ? []
         : [{ type: 'mesos.failure', agentId: message.failure.agent_id.value }];
-    }
-    case 'ERROR': {
+    case 'ERROR':
       return message.error === undefined ? [] : [{ type: 'mesos.error', message: message.error.message }];
-    }
     default:
       return [];
   }

@@ -1,4 +1,5 @@
 /** Resubscribes after every recoverable failure, for programs that have no statechart to do so. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { RegentError } from '../../domain/errors.ts';
 import { backoffMs, type BackoffOptions } from '../../domain/backoff.ts';
 import type { SubscribeOptions } from '../../protocols/mesos/calls.ts';
@@ -52,15 +53,8 @@ export async function keepSubscribed(
     failures += 1;
     const forMs = backoffMs(failures, random(), { firstMs, maxMs });
     listener({ type: 'backingOff', forMs, failures });
-    await new Promise<void>((resolve) => {
-      const wake = (): void => {
-        clearTimeout(timer);
-        signal.removeEventListener('abort', wake);
-        resolve();
-      };
-      const timer = setTimeout(wake, forMs);
-      signal.addEventListener('abort', wake, { once: true });
-    });
+    // An abort ends the wait, and with it the loop.
+    await delay(forMs, undefined, { signal }).catch(() => undefined);
   }
   return null;
 }

@@ -3,6 +3,8 @@ import { RegentError, UsageError, errorMessageOf } from '../../domain/errors.ts'
 import { parseMasters } from '../../domain/masters.ts';
 import type { Need } from '../../domain/placement.ts';
 import { decode, encode, type Message } from '../../protocols/mesos/codec.ts';
+import type { Resource, TaskStatus } from '../../protocols/mesos/generated/messages.ts';
+import type { MesosInventory } from '../../domain/leaked-endpoints.ts';
 import type { MesosAccess } from './access.ts';
 import { dockerIdOf } from './events.ts';
 import { findLeader } from './find-leader.ts';
@@ -17,14 +19,30 @@ export interface OperatorTask {
   readonly containerId: string | null;
 }
 
+export interface MesosAgent {
+  readonly hostname: string;
+  readonly address: string;
+  readonly port: number;
+}
+
 type Value = { readonly value: string };
-interface StatusMessage {
-  readonly state?: string;
-  readonly data?: string;
-  readonly container_status?: {
-    readonly container_id?: Value;
-    readonly network_infos?: readonly { readonly ip_addresses?: readonly { readonly ip_address?: string }[] }[];
-  };
+
+interface AgentMessage {
+  readonly active: boolean;
+  readonly pid?: string;
+  readonly agent_info: { readonly hostname: string; readonly id: Value };
+  readonly total_resources?: readonly Resource[];
+}
+
+interface TaskMessage extends Readonly<Record<'task_id' | 'framework_id' | 'agent_id', Value>> {
+  readonly state: string;
+  readonly statuses?: readonly TaskStatus[];
+}
+
+interface State {
+  readonly get_agents?: { readonly agents?: readonly AgentMessage[] };
+  readonly get_frameworks?: { readonly frameworks?: readonly { readonly framework_info: { readonly name: string; readonly id: Value } }[] };
+  readonly get_tasks?: Partial<Record<'tasks' | 'pending_tasks' | 'unreachable_tasks', readonly TaskMessage[]>>;
 }
 
 const defaultTimeoutMs = 10_000;
@@ -38,7 +56,7 @@ const next = 'Check that the Mesos masters are running, then retry.';
  */
 export async function callOperator(access: string | MesosAccess, call: Message, timeoutMs: number = defaultTimeoutMs): Promise<Message> {
   const { masters, ...credentials }: MesosAccess = typeof access === 'string' ? { masters: access } : access;
-  const http = createMasterHttp({ ...credentials, encoding: 'json', timeoutMs: timeoutMs });
+  const http = createMasterHttp({ ...credentials, encoding: 'json', timeoutMs });
   let reason: unknown = new UsageError(`${masters} is not a valid Mesos master address`);
   try {
     for (const base of await masterUrls(masters, credentials.ca, timeoutMs)) {
@@ -79,19 +97,32 @@ async function masterUrls(given: string, ca: string | undefined, timeoutMs: numb
   return masters.kind === 'urls' ? masters.urls : [await findLeader(masters, ca === undefined ? 'http' : 'https', timeoutMs)];
 }
 
+async function getAgents(access: string | MesosAccess, timeoutMs?: number): Promise<readonly AgentMessage[]> {
+  return ((await callOperator(access, { type: 'GET_AGENTS' }, timeoutMs))['get_agents'] as NonNullable<State['get_agents']>).agents ?? [];
+}
+
+async function getState(access: string | MesosAccess): Promise<State> {
+  return (await callOperator(access, { type: 'GET_STATE' }))['get_state'] as State;
+}
+
+/** The active agents, according to the leading master. */
+export async function agentsOf(access: string | MesosAccess): Promise<readonly MesosAgent[]> {
+  const agents = (await getAgents(access)).filter(({ active }) => active);
+  return agents.map(({ pid = '', agent_info }) => {
+    // A libprocess pid looks like `slave(1)@10.50.0.11:5051`.
+    const [, address = '', port = ''] = /@(.*):(\d+)$/.exec(pid) ?? [];
+    return { hostname: agent_info.hostname, address, port: Number(port) };
+  });
+}
+
 /** The hostnames of the active agents. */
 export async function activeAgents(access: string | MesosAccess): Promise<readonly string[]> {
-  const { agents = [] } = (await callOperator(access, { type: 'GET_AGENTS' }))['get_agents'] as {
-    agents?: readonly { active: boolean; agent_info: { hostname: string } }[];
-  };
-  return agents.filter(({ active }) => active).map(({ agent_info }) => agent_info.hostname);
+  return (await agentsOf(access)).map(({ hostname }) => hostname);
 }
 
 /** Each agent's total resources, including those in use. Empty if the master shows none for some agent. */
 export async function agentCapacities(access: MesosAccess, timeoutMs: number): Promise<readonly Need[]> {
-  const { agents = [] } = (await callOperator(access, { type: 'GET_AGENTS' }, timeoutMs))['get_agents'] as {
-    agents?: readonly { total_resources?: readonly { name: string; scalar?: { value: number } }[] }[];
-  };
+  const agents = await getAgents(access, timeoutMs);
   const capacities = agents.map(({ total_resources: resources = [] }) => {
     const millis = (kind: string): number =>
       resources.reduce((sum, { name, scalar }) => sum + (name === kind ? Math.round((scalar?.value ?? 0) * 1000) : 0), 0);
@@ -100,29 +131,33 @@ export async function agentCapacities(access: MesosAccess, timeoutMs: number): P
   return capacities.every(({ cpusMillis, memMillis }) => cpusMillis > 0 && memMillis > 0) ? capacities : [];
 }
 
+/** Agents and tasks come from one response, so they are consistent with each other. */
+export async function readInventory(access: MesosAccess): Promise<MesosInventory> {
+  const state = await getState(access);
+  const { tasks = [], pending_tasks: pending = [], unreachable_tasks: unreachable = [] } = state.get_tasks ?? {};
+  return {
+    activeAgents: (state.get_agents?.agents ?? []).flatMap(({ active, agent_info }) => (active ? agent_info.hostname : [])),
+    taskIds: [...tasks, ...pending, ...unreachable].map(({ task_id }) => task_id.value),
+  };
+}
+
 /** The active tasks of all frameworks with that name. */
 export async function frameworkTasks(access: string | MesosAccess, frameworkName: string): Promise<readonly OperatorTask[]> {
-  const state = (await callOperator(access, { type: 'GET_STATE' }))['get_state'] as {
-    get_tasks?: { tasks?: readonly Message[] };
-    get_frameworks?: { frameworks?: readonly { framework_info: { name: string; id: Value } }[] };
-    get_agents?: { agents?: readonly { agent_info: { hostname: string; id: Value } }[] };
-  };
+  const state = await getState(access);
   const ids = (state.get_frameworks?.frameworks ?? [])
     .filter(({ framework_info }) => framework_info.name === frameworkName)
     .map(({ framework_info }) => framework_info.id.value);
   const agents = new Map((state.get_agents?.agents ?? []).map(({ agent_info }) => [agent_info.id.value, agent_info.hostname]));
   return (state.get_tasks?.tasks ?? [])
-    .filter((task) => ids.includes((task['framework_id'] as Value).value))
-    .map((task) => {
-      const statuses = (task['statuses'] as readonly StatusMessage[] | undefined) ?? [];
+    .filter(({ framework_id }) => ids.includes(framework_id.value))
+    .map(({ task_id, agent_id, state, statuses = [] }) => {
       // A master may drop a status's `data`. Mesos' container id is then used, which is part of the Docker container's name.
       const running = statuses.findLast(({ data }) => data !== undefined) ?? statuses.findLast(({ state }) => state === 'TASK_RUNNING');
-      const agentId = (task['agent_id'] as Value).value;
       return {
-        taskId: (task['task_id'] as Value).value,
-        agentId,
-        hostname: agents.get(agentId) ?? '',
-        state: String(task['state']),
+        taskId: task_id.value,
+        agentId: agent_id.value,
+        hostname: agents.get(agent_id.value) ?? '',
+        state,
         address: running?.container_status?.network_infos?.[0]?.ip_addresses?.[0]?.ip_address ?? null,
         containerId:
           (running?.data === undefined ? null : dockerIdOf(running.data)) ?? running?.container_status?.container_id?.value ?? null,

@@ -3,7 +3,7 @@ import { collectCalico, type ContainerRecords } from '../../adapters/calico/coll
 import { endpointsIn } from '../../adapters/calico/inventory.ts';
 import { isHostUp } from '../../adapters/host-probe.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
-import { readInventory } from '../../adapters/mesos/inventory.ts';
+import { readInventory } from '../../adapters/mesos/operator.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { isLeaked, isUnaccounted } from '../../domain/leaked-endpoints.ts';

@@ -1,12 +1,11 @@
 /** Checks an external Mesos before a local cluster starts on it: its agents must be the cluster's. Also detects their containerizer. */
 import type { MesosAccess } from '../../../adapters/mesos/access.ts';
-import { callOperator } from '../../../adapters/mesos/operator.ts';
+import { callOperator, agentsOf, type MesosAgent } from '../../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/task-info.ts';
 import { waitUntil } from '../../../util/wait.ts';
 import type { LocalCluster } from '../description.ts';
-import { agentsOf, type MesosAgent } from '../../../adapters/mesos/agents.ts';
 
 /** How long to wait for newly started agents to register. */
 const registrationTimeoutMs = 20_000;
