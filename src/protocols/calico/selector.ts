@@ -37,37 +37,28 @@ export function parseSelector(text: string): Predicate {
   const tokens = tokenize(text);
   let at = 0;
   let depth = 0;
-  const peek = (offset = 0): Token | undefined => tokens[at + offset];
+  const peek = (): Token | undefined => tokens[at];
   const fail = (expected: string): never => {
     throw new SelectorError(
       `invalid selector "${text}": ${expected} expected${peek() === undefined ? ' at its end' : ` before ${peek()?.text}`}`,
     );
   };
-  const takeSign = (sign: string): boolean => {
-    if (peek()?.kind !== 'sign' || peek()?.text !== sign) return false;
+  const take = (kind: Token['kind'], wanted: string): boolean => {
+    if (peek()?.kind !== kind || peek()?.text !== wanted) return false;
     at += 1;
     return true;
   };
-  const expectSign = (sign: string): void => {
-    if (!takeSign(sign)) fail(sign);
-  };
-  const takeWord = (word: string): boolean => {
-    if (peek()?.kind !== 'word' || peek()?.text !== word) return false;
-    at += 1;
-    return true;
-  };
-  const expectWord = (): string => {
+  const expect = (kind: Token['kind'], description: string): string => {
     const found = peek();
-    if (found?.kind !== 'word') return fail('a label');
+    if (found?.kind !== kind) return fail(description);
     at += 1;
     return found.text;
   };
-  const expectString = (): string => {
-    const found = peek();
-    if (found?.kind !== 'string') return fail('a quoted value');
-    at += 1;
-    return found.text;
-  };
+  const takeSign = (sign: string): boolean => take('sign', sign);
+  const takeWord = (word: string): boolean => take('word', word);
+  const expectSign = (sign: string): boolean => takeSign(sign) || fail(sign);
+  const expectWord = (): string => expect('word', 'a label');
+  const expectString = (): string => expect('string', 'a quoted value');
 
   function parseOr(): Predicate {
     const parts = [parseAnd()];
@@ -100,8 +91,7 @@ export function parseSelector(text: string): Predicate {
       return inner;
     }
     const word = expectWord();
-    if (peek()?.kind === 'sign' && peek()?.text === '(') {
-      at += 1;
+    if (takeSign('(')) {
       if (word === 'has') {
         const label = expectWord();
         expectSign(')');

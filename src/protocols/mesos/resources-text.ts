@@ -5,41 +5,18 @@ import { reservationsOf, ResourceError, resourcesOf, toThousandths, type Resourc
 
 /** Parses `cpus:4;mem:4096;ports:[31000-32000];disks:{a,b}`. Entries with the same name are added. Throws `ResourceError`. */
 export function parseResources(text: string): Resources {
-  return resourcesOf(
-    text
-      .split(';')
-      .filter((part) => part.trim() !== '')
-      .map(parseResource),
-  );
+  return resourcesOf(itemsOf(text, ';').map(parseResource));
 }
+
+const itemsOf = (text: string, separator: string): readonly string[] => text.split(separator).filter((item) => item.trim() !== '');
 
 function parseResource(part: string): Resource {
   const [, name = '', value = ''] = /^\s*([^:]*?)\s*:\s*(.*?)\s*$/s.exec(part) ?? [];
   if (name === '') throw new ResourceError(`not a resource: ${part}`);
   const ranges = /^\[(.*)\]$/s.exec(value)?.[1];
-  if (ranges !== undefined)
-    return {
-      name,
-      type: 'RANGES',
-      ranges: {
-        range: ranges
-          .split(',')
-          .filter((range) => range.trim() !== '')
-          .map(parseRange),
-      },
-    };
+  if (ranges !== undefined) return { name, type: 'RANGES', ranges: { range: itemsOf(ranges, ',').map(parseRange) } };
   const set = /^\{(.*)\}$/s.exec(value)?.[1];
-  if (set !== undefined)
-    return {
-      name,
-      type: 'SET',
-      set: {
-        item: set
-          .split(',')
-          .map((item) => item.trim())
-          .filter((item) => item !== ''),
-      },
-    };
+  if (set !== undefined) return { name, type: 'SET', set: { item: itemsOf(set, ',').map((item) => item.trim()) } };
   const amount = value === '' ? NaN : Number(value);
   if (!Number.isFinite(amount)) throw new ResourceError(`not a resource: ${part}`);
   toThousandths(amount);

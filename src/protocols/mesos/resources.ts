@@ -18,7 +18,7 @@ type Amount =
   | { readonly kind: 'copies'; readonly count: number };
 
 interface Entry {
-  /** The resource without its amount. An indivisible resource predicate its amount here. */
+  /** The resource without its amount. An indivisible resource keeps its amount here. */
   readonly like: Resource;
   readonly amount: Amount;
 }

@@ -34,34 +34,25 @@ export function handshakeTimeoutFor(sessionMs: number, servers: number): number 
   return Math.min(4_000, sessionMs / 2 / servers);
 }
 
-type Field =
-  | { readonly int: number }
-  | { readonly long: bigint }
-  | { readonly bool: boolean }
-  | { readonly text: string }
-  | { readonly bytes: Uint8Array };
-
-function frame(...fields: readonly Field[]): Buffer {
-  const parts = fields.map((field): Buffer => {
-    if ('int' in field) return number(field.int);
-    if ('long' in field) {
-      const long = Buffer.alloc(8);
-      long.writeBigInt64BE(field.long);
-      return long;
-    }
-    if ('bool' in field) return Buffer.from([field.bool ? 1 : 0]);
-    const bytes = 'text' in field ? Buffer.from(field.text) : field.bytes;
-    return Buffer.concat([number(bytes.length), bytes]);
-  });
-  const body = Buffer.concat(parts);
-  return Buffer.concat([number(body.length), body]);
+function frame(...fields: readonly Buffer[]): Buffer {
+  return buffer(Buffer.concat(fields));
 }
 
-function number(value: number): Buffer {
-  const int = Buffer.alloc(4);
-  int.writeInt32BE(value);
-  return int;
+function int(value: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeInt32BE(value);
+  return bytes;
 }
+
+function long(value: bigint): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigInt64BE(value);
+  return bytes;
+}
+
+const bool = (value: boolean): Buffer => Buffer.from([value ? 1 : 0]);
+const buffer = (bytes: Uint8Array): Buffer => Buffer.concat([int(bytes.length), bytes]);
+const text = (value: string): Buffer => buffer(Buffer.from(value));
 
 /** Identifies a session when reconnecting. */
 export interface SessionKey {
@@ -71,11 +62,11 @@ export interface SessionKey {
 
 /** The handshake, which is the first message on a connection. Without a session key, it requests a new session. */
 export function connectRequest(timeoutMs: number, { id, password }: SessionKey = { id: 0n, password: new Uint8Array(16) }): Buffer {
-  return frame({ int: 0 }, { long: 0n }, { int: timeoutMs }, { long: id }, { bytes: password }, { bool: false });
+  return frame(int(0), long(0n), int(timeoutMs), long(id), buffer(password), bool(false));
 }
 
 export function pathRequest(xid: number, operation: 'exists' | 'getData' | 'getChildren', path: string, watch: boolean): Buffer {
-  return frame({ int: xid }, { int: operations[operation] }, { text: path }, { bool: watch });
+  return frame(int(xid), int(operations[operation]), text(path), bool(watch));
 }
 
 /** An ephemeral sequential node is deleted with its session, and gets an increasing number as a suffix. */
@@ -92,39 +83,39 @@ export function createRequest(xid: number, path: string, data: string, mode: key
       ]
     : [[allPermissions, 'world', 'anyone']];
   return frame(
-    { int: xid },
-    { int: operations.create },
-    { text: path },
-    { text: data },
-    { int: access.length },
-    ...access.flatMap(([permissions, scheme, id]) => [{ int: permissions }, { text: scheme }, { text: id }]),
-    { int: nodeModes[mode] },
+    int(xid),
+    int(operations.create),
+    text(path),
+    text(data),
+    int(access.length),
+    ...access.flatMap(([permissions, scheme, id]) => [int(permissions), text(scheme), text(id)]),
+    int(nodeModes[mode]),
   );
 }
 
 /** @param version the node's expected current version */
 export function setDataRequest(xid: number, path: string, data: string, version: number): Buffer {
-  return frame({ int: xid }, { int: operations.setData }, { text: path }, { text: data }, { int: version });
+  return frame(int(xid), int(operations.setData), text(path), text(data), int(version));
 }
 
 /** Denies every access to the node, except with the credentials of this session. */
 export function restrictRequest(xid: number, path: string): Buffer {
-  const acl = [{ int: 1 }, { int: allPermissions }, { text: 'auth' }, { text: '' }];
-  const anyVersion = { int: -1 };
-  return frame({ int: xid }, { int: operations.setAcl }, { text: path }, ...acl, anyVersion);
+  const acl = [int(1), int(allPermissions), text('auth'), text('')];
+  const anyVersion = int(-1);
+  return frame(int(xid), int(operations.setAcl), text(path), ...acl, anyVersion);
 }
 
 export function pingRequest(): Buffer {
-  return frame({ int: xids.ping }, { int: operations.ping });
+  return frame(int(xids.ping), int(operations.ping));
 }
 
 export function closeRequest(xid: number): Buffer {
-  return frame({ int: xid }, { int: operations.close });
+  return frame(int(xid), int(operations.close));
 }
 
 /** @param credentials `user:password` */
 export function digestRequest(credentials: string): Buffer {
-  return frame({ int: xids.auth }, { int: operations.auth }, { int: 0 }, { text: 'digest' }, { bytes: Buffer.from(credentials) });
+  return frame(int(xids.auth), int(operations.auth), int(0), text('digest'), buffer(Buffer.from(credentials)));
 }
 
 /** Splits a stream into frames. It buffers only the received part of one incomplete frame. */
