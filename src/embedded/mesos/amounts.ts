@@ -6,12 +6,8 @@ import { resourcesOf, toMessages, type Resources } from '../../protocols/mesos/r
 
 /** Returns a message's `resources` without their allocation info. @throws {ResourceError} if they are invalid */
 export function resourcesInMessage(message: Message): Resources {
-  return resourcesOf(
-    ((message['resources'] as readonly Resource[] | undefined) ?? []).map((resource) => {
-      const { allocation_info: _, ...rest } = resource;
-      return rest;
-    }),
-  );
+  const resources = (message['resources'] as readonly Resource[] | undefined) ?? [];
+  return resourcesOf(resources.map(({ allocation_info: _, ...rest }) => rest));
 }
 
 export interface ResourceFormat {

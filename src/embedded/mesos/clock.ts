@@ -1,5 +1,8 @@
 /** Wall-clock time for Mesos messages, with microsecond resolution and strictly increasing within one process. */
 
+/** The longest delay that `setTimeout` supports. */
+export const maxTimerMs = 2 ** 31 - 1;
+
 let lastUs = 0;
 
 function nowUs(): number {

@@ -40,22 +40,16 @@ function numericPorts(ports: readonly PortMatch[]): string | null {
 
 const names = (ports: readonly PortMatch[]): readonly string[] => ports.flatMap((port) => ('name' in port ? [port.name] : []));
 
-/** Returns matches of which any one suffices: the numeric ports, or a named port of the endpoint with the packet's address. */
-function portAlternatives(side: Side, ports: readonly PortMatch[], sets: RuleSets): readonly string[] {
-  const field = side === 'saddr' ? 'sport' : 'dport';
+/**
+ * Returns one match for the numeric ports, and one for each named port of the endpoint with the packet's address. Any one of them suffices,
+ * but if they are negated, all must hold.
+ */
+function portMatches(side: Side, ports: readonly PortMatch[], sets: RuleSets, isNegated = false): readonly string[] {
+  const field = `th ${side === 'saddr' ? 'sport' : 'dport'}${isNegated ? ' !=' : ''}`;
   const numeric = numericPorts(ports);
   return [
-    ...(numeric === null ? [] : [`th ${field} ${numeric}`]),
-    ...names(ports).map((name) => `ip ${side} . meta l4proto . th ${field} @${sets.namedPort(name)}`),
-  ];
-}
-
-function notPortConditions(side: Side, ports: readonly PortMatch[], sets: RuleSets): readonly string[] {
-  const field = side === 'saddr' ? 'sport' : 'dport';
-  const numeric = numericPorts(ports);
-  return [
-    ...(numeric === null ? [] : [`th ${field} != ${numeric}`]),
-    ...names(ports).map((name) => `ip ${side} . meta l4proto . th ${field} != @${sets.namedPort(name)}`),
+    ...(numeric === null ? [] : [`${field} ${numeric}`]),
+    ...names(ports).map((name) => `ip ${side} . meta l4proto . ${field} @${sets.namedPort(name)}`),
   ];
 }
 
@@ -66,7 +60,7 @@ function peerConditions(side: Side, peer: Peer, sets: RuleSets): readonly Condit
     ...(peer.selectors.length === 0 ? [] : [`ip ${side} @${sets.selected(peer.selectors)}`]),
     ...netConditions(side, peer.notNets, true),
     ...peer.notSelectors.map((not) => `ip ${side} != @${sets.selected([not])}`),
-    ...notPortConditions(side, peer.notPorts, sets),
+    ...portMatches(side, peer.notPorts, sets, true),
   ];
 }
 
@@ -110,8 +104,8 @@ export function compileRule(rule: Rule, sets: RuleSets, verdicts: Verdicts): rea
     rule.action
   ];
   const either = (alternatives: readonly string[]): readonly string[] => (alternatives.length === 0 ? [''] : alternatives);
-  return either(portAlternatives('saddr', rule.source.ports, sets)).flatMap((source) =>
-    either(portAlternatives('daddr', rule.destination.ports, sets)).map((destination) =>
+  return either(portMatches('saddr', rule.source.ports, sets)).flatMap((source) =>
+    either(portMatches('daddr', rule.destination.ports, sets)).map((destination) =>
       [...always, source, destination, verdict].filter((part) => part !== '').join(' '),
     ),
   );

@@ -34,11 +34,14 @@ const comment = (text: string): string => `comment "${text.replaceAll(/[^\w ./:-
 /** Sanitizes and shortens a name for use in a chain name. */
 const sanitize = (name: string): string => name.replaceAll(/[^\w.-]/g, '-').slice(0, 60);
 
+const byOrder = (one: Tier | Policy, other: Tier | Policy): number =>
+  one.order === other.order ? (one.name < other.name ? -1 : 1) : one.order - other.order;
+
 /** Returns the tier's policies that apply to one direction of an endpoint, in evaluation order. */
 function policiesOf(endpoint: Endpoint, tier: Tier, direction: Direction, policies: readonly Policy[]): readonly Policy[] {
   return policies
     .filter((policy) => policy.tier === tier.name && policy.types.includes(direction) && policy.selects(endpoint.labels))
-    .toSorted((one, other) => (one.order === other.order ? (one.name < other.name ? -1 : 1) : one.order - other.order));
+    .toSorted(byOrder);
 }
 
 /** Returns this node's endpoints. If several claim one interface, the lowest id wins, so that the owner does not flap. */
@@ -86,9 +89,7 @@ export function compileRuleset(snapshot: Snapshot, node: string, options: Rulese
   const { verdicts } = options;
   const sets = createRuleSets(snapshot.endpoints, snapshot.networkSets);
   const shared = sharedChains(snapshot, sets, verdicts);
-  const tiers = snapshot.tiers.toSorted((one, other) =>
-    one.order === other.order ? (one.name < other.name ? -1 : 1) : one.order - other.order,
-  );
+  const tiers = snapshot.tiers.toSorted(byOrder);
   const local = activeEndpoints(snapshot.endpoints, node);
 
   const endpointChain = (endpoint: Endpoint, direction: Direction): Chain => ({

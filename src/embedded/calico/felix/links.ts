@@ -25,19 +25,12 @@ export function parseLinks(json: string): readonly Link[] {
     flags?: readonly string[];
     addr_info?: readonly { family?: string; local?: string }[];
   }[];
-  return entries.flatMap(({ ifname, ifindex, flags = [], addr_info: addresses = [] }) =>
-    ifname === undefined || ifindex === undefined
-      ? []
-      : [
-          {
-            name: ifname,
-            index: ifindex,
-            // A veth has no carrier until its peer is up.
-            isUp: flags.includes('UP') && flags.includes('LOWER_UP'),
-            addresses: addresses.flatMap(({ family, local }) => (family === 'inet' && local !== undefined ? [local] : [])),
-          },
-        ],
-  );
+  return entries.flatMap(({ ifname: name, ifindex: index, flags = [], addr_info: assigned = [] }) => {
+    if (name === undefined || index === undefined) return [];
+    const addresses = assigned.flatMap(({ family, local }) => (family === 'inet' && local !== undefined ? [local] : []));
+    // A veth has no carrier until its peer is up.
+    return { name, index, isUp: flags.includes('UP') && flags.includes('LOWER_UP'), addresses };
+  });
 }
 
 const restartDelayMs = 1_000;

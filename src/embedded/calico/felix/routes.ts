@@ -32,29 +32,20 @@ export interface RouteOptions {
 /** Returns the routes keyed by destination. */
 export function desiredRoutes(snapshot: Snapshot, node: string, options: RouteOptions): ReadonlyMap<string, Route> {
   const routes = new Map<string, Route>();
-  const add = (route: Route): void => void routes.set(route.destination, route);
+  const plain = { type: 'unicast', device: undefined, via: undefined, protocol: calicoProtocol, isOnLink: false, scope: 'global' } as const;
+  const add = (destination: string, fields: Partial<Route>): void => void routes.set(destination, { destination, ...plain, ...fields });
   const { uplink } = options;
   if (options.programClusterRoutes) {
     const addressOf = new Map(snapshot.nodes.map(({ name, address }) => [name, address]));
     const addRouteVia = (destination: string, owner: string): void => {
       const via = addressOf.get(owner);
-      if (via !== undefined && uplink !== undefined)
-        add({ destination, type: 'unicast', device: uplink, via, protocol: calicoProtocol, isOnLink: true, scope: 'global' });
+      if (via !== undefined && uplink !== undefined) add(destination, { device: uplink, via, isOnLink: true });
     };
     for (const block of snapshot.blocks) {
       const pool = snapshot.pools.find((candidate) => contains(candidate.network, block.network));
       if (pool === undefined || pool.isEncapsulated) continue;
       const destination = formatNetwork(block.network);
-      if (block.node === node)
-        add({
-          destination,
-          type: 'blackhole',
-          device: undefined,
-          via: undefined,
-          protocol: calicoProtocol,
-          isOnLink: false,
-          scope: 'global',
-        });
+      if (block.node === node) add(destination, { type: 'blackhole' });
       else if (block.node !== undefined) addRouteVia(destination, block.node);
       // An address that another node has borrowed from this block needs its own route.
       for (const allocation of block.allocations) {
@@ -64,17 +55,8 @@ export function desiredRoutes(snapshot: Snapshot, node: string, options: RouteOp
   }
   for (const { interfaceName, addresses } of activeEndpoints(snapshot.endpoints, node)) {
     if (!options.isUp(interfaceName)) continue;
-    for (const address of addresses) {
-      add({
-        destination: formatNetwork(address),
-        type: 'unicast',
-        device: interfaceName,
-        via: undefined,
-        protocol: options.deviceRouteProtocol,
-        isOnLink: false,
-        scope: 'link',
-      });
-    }
+    for (const address of addresses)
+      add(formatNetwork(address), { device: interfaceName, protocol: options.deviceRouteProtocol, scope: 'link' });
   }
   return routes;
 }

@@ -2,6 +2,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryJson } from '../../../util/json.ts';
+import { resultOf } from '../../../util/process.ts';
+import { withTimeout } from '../../../util/wait.ts';
 import type { NetworkInfo } from './container-config.ts';
 
 /** Calico's own plugin hangs forever if its datastore does not respond. */
@@ -29,7 +32,7 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
     throw new CniError(`no CNI network is called ${name} in ${configDir}`);
   }
 
-  function call(command: 'ADD' | 'DEL', network: NetworkInfo, containerId: string, netns: string): Promise<string> {
+  async function call(command: 'ADD' | 'DEL', network: NetworkInfo, containerId: string, netns: string): Promise<string> {
     const config = configOf(network.name ?? '');
     const input = {
       ...config,
@@ -39,45 +42,24 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
     };
     const program = join(pluginsDir, String(config['type']));
     if (!existsSync(program)) throw new CniError(`the CNI plugin ${program} is missing`);
-    return new Promise((resolve, reject) => {
-      const child = spawn(program, {
-        env: {
-          ...process.env,
-          CNI_COMMAND: command,
-          CNI_CONTAINERID: containerId,
-          CNI_NETNS: netns,
-          CNI_IFNAME: 'eth0',
-          CNI_PATH: pluginsDir,
-          CNI_ARGS: '',
-        },
-        stdio: ['pipe', 'pipe', 'pipe'],
-        // A separate process group lets the timeout kill the plugin together with its children.
-        detached: true,
-      });
-      let stdout = '';
-      let stderr = '';
-      child.stdout.on('data', (chunk) => (stdout += String(chunk)));
-      child.stderr.on('data', (chunk) => (stderr += String(chunk)));
-      const deadline = setTimeout(() => {
-        try {
-          process.kill(-(child.pid ?? 0), 'SIGKILL');
-        } catch {
-          // The plugin has already exited.
-        }
-        reject(new CniError(`${command} timed out after ${deadlineMs} ms`));
-      }, deadlineMs);
-      child.on('error', (error) => {
-        clearTimeout(deadline);
-        reject(new CniError(error.message));
-      });
-      child.on('close', (code) => {
-        clearTimeout(deadline);
-        if (code === 0) resolve(stdout);
-        else reject(new CniError(`${command} failed: ${pluginErrorOf(stdout) ?? (stderr.trim() || `exit status ${code}`)}`));
-      });
-      child.stdin.on('error', () => undefined);
-      child.stdin.end(JSON.stringify(input));
-    });
+    const variables = { CNI_COMMAND: command, CNI_CONTAINERID: containerId, CNI_NETNS: netns, CNI_IFNAME: 'eth0', CNI_PATH: pluginsDir };
+    // A separate process group lets the timeout kill the plugin together with its children.
+    const child = spawn(program, { env: { ...process.env, ...variables, CNI_ARGS: '' }, detached: true });
+    const result = await withTimeout(resultOf(child, { input: JSON.stringify(input), timeoutMs: Infinity }), deadlineMs);
+    if (result === null) {
+      try {
+        process.kill(-(child.pid ?? 0), 'SIGKILL');
+      } catch {
+        // The plugin has already exited.
+      }
+      throw new CniError(`${command} timed out after ${deadlineMs} ms`);
+    }
+    const { exitCode, stdout, stderr } = result;
+    if (exitCode === 0) return stdout;
+    // The plugin did not start.
+    if (child.pid === undefined) throw new CniError(stderr);
+    const message = (tryJson(stdout) as { msg?: string } | undefined)?.msg;
+    throw new CniError(`${command} failed: ${message ?? (stderr.trim() || `exit status ${child.exitCode}`)}`);
   }
 
   return {
@@ -91,12 +73,4 @@ export function createCni(configDir: string, pluginsDir: string): Cni {
       await call('DEL', network, containerId, netns);
     },
   };
-}
-
-function pluginErrorOf(stdout: string): string | undefined {
-  try {
-    return (JSON.parse(stdout) as { msg?: string }).msg;
-  } catch {
-    return undefined;
-  }
 }

@@ -78,68 +78,45 @@ export function containerConfig(info: Message, labels: Readonly<Record<string, s
   return config;
 }
 
-function applyParameter(config: Record<string, unknown>, host: Record<string, unknown>, key: string, value: string): void {
-  const append = (target: Record<string, unknown>, field: string): void => {
-    target[field] = [...((target[field] as string[] | undefined) ?? []), value];
+/** Computes a field's new value from a parameter and the field's current value. */
+type Merge = (value: string, current: unknown) => unknown;
+
+const appendItem: Merge = (value, current = []) => [...(current as string[]), value];
+const isTrue: Merge = (value) => value === 'true';
+
+function addEntry(separator: RegExp): Merge {
+  return (value, current) => {
+    const [name = '', text = ''] = value.split(separator);
+    return { ...(current as object | undefined), [name]: text };
   };
-  switch (key) {
-    case 'hostname':
-      config['Hostname'] = value;
-      return;
-    case 'user':
-      config['User'] = value;
-      return;
-    case 'workdir':
-      config['WorkingDir'] = value;
-      return;
-    case 'env':
-      append(config, 'Env');
-      return;
-    case 'label': {
-      const [name = '', text = ''] = value.split(/=(.*)/s);
-      config['Labels'] = { ...(config['Labels'] as Record<string, string>), [name]: text };
-      return;
-    }
-    case 'dns':
-      append(host, 'Dns');
-      return;
-    case 'cap-add':
-      append(host, 'CapAdd');
-      return;
-    case 'cap-drop':
-      append(host, 'CapDrop');
-      return;
-    case 'security-opt':
-      append(host, 'SecurityOpt');
-      return;
-    case 'volume':
-      append(host, 'Binds');
-      return;
-    case 'sysctl': {
-      const [name = '', setting = ''] = value.split(/=(.*)/s);
-      host['Sysctls'] = { ...(host['Sysctls'] as Record<string, string> | undefined), [name]: setting };
-      return;
-    }
-    case 'tmpfs': {
-      const [path = '', options = ''] = value.split(/:(.*)/s);
-      host['Tmpfs'] = { ...(host['Tmpfs'] as Record<string, string> | undefined), [path]: options };
-      return;
-    }
-    case 'init':
-      host['Init'] = value === 'true';
-      return;
-    case 'read-only':
-      host['ReadonlyRootfs'] = value === 'true';
-      return;
-    case 'pids-limit':
-      host['PidsLimit'] = Number(value);
-      return;
-    case 'cgroup-parent':
-      host['CgroupParent'] = value;
-      return;
-    default:
-      throw new Error(`the Docker parameter ${key} is not known to this agent`);
-  }
+}
+
+/** The supported options of `docker run`, each with the field of the request that it sets. */
+const parameters = new Map<string, readonly [section: 'config' | 'host', field: string, merge: Merge]>([
+  ['hostname', ['config', 'Hostname', String]],
+  ['user', ['config', 'User', String]],
+  ['workdir', ['config', 'WorkingDir', String]],
+  ['env', ['config', 'Env', appendItem]],
+  ['label', ['config', 'Labels', addEntry(/=(.*)/s)]],
+  ['dns', ['host', 'Dns', appendItem]],
+  ['cap-add', ['host', 'CapAdd', appendItem]],
+  ['cap-drop', ['host', 'CapDrop', appendItem]],
+  ['security-opt', ['host', 'SecurityOpt', appendItem]],
+  ['volume', ['host', 'Binds', appendItem]],
+  ['sysctl', ['host', 'Sysctls', addEntry(/=(.*)/s)]],
+  ['tmpfs', ['host', 'Tmpfs', addEntry(/:(.*)/s)]],
+  ['init', ['host', 'Init', isTrue]],
+  ['read-only', ['host', 'ReadonlyRootfs', isTrue]],
+  ['pids-limit', ['host', 'PidsLimit', Number]],
+  ['cgroup-parent', ['host', 'CgroupParent', String]],
+]);
+
+function applyParameter(config: Record<string, unknown>, host: Record<string, unknown>, key: string, value: string): void {
+  const parameter = parameters.get(key);
+  if (parameter === undefined) throw new Error(`the Docker parameter ${key} is not known to this agent`);
+  const [section, field, merge] = parameter;
+  const target = section === 'host' ? host : config;
+  target[field] = merge(value, target[field]);
 }
 
 /** Whether a non-Docker task requests an image or a named network, which a plain process cannot provide. */

@@ -41,8 +41,7 @@ export class Agents {
     const id = registration.agentId === '' ? `${masterId}-S${this.#next++}` : registration.agentId;
     const known = this.#records.agents.get(id);
     const agent = known ?? this.#newAgent(id, registration);
-    if (agent.lostTimer !== null) clearTimeout(agent.lostTimer);
-    agent.lostTimer = null;
+    clearTimeout(agent.lostTimer);
     // The agent may reregister before its old connection is seen to close, so rescind the offers from that connection.
     this.#allocator.rescind(agent.offers);
     agent.registration = registration;
@@ -71,8 +70,7 @@ export class Agents {
     if (agent === undefined || agent.send !== send) return;
     agent.send = null;
     this.#allocator.rescind(agent.offers);
-    agent.lostTimer = setTimeout(() => this.#lose(agent), this.#options.lostAfterMs);
-    agent.lostTimer.unref();
+    agent.lostTimer = setTimeout(() => this.#lose(agent), this.#options.lostAfterMs).unref();
   }
 
   /** Forwards a status update to its framework. The agent resends it until the framework acknowledges it. */
@@ -127,7 +125,6 @@ export class Agents {
       send: null,
       registeredAt,
       reregisteredAt: registeredAt,
-      lostTimer: null,
       hangUp: () => undefined,
       unanswered: 0,
       isUnreachable: false,

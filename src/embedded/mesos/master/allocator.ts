@@ -5,10 +5,11 @@
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { add, contains, noResources, subtract, thousandthsOf, type Resources } from '../../../protocols/mesos/resources.ts';
 import { formatResources } from '../amounts.ts';
+import { maxTimerMs } from '../clock.ts';
 import type { Maintenance } from './maintenance.ts';
-import { hasCapability, isTerminal, roleOf, type Agent, type Framework, type Offer, type Records } from './records.ts';
+import { isTerminal, roleOf, type Agent, type Framework, type Offer, type Records, type Task } from './records.ts';
+import { hasCapability } from './framework-info.ts';
 
-const maxTimerMs = 2 ** 31 - 1;
 const defaultRefuseSeconds = 5;
 
 export interface AllocatorOptions {
@@ -118,7 +119,7 @@ function freeOf(agent: Agent): Resources {
   return [usedOn(agent), offeredOf(agent)].reduce(subtract, agent.total);
 }
 
-export function usedOn({ tasks }: Pick<Agent, 'tasks'>): Resources {
+export function usedOn({ tasks }: { readonly tasks: Iterable<Task> }): Resources {
   return [...tasks].filter(({ state }) => !isTerminal(state)).reduce((sum, { resources }) => add(sum, resources), noResources);
 }
 
@@ -127,13 +128,17 @@ export function offeredOf({ offers }: { readonly offers: ReadonlySet<Offer> }): 
 }
 
 export function usedByFramework({ tasks, offers }: Framework): Resources {
-  return add(
-    [...tasks.values()].filter(({ state }) => !isTerminal(state)).reduce((sum, { resources }) => add(sum, resources), noResources),
-    offeredOf({ offers }),
-  );
+  return add(usedOn({ tasks: tasks.values() }), offeredOf({ offers }));
 }
 
-export function offerMessage(offer: Offer, agent: Agent, framework: Framework): Message {
+export function offerMessages(framework: Framework, agents?: ReadonlyMap<string, Agent>): readonly Message[] {
+  return [...framework.offers].flatMap((offer) => {
+    const agent = agents?.get(offer.agentId);
+    return agent === undefined ? [] : [offerMessage(offer, agent, framework)];
+  });
+}
+
+function offerMessage(offer: Offer, agent: Agent, framework: Framework): Message {
   const { hostname, ip, port } = agent.registration;
   const resources = formatResources(offer.resources, { role: offer.role, isRangesFirst: true });
   return {
@@ -143,7 +148,9 @@ export function offerMessage(offer: Offer, agent: Agent, framework: Framework): 
     hostname,
     url: { scheme: 'http', address: { hostname, ip, port }, path: '/slave(1)' },
     // A framework without the RESERVATION_REFINEMENT capability expects the old format, in which role `*` means unreserved.
-    resources: hasCapability(framework, 'RESERVATION_REFINEMENT') ? resources : resources.map((resource) => ({ ...resource, role: '*' })),
+    resources: hasCapability(framework.info, 'RESERVATION_REFINEMENT')
+      ? resources
+      : resources.map((resource) => ({ ...resource, role: '*' })),
     ...(agent.attributes.length === 0 ? {} : { attributes: agent.attributes }),
     allocation_info: { role: offer.role },
   };

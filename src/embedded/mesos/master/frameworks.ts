@@ -1,7 +1,7 @@
 /** The master's handling of frameworks: subscription, failover, removal and scheduler calls. */
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import { add, noResources, subtract } from '../../../protocols/mesos/resources.ts';
-import { timeInfo } from '../clock.ts';
+import { timeInfo, maxTimerMs } from '../clock.ts';
 import type { Allocator } from './allocator.ts';
 import { isTerminal, roleOf, valueOf, type Framework, type FrameworkStream, type Offer, type Records, type Task } from './records.ts';
 import type { Maintenance } from './maintenance.ts';
@@ -10,7 +10,6 @@ import { latestStatus, lostState, masterStatus, recordStatus, sendStatusUpdate }
 import { checkTask } from './task-info.ts';
 import { frameworkMessage, taskMessage } from './operator-view.ts';
 
-const maxTimerMs = 2 ** 31 - 1;
 const heartbeatIntervalSeconds = 15;
 
 export interface FrameworksOptions {
@@ -49,8 +48,7 @@ export class Frameworks {
       framework.stream.send({ type: 'ERROR', error: { message: 'Framework failed over' } });
       framework.stream.end();
     }
-    if (framework.failoverTimer !== null) clearTimeout(framework.failoverTimer);
-    framework.failoverTimer = null;
+    clearTimeout(framework.failoverTimer);
     framework.info = { ...info, id: { value: id } };
     framework.stream = stream;
     framework.isSuppressed = suppressedRoles.includes(roleOf(framework));
@@ -86,7 +84,6 @@ export class Frameworks {
       stream: null,
       isSuppressed: false,
       filters: [],
-      failoverTimer: null,
       registeredAt,
       reregisteredAt: registeredAt,
       unregisteredAt: null,
@@ -105,8 +102,7 @@ export class Frameworks {
     framework.stream = null;
     this.#dropOffers(framework);
     const timeoutMs = Math.min(Number(framework.info['failover_timeout'] ?? 0) * 1000, maxTimerMs);
-    framework.failoverTimer = setTimeout(() => this.remove(framework), timeoutMs);
-    framework.failoverTimer.unref();
+    framework.failoverTimer = setTimeout(() => this.remove(framework), timeoutMs).unref();
   }
 
   /** Returns the framework that makes a call, or an error message if its id or stream id is not valid. */
@@ -171,7 +167,7 @@ export class Frameworks {
   remove(framework: Framework): void {
     framework.stream?.end();
     framework.stream = null;
-    if (framework.failoverTimer !== null) clearTimeout(framework.failoverTimer);
+    clearTimeout(framework.failoverTimer);
     framework.unregisteredAt = timeInfo();
     this.#dropOffers(framework);
     for (const task of framework.tasks.values()) {
@@ -200,18 +196,10 @@ export class Frameworks {
     for (const offer of offers) this.#records.dropOffer(offer);
     const invalid = invalidOffers(ids, offers);
     if (invalid !== null) {
-      for (const task of tasks) {
-        sendStatusUpdate(
-          framework,
-          masterStatus(
-            valueOf(task['task_id']),
-            lostState(framework, 'TASK_DROPPED'),
-            'REASON_INVALID_OFFERS',
-            `Task launched with invalid offers: ${invalid}`,
-            valueOf(task['agent_id']),
-          ),
-        );
-      }
+      const state = lostState(framework, 'TASK_DROPPED');
+      const message = `Task launched with invalid offers: ${invalid}`;
+      for (const { task_id, agent_id } of tasks)
+        sendStatusUpdate(framework, masterStatus(valueOf(task_id), state, 'REASON_INVALID_OFFERS', message, valueOf(agent_id)));
       return;
     }
     const agentId = offers[0]?.agentId ?? '';

@@ -19,6 +19,7 @@ export interface LeadershipOptions {
 export class Leadership {
   readonly #options: LeadershipOptions;
   #election: Election | null = null;
+  /** The leading master's URL, which may be this master's own; `null` if no leader is known. */
   #leaderUrl: string | null = null;
   #isElected = false;
 
@@ -34,11 +35,6 @@ export class Leadership {
 
   get isElected(): boolean {
     return this.#isElected;
-  }
-
-  /** The leading master's URL, which may be this master's own; `null` if no leader is known. */
-  get leaderUrl(): string | null {
-    return this.#leaderUrl;
   }
 
   /** Stores state for the next leader. */

@@ -4,7 +4,7 @@
  * draining with GET_MAINTENANCE_STATUS.
  */
 import type { Message } from '../../../protocols/mesos/codec.ts';
-import { timeInfo } from '../clock.ts';
+import { timeInfo, maxTimerMs } from '../clock.ts';
 import { isTerminal, valueOf, type Agent, type Framework, type Records } from './records.ts';
 
 interface Window {
@@ -13,7 +13,6 @@ interface Window {
 }
 type MachineId = { readonly hostname?: string; readonly ip?: string };
 
-const maxTimerMs = 2 ** 31 - 1;
 const defaultRefuseSeconds = 5;
 
 export class Maintenance {

@@ -19,7 +19,6 @@ export interface MasterOptions {
   readonly saveAgents: (agentIds: readonly string[]) => void;
 }
 
-const heartbeatMs = 15_000;
 const maxPingIntervalMs = 5_000;
 /** An agent must miss at least this many pings to become unreachable; more, if `maxPingIntervalMs` shortens the interval. */
 const minMissedPings = 5;
@@ -84,11 +83,5 @@ export class Master {
     this.#allocator.rescind([...this.records.offers.values()]);
     this.#allocator.allocateSoon();
     return null;
-  }
-
-  /** Sends a heartbeat every 15 s on a timer of this stream's own. Returns a function that stops it. */
-  beat(send: (event: Message) => void): () => void {
-    const timer = setInterval(() => send({ type: 'HEARTBEAT' }), heartbeatMs).unref();
-    return () => clearInterval(timer);
   }
 }

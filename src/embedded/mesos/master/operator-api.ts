@@ -113,16 +113,11 @@ export function answerTeardown(master: Master, request: IncomingMessage, respons
   teardown(master, { framework_id: { value: id } }, response);
 }
 
-function subscribe(master: Master, encoding: Encoding, response: ServerResponse): void {
-  const { records } = master;
+function subscribe({ records }: Master, encoding: Encoding, response: ServerResponse): void {
   const stream = openStream(response, 'master.Event', encoding);
   const send = (event: Message): void => stream.send(event);
   send({ type: 'SUBSCRIBED', subscribed: { get_state: getState(records), heartbeat_interval_seconds: 15 } });
   send({ type: 'HEARTBEAT' });
-  const stopHeartbeat = master.beat(send);
   records.observers.add(send);
-  response.on('close', () => {
-    stopHeartbeat();
-    records.observers.delete(send);
-  });
+  response.on('close', () => records.observers.delete(send));
 }

@@ -2,7 +2,7 @@
 import type { Message } from '../../../protocols/mesos/codec.ts';
 import type { Resource } from '../../../protocols/mesos/generated/messages.ts';
 import { formatResources } from '../amounts.ts';
-import { offeredOf, offerMessage, usedByFramework, usedOn } from './allocator.ts';
+import { offeredOf, offerMessages, usedByFramework, usedOn } from './allocator.ts';
 import type { Agent, Framework, Records, Task } from './records.ts';
 
 export const mesosVersion = '1.12.0';
@@ -50,10 +50,6 @@ export function getAgents({ agents }: Records): Message {
 
 export function frameworkMessage(framework: Framework, agents?: ReadonlyMap<string, Agent>): Message {
   const isConnected = framework.stream !== null;
-  const offers = [...framework.offers].flatMap((offer) => {
-    const agent = agents?.get(offer.agentId);
-    return agent === undefined ? [] : [offerMessage(offer, agent, framework)];
-  });
   const role = (framework.info['roles'] as readonly string[] | undefined)?.[0] ?? '*';
   return {
     framework_info: framework.info,
@@ -63,7 +59,7 @@ export function frameworkMessage(framework: Framework, agents?: ReadonlyMap<stri
     registered_time: framework.registeredAt,
     reregistered_time: framework.reregisteredAt,
     ...(framework.unregisteredAt === null ? {} : { unregistered_time: framework.unregisteredAt }),
-    ...repeated('offers', offers),
+    ...repeated('offers', offerMessages(framework, agents)),
     ...repeated('allocated_resources', formatResources(usedByFramework(framework), { role })),
     ...repeated('offered_resources', formatResources(offeredOf(framework), { role })),
     offer_constraints: {},

@@ -50,7 +50,7 @@ export interface Agent {
   send: ((message: ToAgent) => void) | null;
   readonly registeredAt: TimeInfo;
   reregisteredAt: TimeInfo;
-  lostTimer: NodeJS.Timeout | null;
+  lostTimer?: NodeJS.Timeout;
   /** Closes the agent's connection, which makes it reregister. */
   hangUp: () => void;
   /** Number of pings since the agent's last reply. */
@@ -72,7 +72,7 @@ export interface Framework {
   stream: FrameworkStream | null;
   isSuppressed: boolean;
   filters: { readonly agentId: string; readonly resources: Resources; readonly untilMs: number }[];
-  failoverTimer: NodeJS.Timeout | null;
+  failoverTimer?: NodeJS.Timeout;
   readonly registeredAt: TimeInfo;
   reregisteredAt: TimeInfo;
   unregisteredAt: TimeInfo | null;
@@ -93,10 +93,6 @@ export interface InverseOfferState {
 
 type Value = { readonly value: string };
 export const valueOf = (field: unknown): string => (field as Value | undefined)?.value ?? '';
-
-export function hasCapability({ info }: Framework, wanted: string): boolean {
-  return ((info['capabilities'] as readonly { type?: string }[] | undefined) ?? []).some(({ type }) => type === wanted);
-}
 
 export function roleOf({ info }: Framework): string {
   return (info['roles'] as readonly string[] | undefined)?.[0] ?? (info['role'] as string | undefined) ?? '*';

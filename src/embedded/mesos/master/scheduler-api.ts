@@ -80,9 +80,7 @@ function subscribe(
   const framework = master.frameworks.subscribe(info as Message, (suppressed as string[] | undefined) ?? [], { streamId, ...stream });
   if (framework === null) return;
   log('framework subscribed', { frameworkId: framework.id });
-  const stopHeartbeat = master.beat((event) => stream.send(event));
   response.on('close', () => {
-    stopHeartbeat();
     log('framework disconnected', { frameworkId: framework.id });
     master.frameworks.disconnected(framework, streamId);
   });

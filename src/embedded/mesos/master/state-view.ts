@@ -4,7 +4,7 @@ import { add, thousandthsOf, type Resources } from '../../../protocols/mesos/res
 import { withDefaults } from '../../../protocols/mesos/to-json.ts';
 import { byName, formatResources as inOrder } from '../amounts.ts';
 import { secondsOf } from '../clock.ts';
-import { offeredOf, offerMessage, usedByFramework, usedOn } from './allocator.ts';
+import { offeredOf, offerMessages, usedByFramework, usedOn } from './allocator.ts';
 import { agentCapabilities, getRoles, mesosVersion } from './operator-view.ts';
 import { isTerminal, roleOf, valueOf, type Agent, type Framework, type Records, type Task } from './records.ts';
 
@@ -79,7 +79,7 @@ function framework(shown: Framework, agents: ReadonlyMap<string, Agent>): Messag
   return {
     id,
     name: info['name'],
-    used_resources: byName(usedOn({ tasks: new Set(tasks) })),
+    used_resources: byName(usedOn({ tasks })),
     offered_resources: byName(offeredOf(shown)),
     capabilities: capabilitiesOf(info),
     hostname: info['hostname'] ?? '',
@@ -99,10 +99,7 @@ function framework(shown: Framework, agents: ReadonlyMap<string, Agent>): Messag
     tasks: tasks.filter(({ state }) => state !== 'TASK_UNREACHABLE').map(task),
     unreachable_tasks: tasks.filter(({ state }) => state === 'TASK_UNREACHABLE').map(task),
     completed_tasks: shown.completedTasks.map(task),
-    offers: [...shown.offers].flatMap((offer) => {
-      const agent = agents.get(offer.agentId);
-      return agent === undefined ? [] : [offerMessage(offer, agent, shown)];
-    }),
+    offers: offerMessages(shown, agents),
     executors: [],
     offer_constraints: {},
   };

@@ -8,11 +8,14 @@ import { log } from '../http.ts';
 /** A client with more buffered data than this is disconnected. */
 const maxUnreadBytes = 64 * 1024 * 1024;
 
+const heartbeatMs = 15_000;
+
 export interface EventStream {
   send(event: Message): void;
   end(): void;
 }
 
+/** The stream sends heartbeats on a timer of its own, until it closes. */
 export function openStream(
   response: ServerResponse,
   type: 'scheduler.Event' | 'master.Event',
@@ -22,7 +25,7 @@ export function openStream(
   response.writeHead(200, { ...headers, 'content-type': mediaTypes[encoding] });
   // Disable Nagle's algorithm, which would delay small events.
   response.socket?.setNoDelay(true);
-  return {
+  const stream: EventStream = {
     send(event) {
       if (response.writableEnded || response.destroyed) return;
       response.write(encodeRecord(encode(type, encoding === 'json' ? withDefaults(type, event) : event, encoding)));
@@ -34,4 +37,7 @@ export function openStream(
     },
     end: () => void response.end(),
   };
+  const heartbeat = setInterval(() => stream.send({ type: 'HEARTBEAT' }), heartbeatMs).unref();
+  response.on('close', () => clearInterval(heartbeat));
+  return stream;
 }

@@ -99,11 +99,8 @@ function neededBy(task: Message): Resources | string {
 function validateAvailable(task: Message, needed: Resources, { role, left }: Launch): string | null {
   const isOfOtherRole = resourcesIn(task).some(({ allocation_info: allocation }) => (allocation?.role ?? role) !== role);
   if (!isOfOtherRole && contains(left, needed)) return null;
-  const requested = describeResources(
-    isOfOtherRole
-      ? resourcesIn(task).map((resource) => allocated(resource, role))
-      : toMessages(needed).map((resource) => allocated(resource, role)),
-  );
+  const resources = isOfOtherRole ? resourcesIn(task) : toMessages(needed);
+  const requested = describeResources(resources.map((resource) => allocated(resource, role)));
   return (
     `Total resources ${requested} required by task and its executor is more than available ` +
     `${describeResources(formatResources(left, { role, isRangesFirst: true }))}`
