@@ -78,7 +78,7 @@ export function startGatewayProbe(outside: GatewayClient, onResult: (failure: st
 }
 
 /** Unwraps the cause behind undici's generic "fetch failed". */
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? error.cause.message : error.message;
 }

@@ -11,6 +11,13 @@ export async function waitUntil(condition: () => Promise<boolean> | boolean, tim
   }
 }
 
+/** Polls until `read` returns a value. Resolves to `null` if there is none within `timeoutMs`. */
+export async function waitForValue<T>(read: () => Promise<T | null>, timeoutMs: number, intervalMs?: number): Promise<T | null> {
+  let value: T | null = null;
+  await waitUntil(async () => (value = await read()) !== null, timeoutMs, intervalMs);
+  return value;
+}
+
 /** Repeats an attempt until it succeeds. @throws the last error after `timeoutMs`, or at once an error that is not transient */
 export async function retry<T>(
   attempt: () => Promise<T>,

@@ -4,6 +4,8 @@ import type { EtcdCluster, EtcdEndpoint } from '../ports/etcd-cluster.ts';
 import type { GatewayClient } from '../adapters/gateway-client.ts';
 import type { PartState } from '../domain/part-state.ts';
 import { errorMessageOf } from '../domain/errors.ts';
+import type { CalicoEndpoint } from '../adapters/calico/datastore.ts';
+import type { OperatorTask } from '../adapters/mesos/operator.ts';
 
 /** A running container, as the container engine reports it. */
 export interface ObservedContainer {
@@ -12,22 +14,6 @@ export interface ObservedContainer {
   readonly taskId: string | null;
   /** The address of the container's eth0, or `null` if it has none or it could not be read. */
   readonly address: string | null;
-}
-
-export interface ObservedTask {
-  readonly taskId: string;
-  readonly agentId: string;
-  readonly hostname: string;
-  readonly state: string;
-  readonly address: string | null;
-  /** The container engine's id, or Mesos's own container id. */
-  readonly containerId: string | null;
-}
-
-export interface ObservedEndpoint {
-  readonly node: string;
-  readonly containerId: string;
-  readonly addresses: readonly string[];
 }
 
 export interface Listener {
@@ -51,8 +37,8 @@ export interface ClusterView {
   readonly engine: Pick<ContainerEngine, 'list' | 'exec'>;
   readonly etcd: EtcdCluster;
   readonly parts?: { states(kind: 'brick'): Promise<readonly PartState[]> };
-  tasks(): Promise<readonly ObservedTask[]>;
-  endpoints(): Promise<readonly ObservedEndpoint[]>;
+  tasks(): Promise<readonly OperatorTask[]>;
+  endpoints(): Promise<readonly CalicoEndpoint[]>;
   /** Addresses that Calico's IPAM has given to containers. */
   allocations?(): Promise<readonly { readonly address: string; readonly containerId: string }[]>;
   /** What containers must not reach: this cluster's control ports, and any canary. */
@@ -70,7 +56,7 @@ export interface Snapshot {
   readonly running: readonly ObservedContainer[];
   /** The running containers that belong to a task of the cluster. */
   readonly containers: readonly ObservedContainer[];
-  readonly tasks: readonly ObservedTask[];
+  readonly tasks: readonly OperatorTask[];
 }
 
 export async function takeSnapshot(cluster: ClusterView): Promise<Snapshot> {

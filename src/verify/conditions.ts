@@ -78,15 +78,11 @@ const network: Condition = async (cluster, { running, containers, tasks }, probe
   const endpoints = await cluster.endpoints();
   const addresses = containers.map(({ address }) => address);
   for (const { id, taskId, address } of containers) {
-    if (
-      !probes.check(
-        address !== null && isInPool(address, cluster),
-        `container ${shortId(id)} has ${address ?? 'no address'}, which is outside ${cluster.pool}`,
-      )
-    )
-      continue;
+    const isValid = address !== null && isInPool(address, cluster);
+    probes.check(isValid, `container ${shortId(id)} has ${address ?? 'no address'}, which is outside ${cluster.pool}`);
+    if (!isValid) continue;
     probes.check(addresses.filter((other) => other === address).length === 1, `${address} is assigned to more than one container`);
-    const holders = endpoints.filter((endpoint) => endpoint.addresses.includes(address ?? ''));
+    const holders = endpoints.filter((endpoint) => endpoint.addresses.includes(address));
     probes.check(holders.length === 1, `${address} belongs to ${holders.length} endpoints in Calico's datastore`);
     const reported = tasks.find((task) => task.taskId === taskId)?.address;
     probes.check(reported === address, `Mesos reports ${reported ?? 'no address'} for ${taskId ?? shortId(id)}, which has ${address}`);
@@ -244,14 +240,11 @@ const jupyter: Condition = async (cluster, snapshot, probes) => {
 
 const outside: Condition = async (cluster, _snapshot, probes) => {
   const response = await cluster.outside.ask('/.regent/health', { signal: AbortSignal.timeout(4_000) }).catch(messageOf);
-  if (
-    !probes.check(
-      typeof response !== 'string' && response.ok,
-      `no answer at ${cluster.outside.url}: ${typeof response === 'string' ? response : response.status}`,
-    )
-  )
-    return;
-  const health = typeof response === 'string' ? null : ((await response.json()) as { name?: string; state?: string });
+  const outcome = typeof response === 'string' ? response : response.status;
+  const isOk = typeof response !== 'string' && response.ok;
+  probes.check(isOk, `no answer at ${cluster.outside.url}: ${outcome}`);
+  if (!isOk) return;
+  const health = (await response.json()) as { state?: string } | null;
   probes.check(health?.state === 'open', `the gateway at ${cluster.outside.url} has no open route`);
 };
 
@@ -309,12 +302,7 @@ function sorted(items: readonly string[]): string {
 }
 
 function lastLine(text: string, prefix: string): string {
-  return (
-    text
-      .split('\n')
-      .filter((line) => line.startsWith(`${prefix} `))
-      .at(-1) ?? ''
-  );
+  return text.split('\n').findLast((line) => line.startsWith(`${prefix} `)) ?? '';
 }
 
 /** Appends the cause to a library's error message. A `RegentError`'s message is meant to stand alone. */

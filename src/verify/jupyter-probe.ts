@@ -30,12 +30,7 @@ export async function probeJupyter(
   await allowed.body?.cancel();
 
   const created = await request('/api/kernels', { method: 'POST', body: JSON.stringify({ name: 'python3' }) });
-  if (
-    probes.check(
-      created.status === 201,
-      `cannot start a kernel: ${created.status} ${created.ok ? '' : String(await bodyOf(created)).slice(0, 200)}`,
-    )
-  ) {
+  if (probes.check(created.status === 201, `cannot start a kernel: ${await failureOf(created)}`)) {
     const { id } = JSON.parse(String(await bodyOf(created))) as { id: string };
     try {
       const printed = await runCell(
@@ -56,7 +51,7 @@ export async function probeJupyter(
   const file = `verify-${randomUUID()}.ipynb`;
   const notebook = { cells: [], metadata: {}, nbformat: 4, nbformat_minor: 5 };
   const saved = await request(`/api/contents/${file}`, { method: 'PUT', body: JSON.stringify({ type: 'notebook', content: notebook }) });
-  if (probes.check(saved.ok, `cannot save a notebook: ${saved.status} ${saved.ok ? '' : String(await bodyOf(saved)).slice(0, 200)}`)) {
+  if (probes.check(saved.ok, `cannot save a notebook: ${await failureOf(saved)}`)) {
     // One container is enough, because C6 checks that all containers see the same share.
     const reader = snapshot.containers.find(({ address }) => address === leader?.address);
     const { exitCode } = reader === undefined ? { exitCode: -1 } : await execIn(cluster, reader.id, `test -s /shared/notebooks/${file}`);
@@ -72,6 +67,11 @@ const maxResponseBytes = 1024 * 1024;
 async function bodyOf({ body, url }: Response): Promise<Buffer> {
   const tooLong = (): Error => new Error(`Jupyter answered ${new URL(url).pathname} with more than ${maxResponseBytes / 1024} KiB`);
   return body === null ? Buffer.alloc(0) : readAtMost(body, maxResponseBytes, tooLong);
+}
+
+/** The status, and the start of the body if it is an error. */
+async function failureOf(response: Response): Promise<string> {
+  return `${response.status} ${response.ok ? '' : String(await bodyOf(response)).slice(0, 200)}`;
 }
 
 /** A one-pixel PNG. */
@@ -142,9 +142,6 @@ export function runCell(
     });
     let replied = false;
     let idle = false;
-    const finish = (): void => {
-      if (replied && idle) socket.close();
-    };
     socket.on('message', (data) => {
       const message = JSON.parse(data instanceof Buffer ? data.toString('utf8') : '{}') as {
         msg_type: string;
@@ -156,7 +153,7 @@ export function runCell(
       if (message.msg_type === 'error') printed += `${message.content.ename}: ${message.content.evalue}`;
       if (message.msg_type === 'execute_reply') replied = true;
       if (message.msg_type === 'status' && message.content.execution_state === 'idle') idle = true;
-      finish();
+      if (replied && idle) socket.close();
     });
     socket.on('error', (error) => {
       clearTimeout(timer);

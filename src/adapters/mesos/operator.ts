@@ -16,6 +16,7 @@ export interface OperatorTask {
   readonly hostname: string;
   readonly state: string;
   readonly address: string | null;
+  /** The container engine's id, or Mesos's own container id. */
   readonly containerId: string | null;
 }
 

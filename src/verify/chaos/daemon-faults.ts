@@ -2,7 +2,7 @@
 import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { isSubscribed } from '../../domain/status.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { waitUntil, waitForValue } from '../../util/wait.ts';
 import type { ChaosCluster } from './cluster.ts';
 import type { InjectedFault, Fault } from './faults.ts';
 
@@ -21,10 +21,8 @@ async function activeDaemon(cluster: ChaosCluster): Promise<{ readonly pid: numb
 }
 
 /** Polls for the active daemon's status. Returns `null` if no daemon responds in time. */
-async function pollDaemonStatus({ parts }: ChaosCluster): ReturnType<ChaosCluster['parts']['daemon']> {
-  let daemon: Awaited<ReturnType<ChaosCluster['parts']['daemon']>> = null;
-  await waitUntil(async () => (daemon = await parts.daemon()) !== null, statusTimeoutMs);
-  return daemon;
+function pollDaemonStatus({ parts }: ChaosCluster): ReturnType<ChaosCluster['parts']['daemon']> {
+  return waitForValue(() => parts.daemon(), statusTimeoutMs);
 }
 
 function takeoverCheck(

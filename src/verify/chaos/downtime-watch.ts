@@ -1,5 +1,6 @@
 /** Measures downtime by continuously polling Jupyter at the cluster's URL. */
-import type { GatewayClient } from '../../adapters/gateway-client.ts';
+import { reasonOf, type GatewayClient } from '../../adapters/gateway-client.ts';
+import { withTimeout } from '../../util/wait.ts';
 
 export interface DowntimeWatch {
   /** Resolves at the next successful response. */
@@ -41,24 +42,17 @@ export async function watchDowntime(outside: GatewayClient, token: string): Prom
       if (response.ok) recordResponse();
       else failures.push(`${response.status} ${response.statusText}`);
     } catch (error) {
-      if (!stopped)
-        failures.push(error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : String(error));
+      if (!stopped) failures.push(reasonOf(error));
     }
   };
   const timer = setInterval(() => void probe(), probeIntervalMs);
   const nextResponse = (): Promise<void> => new Promise((resolve) => (waiters = [...waiters, resolve]));
-  const first = nextResponse();
-  const startTimeout = setTimeout(() => controller.abort(new Error('Jupyter does not answer')), 20_000);
-  await Promise.race([
-    first,
-    new Promise((_, reject) =>
-      controller.signal.addEventListener('abort', () => reject(controller.signal.reason as Error), { once: true }),
-    ),
-  ]).catch((error: unknown) => {
+  if ((await withTimeout(nextResponse(), 20_000)) === null) {
+    const error = new Error('Jupyter does not answer');
+    controller.abort(error);
     clearInterval(timer);
     throw error;
-  });
-  clearTimeout(startTimeout);
+  }
   gapMs = 0;
   failures = [];
   const longestMs = (): number => Math.max(gapMs, performance.now() - lastMs);

@@ -1,7 +1,7 @@
 /** Reads the hostname assignment from /etc/hosts in every container. */
 import { parseHostsTable } from '../../domain/hosts-table.ts';
 import { nameAt } from '../../domain/naming.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { waitForValue } from '../../util/wait.ts';
 import { execIn, takeSnapshot } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 
@@ -26,11 +26,6 @@ export async function readHostnames(cluster: ChaosCluster): Promise<Hostnames | 
 }
 
 /** Retries `readHostnames` until the deadline, because a container on a busy host may respond late. */
-export async function awaitHostnames(cluster: ChaosCluster, withinMs: number): Promise<Hostnames | null> {
-  const found: { names: Hostnames | null } = { names: null };
-  await waitUntil(async () => {
-    found.names = await readHostnames(cluster).catch(() => null);
-    return found.names !== null;
-  }, withinMs);
-  return found.names;
+export function awaitHostnames(cluster: ChaosCluster, withinMs: number): Promise<Hostnames | null> {
+  return waitForValue(() => readHostnames(cluster).catch(() => null), withinMs);
 }

@@ -27,14 +27,14 @@ async function running({ parts }: ChaosCluster, kind: PartKind, state: PartState
 }
 
 /** Picks a random process of this kind and state. @throws {RegentError} `REGENT_CHAOS` if there is none */
-async function oneOf(context: FaultContext, kind: PartKind, state: PartState['state'], next: string): Promise<Running> {
-  const found = await running(context.cluster, kind, state);
-  if (found.length === 0) throw new RegentError('REGENT_CHAOS', `no local ${kind} process ${state}`, { next });
-  return context.pick(found);
+async function oneOf({ cluster, pick }: FaultContext, kind: PartKind, state: PartState['state']): Promise<Running> {
+  const found = await running(cluster, kind, state);
+  if (found.length > 0) return pick(found);
+  const { name } = cluster;
+  throw new RegentError('REGENT_CHAOS', `no local ${kind} process ${state}`, {
+    next: `Run ${hint('down', name)}, then ${hint('up --masters 3', name)}. Faults are never injected into an external Mesos.`,
+  });
 }
-
-const needsMastersHint = ({ name }: ChaosCluster): string =>
-  `Run ${hint('down', name)}, then ${hint('up --masters 3', name)}. Faults are never injected into an external Mesos.`;
 
 const isSame = (part: Running) => (other: Running) => other.role === part.role && other.pid === part.pid;
 
@@ -55,11 +55,10 @@ async function checkResubscription(cluster: ChaosCluster, title: string, former:
 }
 
 /** Sends SIGKILL to a process. Recovery is complete once a peer or the restarted process has reached the victim's state. */
-async function kill(
-  { cluster }: FaultContext,
-  victim: Running,
-  { kind, state, title, what }: { kind: PartKind; state: PartState['state']; title: 'F5' | 'F6'; what: string },
-): Promise<InjectedFault> {
+async function kill(context: FaultContext, kind: PartKind, state: PartState['state'], what: string): Promise<InjectedFault> {
+  const { cluster } = context;
+  const title = kind === 'agent' ? 'F6' : 'F5';
+  const victim = await oneOf(context, kind, state);
   const former = (await cluster.parts.daemon())?.frameworkId ?? null;
   cluster.parts.signal(victim.pid, 'SIGKILL');
   return {
@@ -79,33 +78,15 @@ async function kill(
 }
 
 export const mesosFaults = {
-  'kill-agent': {
-    changesLeader: false,
-    async inject(context) {
-      const victim = await oneOf(context, 'agent', 'is registered', needsMastersHint(context.cluster));
-      return kill(context, victim, { kind: 'agent', state: 'is registered', title: 'F6', what: 'agent registered again' });
-    },
-  },
-  'kill-master': {
-    changesLeader: false,
-    async inject(context) {
-      const victim = await oneOf(context, 'master', 'leads', needsMastersHint(context.cluster));
-      return kill(context, victim, { kind: 'master', state: 'leads', title: 'F5', what: 'leading master' });
-    },
-  },
-  'kill-zookeeper': {
-    changesLeader: false,
-    async inject(context) {
-      const victim = await oneOf(context, 'zookeeper', 'leads', needsMastersHint(context.cluster));
-      return kill(context, victim, { kind: 'zookeeper', state: 'leads', title: 'F5', what: 'leading ZooKeeper server' });
-    },
-  },
+  'kill-agent': { changesLeader: false, inject: (context) => kill(context, 'agent', 'is registered', 'agent registered again') },
+  'kill-master': { changesLeader: false, inject: (context) => kill(context, 'master', 'leads', 'leading master') },
+  'kill-zookeeper': { changesLeader: false, inject: (context) => kill(context, 'zookeeper', 'leads', 'leading ZooKeeper server') },
   'freeze-zookeeper': {
     changesLeader: false,
     async inject(context) {
       const { cluster } = context;
-      const leader = await oneOf(context, 'zookeeper', 'leads', needsMastersHint(cluster));
-      const follower = await oneOf(context, 'zookeeper', 'follows', needsMastersHint(cluster));
+      const leader = await oneOf(context, 'zookeeper', 'leads');
+      const follower = await oneOf(context, 'zookeeper', 'follows');
       const former = (await cluster.parts.daemon())?.frameworkId ?? null;
       const frozen = [leader, follower];
       const watch = watchMasters(cluster);

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { waitUntil, waitForValue } from '../../util/wait.ts';
 import { checkConditions } from '../conditions.ts';
 import { watchDowntime } from './downtime-watch.ts';
 import { takeSnapshot, type ObservedContainer } from '../cluster-view.ts';
@@ -118,16 +118,12 @@ function refreshContainers(cluster: ChaosCluster, before: readonly ObservedConta
 
 /** Waits until etcd has a leader and, if the fault removes a member, can lose one without losing its quorum. */
 async function awaitContext(cluster: ChaosCluster, random: () => number, removesMember: boolean): Promise<FaultContext> {
-  let context: FaultContext | null = null;
-  const isReady = await waitUntil(
-    async () => {
-      context = await observeRoles(cluster, random).catch(() => null);
-      return context !== null && (!removesMember || (await canLoseOne(context)));
-    },
-    repairTimeoutMs,
-    pollIntervalMs,
-  );
-  if (isReady && context !== null) return context;
+  const observe = async (): Promise<FaultContext | null> => {
+    const context = await observeRoles(cluster, random).catch(() => null);
+    return context !== null && (!removesMember || (await canLoseOne(context))) ? context : null;
+  };
+  const context = await waitForValue(observe, repairTimeoutMs, pollIntervalMs);
+  if (context !== null) return context;
   throw new RegentError('REGENT_CHAOS', `etcd did not recover within ${repairTimeoutMs / 1_000} s`);
 }
 

@@ -6,9 +6,10 @@ import type { EventLogEntry } from '../../../src/domain/status.ts';
 import type { ExecResult } from '../../../src/ports/container-engine.ts';
 import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import type { BlackHole, Cut } from '../../../src/verify/chaos/cluster.ts';
-import type { ObservedEndpoint, Listener } from '../../../src/verify/cluster-view.ts';
+import type { Listener } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import type { PartKind, PartState } from '../../../src/domain/part-state.ts';
+import type { CalicoEndpoint } from '../../../src/adapters/calico/datastore.ts';
 
 export interface FakeContainer {
   readonly id: string;
@@ -32,7 +33,7 @@ export class FakeCluster {
   takesWrites: (taskId: string) => boolean = () => true;
   onKill: (id: string) => void = () => undefined;
   /** What Calico's datastore has. */
-  endpoints: () => readonly ObservedEndpoint[] = () =>
+  endpoints: () => readonly CalicoEndpoint[] = () =>
     this.containers.map(({ id, address }) => ({ node: 'a', containerId: id, addresses: [address] }));
   allocations: () => readonly { readonly address: string; readonly containerId: string }[] = () =>
     this.containers.map(({ id, address }) => ({ address, containerId: id }));
