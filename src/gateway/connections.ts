@@ -103,8 +103,8 @@ export class Connections {
     const all = [...this.#open.values()];
     const silent = all.filter(awaitsClient);
     // If closing the idle connections is not enough, the newest busy ones are closed.
-    const withOrderedWrites = [...silent.filter((one) => !isTransfer(one)), ...silent.filter(isTransfer), ...all.toReversed()];
-    for (const connection of withOrderedWrites) {
+    const evictionOrder = [...silent.filter((one) => !isTransfer(one)), ...silent.filter(isTransfer), ...all.toReversed()];
+    for (const connection of evictionOrder) {
       if (!this.#isOverLimit(connection)) continue;
       const { socket } = connection;
       // Remove it from the counts now, because its close event comes later.

@@ -127,24 +127,9 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
       if (first === undefined) throw new RegentError('REGENT_ETCD_UNREACHABLE', 'no etcd member is known yet');
       // The lease deletes the key if this process exits or the member dies before the probe finishes.
       const lease = clients.at(first.address).lease(probeLeaseS, { autoKeepAlive: false });
-      await lease
-        .put(key)
-        .value(value)
-        .catch((error: unknown) => {
-          throw unreachable(first.address, error);
-        });
+      await lease.put(key).value(value).catch(unreachable(first.address));
       try {
-        const read = await Promise.all(
-          endpoints.map(({ address }) =>
-            clients
-              .at(address)
-              .get(key)
-              .string()
-              .catch((error: unknown) => {
-                throw unreachable(address, error);
-              }),
-          ),
-        );
+        const read = await Promise.all(endpoints.map(({ address }) => clients.at(address).get(key).string().catch(unreachable(address))));
         const wrong = endpoints.filter((_, k) => read[k] !== value).map(({ taskId }) => taskId);
         if (wrong.length > 0) throw new RegentError('REGENT_ETCD_UNREACHABLE', `${wrong.join(', ')} returned a different value`);
       } finally {
@@ -180,12 +165,14 @@ function inOrder(endpoints: readonly EtcdEndpoint[], responses: readonly MemberS
   return endpoints.flatMap(({ taskId }) => responses.find((response) => response.taskId === taskId) ?? []);
 }
 
-/** The error for a request to one member, which it names. */
-function unreachable(address: string, error: unknown): RegentError {
-  return new RegentError('REGENT_ETCD_UNREACHABLE', `the etcd member at ${clientUrlOf(address)}: ${describeEtcdFailure(error)}`, {
-    cause: error,
-    next,
-  });
+/** Returns a handler that rethrows the error of a request to one member, naming the member. */
+function unreachable(address: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new RegentError('REGENT_ETCD_UNREACHABLE', `the etcd member at ${clientUrlOf(address)}: ${describeEtcdFailure(cause)}`, {
+      cause,
+      next,
+    });
+  };
 }
 
 /**

@@ -95,18 +95,11 @@ async function exchange(
 
 /** The agent's command-line flags by name. Rejects as `queryAgent` does. */
 export function agentFlagsOf(agent: string, access: AgentAccess, timeoutMs = 5_000): Promise<Readonly<Record<string, string>>> {
-  return queryAgent(
-    agent,
-    access,
-    {
-      what: 'its flags',
-      path: '/flags',
-      read(response) {
-        const { flags } = response as { flags?: Readonly<Record<string, string>> };
-        if (typeof flags !== 'object') throw new Error('its answer has no flags');
-        return flags;
-      },
-    },
-    timeoutMs,
-  );
+  return queryAgent(agent, access, { what: 'its flags', path: '/flags', read: readFlags }, timeoutMs);
+}
+
+function readFlags(response: unknown): Readonly<Record<string, string>> {
+  const { flags } = response as { flags?: Readonly<Record<string, string>> };
+  if (typeof flags !== 'object') throw new Error('its answer has no flags');
+  return flags;
 }

@@ -6,13 +6,29 @@ import { readlinkSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
 import { findDescendant, findNearest } from '../processes.ts';
-import { queryAgent, type AgentAccess } from './agent.ts';
+import { queryAgent, type AgentAccess, type AgentQuery } from './agent.ts';
 import { runInside } from './enter.ts';
 
 interface ContainerMessage {
   readonly container_id?: { readonly value: string };
   readonly container_status?: { readonly executor_pid?: number };
 }
+
+type Container = { readonly id: string; readonly pid: number };
+
+const containersQuery: AgentQuery<readonly Container[]> = {
+  what: 'its containers',
+  path: '/api/v1',
+  call: { type: 'GET_CONTAINERS' },
+  read(response) {
+    const { get_containers } = response as { get_containers?: { containers?: readonly ContainerMessage[] } };
+    return (get_containers?.containers ?? []).flatMap(({ container_id, container_status }) => {
+      const pid = container_status?.executor_pid;
+      // A container that is being created or destroyed has no process.
+      return container_id === undefined || pid === undefined ? [] : [{ id: container_id.value, pid }];
+    });
+  },
+};
 
 /**
  * The engine's methods reject with `REGENT_MESOS_UNREACHABLE`, `REGENT_MESOS_REFUSED` or `REGENT_MESOS_CONTAINER`.
@@ -22,33 +38,14 @@ interface ContainerMessage {
  * @param requestTimeoutMs timeout of a request to an agent
  */
 export function createMesosContainers(agents: readonly string[], access: AgentAccess, requestTimeoutMs = 10_000): ContainerEngine {
-  const containersOf = (agent: string): Promise<readonly { id: string; pid: number }[]> =>
-    queryAgent(
-      agent,
-      access,
-      {
-        what: 'its containers',
-        path: '/api/v1',
-        call: { type: 'GET_CONTAINERS' },
-        read(response) {
-          const { get_containers } = response as { get_containers?: { containers?: readonly ContainerMessage[] } };
-          return (get_containers?.containers ?? []).flatMap(({ container_id, container_status }) => {
-            const pid = container_status?.executor_pid;
-            // A container that is being created or destroyed has no process.
-            return container_id === undefined || pid === undefined ? [] : [{ id: container_id.value, pid }];
-          });
-        },
-      },
-      requestTimeoutMs,
-    );
+  const all = async (): Promise<readonly Container[]> =>
+    (await Promise.all(agents.map((agent) => queryAgent(agent, access, containersQuery, requestTimeoutMs)))).flat();
 
   async function pidOf(id: string): Promise<number> {
     const found = (await all()).find((container) => container.id === id);
     if (found === undefined) throw new RegentError('REGENT_MESOS_CONTAINER', `no agent runs the container ${id}`);
     return found.pid;
   }
-
-  const all = async (): Promise<readonly { id: string; pid: number }[]> => (await Promise.all(agents.map(containersOf))).flat();
 
   return {
     async list() {

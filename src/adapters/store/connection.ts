@@ -29,7 +29,7 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
 }
 
 export function connect(options: ClusterStoreOptions): StoreConnection {
-  const { endpoints, clusterName, keyFile, leaseTtlSeconds = 5, readOnly = false } = options;
+  const { endpoints, clusterName, leaseTtlSeconds = 5, readOnly = false } = options;
   const prefix = `/regent/${clusterName}/`;
   const key = {
     format: formatKey(clusterName),
@@ -51,20 +51,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
   const checkFormat = async (): Promise<void> => requireStoreFormat(await etcd.get(key.format).catch(unreachable));
   const readKey = readOnly ? readKeyFile : ensureKeyFile;
 
-  return {
-    endpoints,
-    clusterName,
-    keyFile,
-    leaseTtlSeconds,
-    readOnly,
-    etcd,
-    prefix,
-    key,
-    mirror: new Mirror(),
-    unreachable,
-    checkFormat,
-    readKey,
-  };
+  return { ...options, leaseTtlSeconds, readOnly, etcd, prefix, key, mirror: new Mirror(), unreachable, checkFormat, readKey };
 }
 
 /** A transaction guard that holds if the key has not been written since this read. */

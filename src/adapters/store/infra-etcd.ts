@@ -10,13 +10,9 @@ import { readSecretFile, readSettingFile } from '../setting-files.ts';
  */
 export function infraEtcdFrom(
   endpoints: readonly string[],
-  {
-    infraEtcdCa: ca,
-    infraEtcdCert: cert,
-    infraEtcdKey: key,
-    infraEtcdLogin: login,
-  }: Pick<Settings, 'infraEtcdCa' | 'infraEtcdCert' | 'infraEtcdKey' | 'infraEtcdLogin'>,
+  settings: Pick<Settings, `infraEtcd${'Ca' | 'Cert' | 'Key' | 'Login'}`>,
 ): EtcdServers {
+  const { infraEtcdCa: ca, infraEtcdCert: cert, infraEtcdKey: key, infraEtcdLogin: login } = settings;
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('infra-etcd-cert and infra-etcd-key must be set together', { next: 'Give both, or neither.' });
   if (ca !== undefined) readSettingFile(ca, 'infra-etcd-ca');

@@ -84,14 +84,14 @@ function followOn(
           onLeader(null);
           return onMasters?.([]);
         }
-        const listMasters = listings;
+        const listing = listings;
         const read: string[] = [];
         let unread = 1 + others.length;
         const collect = (data: string | null): void => {
           if (data !== null) read.push(data);
           unread -= 1;
           // Responses arrive in request order. Those that belong to an earlier listing are stale.
-          if (unread === 0 && listMasters === listings) onMasters?.(read);
+          if (unread === 0 && listing === listings) onMasters?.(read);
         };
         readNode(leader, (data) => {
           if (data !== null) onLeader(data);

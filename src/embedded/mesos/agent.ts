@@ -1,6 +1,6 @@
 /** Entry point of the embedded Mesos agent, which runs in its own network namespace and launches real Docker containers. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
+import { request, type ClientRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { restartIfCompiled } from '../../util/compile-cache.ts';
 import { parseResources } from '../../protocols/mesos/resources-text.ts';
@@ -66,18 +66,18 @@ const tasks = new Tasks({
   },
 });
 
+function postJson(url: string, body: unknown, onResponse: (response: IncomingMessage) => void): ClientRequest {
+  const payload = JSON.stringify(body);
+  const headers = { ...authHeaders, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) };
+  return request(url, { method: 'POST', headers }, onResponse).end(payload);
+}
+
 /** Best effort: an update that the master misses is sent again, at the latest after the next registration. */
 function post(path: string, body: unknown): void {
-  const payload = JSON.stringify(body);
   if (masterUrl === null) return;
-  const outgoing = request(
-    `${masterUrl}${path}`,
-    { method: 'POST', headers: { ...authHeaders, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) } },
-    (response) => response.resume(),
-  );
+  const outgoing = postJson(`${masterUrl}${path}`, body, (response) => response.resume());
   outgoing.setTimeout(5_000, () => outgoing.destroy());
   outgoing.on('error', (error) => log('cannot deliver a status update to the master', { error: error.message }));
-  outgoing.end(payload);
 }
 
 /** The limit equals the master's limit for a request body. */
@@ -102,7 +102,6 @@ function connect(): void {
     ) as Record<string, string>,
     tasks: tasks.running,
   };
-  const payload = JSON.stringify(registration);
   let isClosed = false;
   const reconnect = (why: string): void => {
     if (isClosed) return;
@@ -113,33 +112,28 @@ function connect(): void {
     outgoing.destroy();
     setTimeout(connect, 250);
   };
-  const outgoing = request(
-    `${masterUrl}${registerPath}`,
-    { method: 'POST', headers: { ...authHeaders, 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) } },
-    (response) => {
-      // The master pings at least every 5 s, so reconnect after three missed pings.
-      outgoing.setTimeout(16_000, () => reconnect('no ping'));
-      let rest = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        if (isClosed) return;
-        rest += chunk;
-        if (rest.length > maxLineLength) return reconnect(`the master sent a line of more than ${maxLineLength} characters`);
-        if (!chunk.includes('\n')) return;
-        const lines = rest.split('\n');
-        rest = lines.pop() ?? '';
-        try {
-          for (const line of lines) handleMessage(readToAgent(JSON.parse(line)));
-        } catch (error) {
-          reconnect(`the master sent an invalid message: ${error instanceof Error ? error.message.slice(0, 200) : 'it cannot be read'}`);
-        }
-      });
-      response.on('end', () => reconnect('the stream ended'));
-      response.on('error', (error) => reconnect(error.message));
-    },
-  );
+  const outgoing = postJson(`${masterUrl}${registerPath}`, registration, (response) => {
+    // The master pings at least every 5 s, so reconnect after three missed pings.
+    outgoing.setTimeout(16_000, () => reconnect('no ping'));
+    let rest = '';
+    response.setEncoding('utf8');
+    response.on('data', (chunk: string) => {
+      if (isClosed) return;
+      rest += chunk;
+      if (rest.length > maxLineLength) return reconnect(`the master sent a line of more than ${maxLineLength} characters`);
+      if (!chunk.includes('\n')) return;
+      const lines = rest.split('\n');
+      rest = lines.pop() ?? '';
+      try {
+        for (const line of lines) handleMessage(readToAgent(JSON.parse(line)));
+      } catch (error) {
+        reconnect(`the master sent an invalid message: ${error instanceof Error ? error.message.slice(0, 200) : 'it cannot be read'}`);
+      }
+    });
+    response.on('end', () => reconnect('the stream ended'));
+    response.on('error', (error) => reconnect(error.message));
+  });
   outgoing.on('error', (error) => reconnect(error.message));
-  outgoing.end(payload);
   dropConnection = reconnect;
 }
 

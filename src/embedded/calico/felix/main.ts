@@ -107,13 +107,9 @@ export function runFelix(): void {
   };
   process.on('SIGTERM', () => exit(0));
   process.on('SIGINT', () => exit(0));
-  if (settings.health !== undefined)
-    serveHealth(
-      settings.health.host,
-      settings.health.port,
-      () => isReady,
-      (message) => log('warning', message),
-    );
+  const { health } = settings;
+  const warn = (message: string): void => log('warning', message);
+  if (health !== undefined) serveHealth(health.host, health.port, () => isReady, warn);
 
   const start = (effective: ReadonlyMap<string, string>): void => {
     const config = interpret(effective);
@@ -140,7 +136,7 @@ export function runFelix(): void {
     }
     const snapshot = readSnapshot(values);
     const warnings = snapshot.complaints.join('\n');
-    if (warnings !== loggedWarnings) for (const message of snapshot.complaints) log('warning', message);
+    if (warnings !== loggedWarnings) snapshot.complaints.forEach(warn);
     loggedWarnings = warnings;
     loop?.update(snapshot);
   });

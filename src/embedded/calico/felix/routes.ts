@@ -79,21 +79,19 @@ export function parseRoutes(json: string): readonly Route[] {
     scope?: string | number;
     flags?: readonly string[];
   }[];
-  return entries.flatMap((route) => {
+  return entries.flatMap((route): Route | [] => {
     const network = parseNetwork(route.dst);
     const type = route.type ?? 'unicast';
     if (network === null || (type !== 'unicast' && type !== 'blackhole' && type !== '1' && type !== '6')) return [];
-    return [
-      {
-        destination: formatNetwork(network),
-        type: type === 'blackhole' || type === '6' ? ('blackhole' as const) : ('unicast' as const),
-        device: route.dev,
-        via: route.gateway,
-        protocol: protocolNames.get(String(route.protocol ?? 'boot')) ?? Number(route.protocol ?? 3),
-        isOnLink: route.flags?.includes('onlink') ?? false,
-        scope: route.scope === 'link' || String(route.scope) === '253' ? ('link' as const) : ('global' as const),
-      },
-    ];
+    return {
+      destination: formatNetwork(network),
+      type: type === 'blackhole' || type === '6' ? 'blackhole' : 'unicast',
+      device: route.dev,
+      via: route.gateway,
+      protocol: protocolNames.get(String(route.protocol ?? 'boot')) ?? Number(route.protocol ?? 3),
+      isOnLink: route.flags?.includes('onlink') ?? false,
+      scope: route.scope === 'link' || String(route.scope) === '253' ? 'link' : 'global',
+    };
   });
 }
 

@@ -110,10 +110,7 @@ export class Tasks {
 
   /** Fails a launch that a restart interrupted. Its progress is unknown, so the container may be running without a network. */
   #launchBroke(task: StoredTask): void {
-    this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', {
-      message: 'The agent was restarted while the task was being launched',
-      ...launchFailed,
-    });
+    this.#fail(task, { message: 'The agent was restarted while the task was being launched', ...launchFailed });
     void this.#removeContainer(task);
   }
 
@@ -137,14 +134,14 @@ export class Tasks {
       statuses: [],
     };
     this.#tasks.set(taskKey({ frameworkId, taskId }), task);
-    this.#save(task);
+    this.#store.save(task);
     const container = info['container'] as { type?: string } | undefined;
     const work = container?.type === 'DOCKER' ? this.#launchDocker(task) : this.#launchCommand(task);
     work.catch((error: unknown) => {
       log('launch failed', { taskId, error: String(error) });
       const reason = error instanceof Error ? error.message : String(error);
       void this.#removeContainer(task).finally(() =>
-        this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', { message: `Failed to launch container: ${reason}`, ...launchFailed }),
+        this.#fail(task, { message: `Failed to launch container: ${reason}`, ...launchFailed }),
       );
     });
   }
@@ -160,14 +157,14 @@ export class Tasks {
     };
     const id = await docker.create(`mesos-${task.containerId}`, containerConfig(task.info, labels, useCfs));
     task.dockerId = id;
-    this.#save(task);
+    this.#store.save(task);
     this.#update(task, 'TASK_STARTING', {});
     await docker.start(id);
     const inspected = await docker.inspect(id);
     if (network === null) task.address = addressOf(inspected);
     else {
       task.address = await cni.add(network, task.cniId, `/proc/${inspected.State.Pid}/ns/net`);
-      this.#save(task);
+      this.#store.save(task);
       const folder = this.#options.endpointStatusDir;
       if (folder !== null && !(await isProgrammed(folder, task.cniId)))
         log('Felix has not confirmed the endpoint', { taskId: task.taskId });
@@ -200,19 +197,10 @@ export class Tasks {
   #commandEnded(task: StoredTask, outcome: ExitStatus): void {
     if (outcome === null) {
       signalCommand(this.#executorFolder(task), 'SIGKILL');
-      this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', {
-        message: 'Executor terminated',
-        source: 'SOURCE_AGENT',
-        reason: 'REASON_EXECUTOR_TERMINATED',
-      });
-    } else if ('signal' in outcome)
-      this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', {
-        message: `Command terminated with signal ${describeSignal(outcome.signal)}`,
-      });
-    else
-      this.#end(task, outcome.status === 0 ? 'TASK_FINISHED' : task.killed ? 'TASK_KILLED' : 'TASK_FAILED', {
-        message: `Command exited with status ${outcome.status}`,
-      });
+      this.#fail(task, { message: 'Executor terminated', source: 'SOURCE_AGENT', reason: 'REASON_EXECUTOR_TERMINATED' });
+    } else if ('signal' in outcome) this.#fail(task, { message: `Command terminated with signal ${describeSignal(outcome.signal)}` });
+    else if (outcome.status === 0) this.#end(task, 'TASK_FINISHED', { message: 'Command exited with status 0' });
+    else this.#fail(task, { message: `Command exited with status ${outcome.status}` });
   }
 
   /** Waits for the container to exit, retrying across restarts of the Docker engine. */
@@ -255,7 +243,7 @@ export class Tasks {
     const task = this.#tasks.get(taskKey({ frameworkId, taskId }));
     if (task === undefined || terminal.has(task.state)) return;
     task.killed = true;
-    this.#save(task);
+    this.#store.save(task);
     if (task.dockerId !== null) {
       const { docker } = this.#options;
       const id = task.dockerId;
@@ -281,7 +269,7 @@ export class Tasks {
     task.pending.shift();
     if (task.pending.length > 0) this.#forward(task);
     else if (terminal.has(task.state)) this.#forget(task);
-    else this.#save(task);
+    else this.#store.save(task);
   }
 
   /** Resends each task's oldest unacknowledged update, after the master or the framework has reconnected. */
@@ -294,7 +282,7 @@ export class Tasks {
     const [status] = task.pending;
     if (status === undefined) return;
     task.statuses.push(status);
-    this.#save(task);
+    this.#store.save(task);
     this.#send(task);
   }
 
@@ -304,6 +292,10 @@ export class Tasks {
     if (status === undefined) return;
     this.#options.report(task.frameworkId, status, task.state);
     this.#retries.set(task, setTimeout(() => this.#send(task, Math.min(2 * retryAfterMs, retryMs.longest)), retryAfterMs).unref());
+  }
+
+  #fail(task: StoredTask, fields: Message): void {
+    this.#end(task, task.killed ? 'TASK_KILLED' : 'TASK_FAILED', fields);
   }
 
   #end(task: StoredTask, state: string, fields: Message): void {
@@ -326,7 +318,7 @@ export class Tasks {
     task.state = state;
     task.pending.push(status);
     if (task.pending.length === 1) this.#forward(task);
-    else this.#save(task);
+    else this.#store.save(task);
   }
 
   #containerStatus(task: StoredTask, state: string): Message {
@@ -346,10 +338,6 @@ export class Tasks {
 
   #executorFolder(task: StoredTask): string {
     return join(this.#options.workDir, 'executors', task.containerId);
-  }
-
-  #save(task: StoredTask): void {
-    this.#store.save(task);
   }
 
   #forget(task: StoredTask): void {
