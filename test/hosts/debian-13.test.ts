@@ -74,7 +74,7 @@ describe('up and doctor report the same cause', () => {
     },
   ];
   for (const { define, fault, inject, repair, report } of faults)
-    define(fault, async (t) => {
+    void define(fault, async (t) => {
       await host.sh(inject);
       t.after(async () => {
         await regent('down', '--purge');

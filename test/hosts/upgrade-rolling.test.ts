@@ -1,6 +1,6 @@
 /**
- * A cluster of release 0.3.0 through a rolling upgrade, the deletion of the checkout, a reboot, a power cut, a purge and a restore. The tests
- * run in order.
+ * A cluster of release 0.3.0 through a rolling upgrade, the deletion of the checkout, a reboot, a power cut, a purge and a restore.
+ * The tests run in order.
  */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
