@@ -35,7 +35,7 @@ let installation: Installation;
 
 const regent = (...args: string[]): Promise<CommandResult> => regentWith({}, ...args);
 
-/** Root's umask often excludes other users, so Regent must set every mode itself. */
+/** Root's umask often excludes other users, and must not affect the modes of Regent's files. */
 function regentWith(env: Readonly<Record<string, string>>, ...args: string[]): Promise<CommandResult> {
   const line = ['-c', 'umask 077; exec "$@"', 'sh', installation.program, ...args];
   return tryCommand('sh', line, { env: { ...installation.env, ...env }, timeoutMs });
