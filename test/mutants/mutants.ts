@@ -1204,8 +1204,8 @@ export const mutants: readonly Mutant[] = [
     'gateway/connections',
     'busy-make-room',
     'a flood of silent connections costs a browser its transfer',
-    'const withOrderedWrites = [...silent.filter((one) => !isTransfer(one)), ...silent.filter(isTransfer), ...all.toReversed()];',
-    'const withOrderedWrites = all.toReversed();',
+    'const evictionOrder = [...silent.filter((one) => !isTransfer(one)), ...silent.filter(isTransfer), ...all.toReversed()];',
+    'const evictionOrder = all.toReversed();',
   ),
   outward(
     'gateway/exposure-follower',

@@ -7,7 +7,12 @@ import { resourcesOf, toMessages, type Resources } from '../../protocols/mesos/r
 /** Returns a message's `resources` without their allocation info. @throws {ResourceError} if they are invalid */
 export function resourcesInMessage(message: Message): Resources {
   const resources = (message['resources'] as readonly Resource[] | undefined) ?? [];
-  return resourcesOf(resources.map(({ allocation_info: _, ...rest }) => rest));
+  return resourcesOf(resources.map(withoutAllocation));
+}
+
+function withoutAllocation(resource: Resource): Resource {
+  const { allocation_info: _, ...rest } = resource;
+  return rest;
 }
 
 export interface ResourceFormat {
