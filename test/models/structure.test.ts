@@ -121,6 +121,11 @@ for (const [file, machine] of Object.entries(machines)) {
   });
 }
 
+test('every state within `paused` has the tag, by which the daemon refuses changes', () => {
+  for (const { id, tags } of Object.values(clusterMachine.states['paused']?.states ?? assert.fail()))
+    assert.ok(tags.includes('paused'), id);
+});
+
 test('every limit is a positive integer that a statechart uses', () => {
   const used = Object.keys(machines).map(sourceOf).join('\n');
   for (const [name, value] of Object.entries(limits)) {

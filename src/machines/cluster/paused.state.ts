@@ -4,9 +4,11 @@ import { retryState } from '../delays.ts';
 import { reportWriteError } from '../report.ts';
 import { clusterLabels as labels } from '../labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
+import type { ClusterTag } from './context.ts';
+
+const saving: ClusterTag[] = ['paused', 'savingCommand'];
 
 export const paused = chart.createStateConfig({
-  tags: 'paused',
   description: 'Manual maintenance: containers keep running, and nothing is repaired.',
   invoke: [
     { id: 'watchChargePaused', src: 'watchCharge', input: {}, onError: exitOnFailure('watchCharge') },
@@ -22,7 +24,7 @@ export const paused = chart.createStateConfig({
   initial: 'recording',
   states: {
     recording: {
-      tags: 'savingCommand',
+      tags: saving,
       meta: labels.pausing,
       invoke: {
         id: 'savePause',
@@ -34,10 +36,10 @@ export const paused = chart.createStateConfig({
       on: { 'cluster.resume': 'resuming' },
       after: { storeMs: 'recordingAgain' },
     },
-    recordingAgain: { ...retryState('recording', labels.pausing), tags: 'savingCommand', on: { 'cluster.resume': 'resuming' } },
-    holding: { meta: labels.paused, on: { 'cluster.resume': 'resuming' } },
+    recordingAgain: { ...retryState('recording', labels.pausing), tags: saving, on: { 'cluster.resume': 'resuming' } },
+    holding: { tags: 'paused', meta: labels.paused, on: { 'cluster.resume': 'resuming' } },
     resuming: {
-      tags: 'savingCommand',
+      tags: saving,
       meta: labels.resuming,
       invoke: {
         id: 'saveResumption',
@@ -51,6 +53,6 @@ export const paused = chart.createStateConfig({
       },
       after: { storeMs: 'resumingAgain' },
     },
-    resumingAgain: { ...retryState('resuming', labels.resuming), tags: 'savingCommand' },
+    resumingAgain: { ...retryState('resuming', labels.resuming), tags: saving },
   },
 });
