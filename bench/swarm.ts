@@ -5,13 +5,14 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chooseNet, formatAddress, parseRoutes } from '../src/targets/local/addresses.ts';
+import { chooseNet, parseRoutes } from '../src/targets/local/addresses.ts';
 import { nodeImage } from '../src/provision/image/image.ts';
 import { removeFolder } from '../src/targets/local/mounts.ts';
 import { command, tryCommand } from '../src/util/process.ts';
 import { waitUntil } from '../src/util/wait.ts';
 import { deferCleanup } from './cleanup.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
+import { formatAddress } from '../src/util/ipv4.ts';
 
 export const docker = (host: string, ...args: readonly string[]): string =>
   execFileSync('docker', ['-H', host, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();

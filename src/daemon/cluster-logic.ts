@@ -12,6 +12,11 @@ import type { DaemonSettings } from './settings.ts';
 export type ClusterActor = Actor<typeof clusterMachine>;
 export type ClusterSnapshot = ReturnType<ClusterActor['getSnapshot']>;
 
+/** Calls the listener with each snapshot. The daemon's own subscription reports errors; without a callback, XState would rethrow them. */
+export function onSnapshot(actor: ClusterActor, listener: (snapshot: ClusterSnapshot) => void): void {
+  actor.subscribe({ next: listener, error: () => undefined });
+}
+
 interface Hooks {
   readonly inspect: NonNullable<ActorOptions<typeof clusterMachine>['inspect']>;
   readonly onActive: () => void;

@@ -7,12 +7,11 @@ import { clusterRoutes } from './features/cluster-routes.ts';
 import { diagnosticRoutes } from './features/diagnostic-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
-import { keyRotation } from './features/key-rotation.ts';
 import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
 import { tlsListener } from './features/tls-listener.ts';
 import { tlsRenewal } from './features/tls-renewal.ts';
-import { tokenRotation } from './features/token-rotation.ts';
+import { tokenRotation, keyRotation } from './features/rotation.ts';
 
 export const features: readonly Feature[] = [
   clusterRoutes,

@@ -22,10 +22,10 @@ export function brickProcess(runFolder: string, brick: string): { readonly pid: 
   return undefined;
 }
 
-/** Whether a TCP connection to that address succeeds within a second. */
-export function accepts(address: string, port: number): Promise<boolean> {
+/** Whether a TCP connection to that address succeeds in time. */
+export function accepts(address: string, port: number, timeoutMs = 1_000): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host: address, port, timeout: 1_000 });
+    const socket = connect({ host: address, port, timeout: timeoutMs });
     const end = (answer: boolean) => (): void => {
       socket.destroy();
       resolve(answer);

@@ -14,6 +14,8 @@ import type { ChangeRequest } from './operations/change-request.ts';
 import type { Countdown } from './operations/deadline.ts';
 import type { ApproveUpgrade, UpgradePlan } from './operations/upgrade-plan.ts';
 import type { StatusReport, StatusWithoutDaemon } from './status/report.ts';
+import type { getTokens } from '../api/routes/access.ts';
+import type { Infer } from '../api/schema.ts';
 
 /** A selected cluster, which need not be running. Creating a target contacts nothing. */
 export interface Target {
@@ -53,7 +55,7 @@ export interface Cluster {
   /** The agents' hostnames; `null` if they cannot be listed. */
   readonly agents: () => Promise<readonly string[] | null>;
   readonly containers: () => Promise<readonly NamedContainer[]>;
-  readonly tokens: () => Promise<Tokens>;
+  readonly tokens: () => Promise<Infer<typeof getTokens.response>>;
   /** Jupyter's token, and its URL without the token. */
   readonly jupyterLogin: () => Promise<{ readonly token: string; readonly url: string | undefined }>;
   readonly signSshKey: (publicKey: string, user: 'regent' | 'root') => Promise<LoginGrant>;
@@ -65,13 +67,6 @@ export interface Cluster {
   readonly requireOperatorApi: () => void;
   /** How the operator restarts the daemon with an option, such as `--allow-control`. It completes a sentence. */
   readonly restartAdvice: (option: string) => string;
-}
-
-export interface Tokens {
-  readonly jupyter: string;
-  readonly inspector: string;
-  /** Also allows sending events in the inspector; `null` without `--allow-control`. */
-  readonly control: string | null;
 }
 
 export interface LogRequest {

@@ -12,8 +12,10 @@ import {
   rmdirSync,
   statfsSync,
   writeFileSync,
+  accessSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { attempt } from './attempt.ts';
 
 export interface ReplaceOptions {
   /** The exact mode, whatever the umask. Default: 0o666 less the umask. */
@@ -78,11 +80,12 @@ export function removeIfEmpty(folder: string): void {
 
 /** The text of a file; `null` if it cannot be read for any reason. */
 export function tryRead(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return null;
-  }
+  return attempt(() => readFileSync(path, 'utf8'));
+}
+
+/** The content of a JSON file, unvalidated; `null` if it cannot be read or parsed. */
+export function tryReadJson<T>(path: string): T | null {
+  return attempt(() => JSON.parse(readFileSync(path, 'utf8')) as T);
 }
 
 /** The path itself, or its nearest ancestor that exists. */
@@ -97,3 +100,6 @@ export function freeMibAt(path: string): number {
   const { bavail, bsize } = statfsSync(path);
   return Math.floor((bavail * bsize) / 1024 ** 2);
 }
+
+/** @param mode as in access(2), such as `constants.W_OK` */
+export const canAccess = (path: string, mode: number): boolean => attempt(() => accessSync(path, mode)) !== null;

@@ -3,11 +3,12 @@
  * accounts cannot take them. The holder deletes the lock file on release.
  */
 import { spawn } from 'node:child_process';
-import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MachineError, RegentError } from '../domain/errors.ts';
-import { removeIfEmpty } from './files.ts';
+import { removeIfEmpty, tryRead } from './files.ts';
 import { programEnvironment } from './program-environment.ts';
+import { attempt } from './attempt.ts';
 
 /** How long `up` and `down` wait for the cluster's lock, which the upkeep service holds during a repair. */
 export const upkeepLockWaitMs = 3_000;
@@ -81,17 +82,7 @@ function flock(file: number, waitMs: number): Promise<boolean> {
 }
 
 function isAt(path: string, file: number): boolean {
-  try {
-    return statSync(path).ino === fstatSync(file).ino;
-  } catch {
-    return false;
-  }
+  return attempt(() => statSync(path).ino === fstatSync(file).ino) ?? false;
 }
 
-function holderOf(path: string): string {
-  try {
-    return readFileSync(path, 'utf8') || 'unknown';
-  } catch {
-    return 'unknown';
-  }
-}
+const holderOf = (path: string): string => tryRead(path) || 'unknown';

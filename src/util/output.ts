@@ -60,6 +60,11 @@ export function withClusterName(output: Output, name: string, environment: NodeJ
   };
 }
 
+/** Prints a command's result: the document with `--json`, and otherwise the text, which gets a final newline. */
+export function printResult(output: Output, document: unknown, text: string): void {
+  output.out(`${output.json ? JSON.stringify(document) : text}\n`);
+}
+
 /** Prints a warning, also with `--quiet`. */
 export const warn = (output: Output, message: string): void => output.err(`regent: warning: ${message}\n`);
 

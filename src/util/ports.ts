@@ -1,4 +1,5 @@
 import { createServer, type AddressInfo } from 'node:net';
+import { once } from 'node:events';
 import { MachineError } from '../domain/errors.ts';
 
 export async function isPortFree(address: string, port: number): Promise<boolean> {
@@ -6,22 +7,15 @@ export async function isPortFree(address: string, port: number): Promise<boolean
 }
 
 /** A port of that address that is free now. */
-export function freePort(address: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.once('error', (error) =>
-      reject(
-        new MachineError(`--inspect: ${address} is unavailable: ${error.message}`, {
-          cause: error,
-          next: 'Choose another --inspect ADDRESS:PORT, or off.',
-        }),
-      ),
-    );
-    probe.listen(0, address, () => {
-      const { port } = probe.address() as AddressInfo;
-      probe.close(() => resolve(port));
-    });
+export async function freePort(address: string): Promise<number> {
+  const probe = createServer();
+  await once(probe.listen(0, address), 'listening').catch((cause: Error) => {
+    const next = 'Choose another --inspect ADDRESS:PORT, or off.';
+    throw new MachineError(`--inspect: ${address} is unavailable: ${cause.message}`, { cause, next });
   });
+  const { port } = probe.address() as AddressInfo;
+  await once(probe.close(), 'close');
+  return port;
 }
 
 /** The error from listening at that address; `null` if listening succeeds. */

@@ -1,21 +1,24 @@
 /** Polling in real time. Each function makes at least one attempt, and never interrupts an attempt. */
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Polls a condition. Resolves to false if it does not hold within `timeoutMs`. */
-export async function waitUntil(condition: () => Promise<boolean> | boolean, timeoutMs: number, intervalMs = 15): Promise<boolean> {
+/** Repeats a probe until its result is accepted, or `timeoutMs` has passed. Resolves to the last result. */
+export async function poll<T>(probe: () => T | Promise<T>, isDone: (result: T) => boolean, timeoutMs: number, intervalMs = 15): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    if (await condition()) return true;
-    if (performance.now() > deadlineMs) return false;
+    const result = await probe();
+    if (isDone(result) || performance.now() > deadlineMs) return result;
     await delay(intervalMs);
   }
 }
 
+/** Polls a condition. Resolves to false if it does not hold within `timeoutMs`. */
+export function waitUntil(condition: () => Promise<boolean> | boolean, timeoutMs: number, intervalMs?: number): Promise<boolean> {
+  return poll(condition, Boolean, timeoutMs, intervalMs);
+}
+
 /** Polls until `read` returns a value. Resolves to `null` if there is none within `timeoutMs`. */
-export async function waitForValue<T>(read: () => Promise<T | null>, timeoutMs: number, intervalMs?: number): Promise<T | null> {
-  let value: T | null = null;
-  await waitUntil(async () => (value = await read()) !== null, timeoutMs, intervalMs);
-  return value;
+export function waitForValue<T>(read: () => Promise<T | null>, timeoutMs: number, intervalMs?: number): Promise<T | null> {
+  return poll(read, (value) => value !== null, timeoutMs, intervalMs);
 }
 
 /** Repeats an attempt until it succeeds. @throws the last error after `timeoutMs`, or at once an error that is not transient */

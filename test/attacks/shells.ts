@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process';
 import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
-import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { name } from '../rig/test-cluster.ts';
+import { readStatus } from '../../src/targets/local/access/api.ts';
 
 export interface Result {
   readonly status: number;

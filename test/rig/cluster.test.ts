@@ -11,10 +11,8 @@ import { checkConditions } from '../../src/verify/conditions.ts';
 import { allPass, passesQuickCheck } from '../../src/verify/chaos/quick-check.ts';
 import type { ChaosCluster } from '../../src/verify/chaos/cluster.ts';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
-import { generator } from '../../src/targets/local/chaos/rounds.ts';
 import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';
 import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
-import { leftovers } from '../../src/targets/local/down.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../src/targets/local/services.ts';
 import { isFullRun, slowTest } from '../extent.ts';
@@ -28,6 +26,8 @@ import { runRound, type LastCheck } from '../../src/verify/chaos/round.ts';
 import { temporaryFolder, timeoutMs } from '../package/installation.ts';
 import { freePort } from './free-ports.ts';
 import { installRegent, type Installation } from './installed.ts';
+import { generator } from '../../src/targets/local/chaos/inject.ts';
+import { leftovers } from './leftovers.ts';
 
 const name = `t${process.pid.toString(36)}`;
 

@@ -8,7 +8,6 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createClusterStore } from '../../src/adapters/store/cluster-store.ts';
 import { keyPath, readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
-import { readStatus } from '../../src/targets/local/access/daemon-client.ts';
 import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
 import { createEtcdJsonClient } from '../../src/adapters/clients/etcd-json.ts';
 import type { LocalCluster } from '../../src/targets/local/description.ts';
@@ -17,6 +16,7 @@ import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { leadingMaster } from './leading-master.ts';
 import { readInspectorUrl } from '../../src/targets/operations/inspector-url.ts';
 import { localCluster } from '../../src/targets/local/cluster.ts';
+import { readStatus } from '../../src/targets/local/access/api.ts';
 
 async function secretsOf(name: string, cluster: LocalCluster): Promise<Readonly<Record<string, string>>> {
   const prefix = `/regent/${name}/secrets/`;

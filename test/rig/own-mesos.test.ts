@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createCalicoDatastore, type EtcdServers } from '../../src/adapters/calico/datastore.ts';
 import { imageConfig } from '../../src/provision/image/image.ts';
-import { leftovers } from '../../src/targets/local/down.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
 import { freePort } from './free-ports.ts';
+import { leftovers } from './leftovers.ts';
 
 const root = join(import.meta.dirname, '../..');
 const name = `m${process.pid.toString(36)}`;

@@ -4,10 +4,16 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { clusterPaths } from '../../src/targets/local/description.ts';
-import { removeCluster, leftovers } from '../../src/targets/local/down.ts';
+import { removeClusterLocked } from '../../src/targets/local/down.ts';
 import { journalOf } from '../../src/targets/local/journal.ts';
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
+import { leftovers } from './leftovers.ts';
+import { upkeepLockWaitMs, withLock } from '../../src/util/lock.ts';
+import { runQuietly } from '../../src/util/phase.ts';
+
+const removeCluster = (cluster: string, { purge }: { readonly purge: boolean }): ReturnType<typeof removeClusterLocked> =>
+  withLock(cluster, upkeepLockWaitMs, () => removeClusterLocked(cluster, { purge, phase: runQuietly }));
 
 const name = `d${process.pid.toString(36)}`;
 const { state } = clusterPaths(name);

@@ -7,7 +7,7 @@ import { findCluster } from '../../targets/find-target.ts';
 import type { Cluster } from '../../targets/target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf } from '../../targets/operations/kernel-wait.ts';
-import { warn, type Output } from '../../util/output.ts';
+import { warn, printResult, type Output } from '../../util/output.ts';
 import { describePlan, followRollout, rollOut } from '../../targets/operations/rollout.ts';
 
 type ApplyOptions = Options & { readonly abort?: boolean; readonly dryRun?: boolean };
@@ -32,16 +32,12 @@ export async function apply(options: ApplyOptions, output: Output): Promise<numb
 }
 
 async function abort({ name, api }: Cluster, options: ApplyOptions, output: Output): Promise<number> {
-  if (
-    ['dryRun', 'unset', 'cpus', 'mem', 'image', 'notebook', 'requirements', 'debianPackages', 'kernels', 'logLevel', 'egress'].some(
-      (key) => options[key] !== undefined,
-    )
-  )
-    throw new UsageError('--abort cannot be combined with a setting or --dry-run');
+  const others = ['dryRun', 'unset', 'cpus', 'mem', 'image', 'notebook', 'requirements', 'debianPackages', 'kernels', 'logLevel', 'egress'];
+  if (others.some((key) => options[key] !== undefined)) throw new UsageError('--abort cannot be combined with a setting or --dry-run');
   const { rolloutId } = await api.call(abortRollout, undefined);
   const rollout = await followRollout(api, rolloutId, output);
   const isRolledBack = rollout.phase === 'rolledBack';
   const text = isRolledBack ? 'Rolled back.' : 'The rollout completed before it could be aborted.';
-  output.out(`${output.json ? JSON.stringify({ name, rollout }) : text}\n`);
+  printResult(output, { name, rollout }, text);
   return isRolledBack ? 0 : 1;
 }

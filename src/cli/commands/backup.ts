@@ -2,7 +2,7 @@ import { createBackup } from '../../api/routes/backups.ts';
 import { describeBackup, formatSize, formatTime } from '../../targets/backup/format.ts';
 import { givenRepository } from '../../targets/backup/repository-options.ts';
 import { findTarget } from '../../targets/find-target.ts';
-import { Progress, table, warn, type Output } from '../../util/output.ts';
+import { Progress, table, warn, printResult, type Output } from '../../util/output.ts';
 import { readBackups } from '../../targets/backup/list.ts';
 import type { Options } from '../../config/options.ts';
 
@@ -21,7 +21,7 @@ async function create(options: Options, output: Output): Promise<void> {
       if (saved === undefined) return progress.detail(`${formatSize(bytes)} read`);
       progress.end();
       for (const warning of saved.warnings) warn(output, warning);
-      output.out(output.json ? `${JSON.stringify(saved)}\n` : `Saved ${describeBackup(saved)}.\n`);
+      printResult(output, saved, `Saved ${describeBackup(saved)}.`);
     }),
   );
 }
@@ -29,6 +29,5 @@ async function create(options: Options, output: Output): Promise<void> {
 async function list(options: Options, output: Output): Promise<void> {
   const backups = await readBackups(options, () => findTarget(options));
   const rows = backups.map(({ id, cluster, clusterId, atMs, bytes }) => [id, formatTime(atMs), formatSize(bytes), cluster, clusterId]);
-  if (output.json) output.out(`${JSON.stringify({ backups })}\n`);
-  else output.out(rows.length === 0 ? 'No backups.\n' : `${table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID'], ...rows])}\n`);
+  printResult(output, { backups }, rows.length === 0 ? 'No backups.' : table([['ID', 'TIME', 'SIZE', 'CLUSTER', 'CLUSTER ID'], ...rows]));
 }

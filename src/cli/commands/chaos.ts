@@ -1,7 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import type { Round } from '../../verify/chaos/round.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { injectMix, injectRounds, type ChaosRun } from '../../targets/local/chaos/inject.ts';
 import { findLocalName } from '../../targets/find-target.ts';
@@ -35,14 +35,14 @@ async function repeat(name: FaultName, run: ChaosRun, output: Output): Promise<n
     successorAfterMs: succeeded.length === 0 ? null : medianOf(succeeded),
   };
   const unaskedElections = rounds.reduce((sum, round) => sum + round.unaskedElections, 0);
-  if (output.json) output.out(`${JSON.stringify({ fault: name, seed, ok, median, unaskedElections, rounds })}\n`);
-  else
-    output.out(
-      `${name}: median downtime ${median.serviceGapMs} ms, healthy after ${median.repairedMs} ` +
-        `ms${closedText(median.closedAfterElectionMs)}` +
-        `${successorText(rounds[0]?.successor?.what, median.successorAfterMs)}${unaskedText(unaskedElections)} (${rounds.length} rounds, ` +
-        `seed ${seed})\n`,
-    );
+  const details = [
+    closedText(median.closedAfterElectionMs),
+    successorText(rounds[0]?.successor?.what, median.successorAfterMs),
+    unaskedText(unaskedElections),
+  ].join('');
+  const times = `median downtime ${median.serviceGapMs} ms, healthy after ${median.repairedMs} ms`;
+  const text = `${name}: ${times}${details} (${rounds.length} rounds, seed ${seed})`;
+  printResult(output, { fault: name, seed, ok, median, unaskedElections, rounds }, text);
   return ok ? 0 : 1;
 }
 
@@ -50,39 +50,21 @@ async function mix(run: ChaosRun, output: Output): Promise<number> {
   const { count, seed } = run;
   let injected = 0;
   const mixed = await injectMix(run, (fault) => output.quiet || output.err(`  ${++injected}/${count} ${fault}\n`));
-  if (output.json) output.out(`${JSON.stringify({ fault: 'mix', seed, ...mixed })}\n`);
-  else
-    output.out(
-      [
-        `mix: ${mixed.faults.length} faults, longest downtime ${mixed.serviceGapMs} ms, healthy after ${mixed.repairedMs} ms`,
-        mixed.ok ? `Nothing was lost: ${mixed.used.join(', ')}.` : mixed.failed.map((sentence) => `✗ ${sentence}`).join('\n'),
-        '',
-      ].join('\n'),
-    );
+  const summary = `mix: ${mixed.faults.length} faults, longest downtime ${mixed.serviceGapMs} ms, healthy after ${mixed.repairedMs} ms`;
+  const outcome = mixed.ok ? `Nothing was lost: ${mixed.used.join(', ')}.` : mixed.failed.map((sentence) => `✗ ${sentence}`).join('\n');
+  printResult(output, { fault: 'mix', seed, ...mixed }, `${summary}\n${outcome}`);
   return mixed.ok ? 0 : 1;
 }
 
 function describeRound(round: Round): string {
-  const {
-    did,
-    reason,
-    serviceGapMs,
-    repairedMs,
-    heldLast,
-    closedAfterElectionMs,
-    successor,
-    unaskedElections,
-    failedRequests,
-    failedBecause,
-    failed,
-  } = round;
+  const { did, reason, serviceGapMs, repairedMs, heldLast, closedAfterElectionMs, successor, failedRequests, failedBecause } = round;
   const because = failedBecause.length === 0 ? '' : ` (${failedBecause.join('; ')})`;
   const head =
     `${did}${reason === null ? '' : ` (${reason})`}: ` +
     `downtime ${serviceGapMs} ms, healthy after ${repairedMs} ms${lastText(heldLast)}${closedText(closedAfterElectionMs)}` +
     `${successorText(successor?.what, successor?.afterMs)}${successor?.seen == null ? '' : `, ${successor.seen}`}` +
-    `${unaskedText(unaskedElections)}, ${failedRequests} failed requests${because}`;
-  return [head, ...failed.map((sentence) => `     ${sentence}`)].join('\n');
+    `${unaskedText(round.unaskedElections)}, ${failedRequests} failed requests${because}`;
+  return [head, ...round.failed.map((sentence) => `     ${sentence}`)].join('\n');
 }
 
 const lastText = ([last]: readonly string[]): string => (last === undefined ? '' : ` (last: ${last})`);

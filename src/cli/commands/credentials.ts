@@ -3,7 +3,7 @@ import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts'
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
 
 type CredentialsOptions = Options & { readonly user: string; readonly days: string; readonly revokeAll?: boolean };
@@ -24,32 +24,26 @@ async function issue(file: string, options: CredentialsOptions, output: Output):
     });
   }
   const { user } = options;
-  const {
-    credentials: pem,
-    expiresAt,
-    listen,
-  } = await api.call(issueCredentials, { user, days: Number(options.days) }).catch((error: unknown) => {
+  const issued = await api.call(issueCredentials, { user, days: Number(options.days) }).catch((error: unknown) => {
     rmSync(file);
     throw error;
   });
-  writeFileSync(file, pem);
+  writeFileSync(file, issued.credentials);
+  const { expiresAt, listen } = issued;
   const endpoints = (await apiAddresses())?.join(',https://') ?? listen?.replace(/^0\.0\.0\.0/, 'HOST');
   const usage =
     listen === null
       ? 'The daemon does not listen on TLS yet: restart it with --api-listen ADDRESS:PORT.'
       : `Use it with: --endpoint https://${endpoints} --credentials ${shellQuote(file)}`;
-  if (output.json) output.out(`${JSON.stringify({ name, file, user, expiresAt, listen })}\n`);
-  else output.out(`${file} gives full control of ${name} until ${expiresAt}. Keep it secret.\n${usage}\n`);
+  const text = `${file} gives full control of ${name} until ${expiresAt}. Keep it secret.\n${usage}`;
+  printResult(output, { name, file, user, expiresAt, listen }, text);
   return 0;
 }
 
 async function revokeAll(options: CredentialsOptions, output: Output): Promise<number> {
   const { name, api } = await findCluster(options, { prefersSocket: true });
   await api.call(revokeCredentials, undefined);
-  if (output.json) output.out(`${JSON.stringify({ name, revoked: true })}\n`);
-  else
-    output.out(
-      `All API credentials of ${name} are revoked. If one was leaked, also run \`./regent rotate\` and \`./regent rotate --token\`.\n`,
-    );
+  const advice = 'If one was leaked, also run `./regent rotate` and `./regent rotate --token`.';
+  printResult(output, { name, revoked: true }, `All API credentials of ${name} are revoked. ${advice}`);
   return 0;
 }

@@ -6,7 +6,7 @@ import { readClusterFile } from '../../targets/servers/workstation/cluster-file.
 import { converge } from '../../targets/servers/workstation/converge.ts';
 import { fileArgument } from '../file-argument.ts';
 import { planText, printDeployed } from '../../targets/servers/workstation/report.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 
 type DeployOptions = Options & { readonly dryRun?: boolean; readonly yes?: boolean };
 
@@ -18,7 +18,7 @@ export async function deploy(options: DeployOptions, output: Output, args: reado
   const approve = async ({ stages }: Plan, steps: readonly string[]): Promise<boolean> => {
     if (!output.json) output.out(planText(name, steps));
     if (dryRun) {
-      output.out(output.json ? `${JSON.stringify({ name, dryRun, steps })}\n` : 'Dry run: nothing was changed.\n');
+      printResult(output, { name, dryRun, steps }, 'Dry run: nothing was changed.');
       return false;
     }
     if (options.yes === true || steps.length === 0) return true;

@@ -3,7 +3,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { targetToStop } from '../../targets/find-target.ts';
 import type { Target } from '../../targets/target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { confirm } from '../confirm.ts';
 
 export type DownOptions = Options & { readonly purge?: boolean; readonly force?: boolean; readonly yes?: boolean };
@@ -22,7 +22,7 @@ export async function stopTarget(target: Target, { purge = false, force = false,
     ...(kept.length === 0 ? [] : [`Kept for the next \`up\` (${hint('down --purge', name)} deletes them):`]),
     ...kept.map((path) => `  ${path}`),
   ];
-  output.out(`${output.json ? JSON.stringify({ name, removed, kept, snapshot }) : lines.join('\n')}\n`);
+  printResult(output, { name, removed, kept, snapshot }, lines.join('\n'));
   return 0;
 }
 

@@ -4,7 +4,7 @@ import { findCluster } from '../../targets/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
 import { requireKnownAgent } from '../../targets/operations/known-agent.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the agent is empty and the cluster is healthy. */
@@ -26,7 +26,6 @@ export async function drain(options: Options, output: Output, [agent = '']: read
     return left.length === 0 && isOperational(status);
   });
   const tookMs = Math.round(performance.now() - startedMs);
-  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, agent, tookMs })}\n`);
-  else output.out(`No container runs on ${agent}, and none is launched there until ${undo}.\n`);
+  printResult(output, { name: cluster.name, agent, tookMs }, `No container runs on ${agent}, and none is launched there until ${undo}.`);
   return 0;
 }

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
 import { nodeImage } from '../../provision/image/image.ts';
 import type { Options } from '../../config/options.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { daysSince } from '../../provision/image/age.ts';
 
 type ImageOptions = Options & { readonly config?: string };
@@ -14,7 +14,7 @@ export async function image(options: ImageOptions, output: Output): Promise<numb
     config !== undefined ? await (await import('../../targets/servers/workstation/image.ts')).buildImageFor(config) : nodeImage();
   if (!existsSync(path)) throw new MachineError('the node image is not built yet', { next: '`./regent image` builds it.' });
   const made = statSync(basePath).mtime;
-  output.out(output.json ? `${JSON.stringify({ tag, path, made })}\n` : `${tag}, ${describeAge(made)}\n${path}\n`);
+  printResult(output, { tag, path, made }, `${tag}, ${describeAge(made)}\n${path}`);
   return 0;
 }
 

@@ -8,7 +8,7 @@ import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
 import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
 import { relayInspector } from '../../targets/operations/inspector-relay.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
 
@@ -34,7 +34,7 @@ export async function inspect(options: InspectOptions, output: Output, [file]: r
     const { hostname, host, port } = new URL(url);
     if (!isRelayed && 'endpoints' in cluster.api.address && hostname.startsWith('127.'))
       output.err(`regent: the inspector listens on the daemon's loopback address; reach it with: ssh -L ${port}:${host} HOST\n`);
-    output.out(output.json ? `${JSON.stringify({ url })}\n` : `${url}\n`);
+    printResult(output, { url }, url);
     if (opened) openBrowser(url);
     if (isRelayed) await serveUntilInterrupted(output);
     return 0;
@@ -46,11 +46,8 @@ export async function inspect(options: InspectOptions, output: Output, [file]: r
   });
   if (watch !== undefined) server.watch(watch);
   const { url, programUrl, statelyUrl } = server;
-  if (output.json) output.out(`${JSON.stringify({ url, programUrl, statelyUrl })}\n`);
-  else
-    output.out(
-      file === undefined ? `${url}\nXState 5 programs connect with createWebSocketInspector({ url: '${programUrl}' })\n` : `${url}\n`,
-    );
+  const usage = `XState 5 programs connect with createWebSocketInspector({ url: '${programUrl}' })`;
+  printResult(output, { url, programUrl, statelyUrl }, file === undefined ? `${url}\n${usage}` : url);
   if (opened) openBrowser(url);
   await serveUntilInterrupted(output);
   await server.close();

@@ -1,7 +1,7 @@
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { spread } from '../../targets/operations/spread.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
@@ -17,11 +17,9 @@ export async function rebalance(options: Options, output: Output): Promise<numbe
   };
   const places = await spread(cluster.api, onMoved, untilMoved(cluster.api, timeoutMs, output), kernelWaitOf(options));
   const loads = [...Map.groupBy(places.values(), (agent) => agent)].map(([agent, all]) => ({ agent, containers: all.length }));
-  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, moved, loads })}\n`);
-  else {
-    const isSpread = loads.every(({ containers }) => containers === 1);
-    const result = moved > 0 ? `${moved} moved` : isSpread ? 'No containers share an agent' : 'No agent with fewer containers has capacity';
-    output.out(`${result}: ${loads.map(({ agent, containers }) => `${containers} on ${agent}`).join(', ')}.\n`);
-  }
+  const isSpread = loads.every(({ containers }) => containers === 1);
+  const result = moved > 0 ? `${moved} moved` : isSpread ? 'No containers share an agent' : 'No agent with fewer containers has capacity';
+  const text = `${result}: ${loads.map(({ agent, containers }) => `${containers} on ${agent}`).join(', ')}.`;
+  printResult(output, { name: cluster.name, moved, loads }, text);
   return 0;
 }

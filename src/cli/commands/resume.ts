@@ -1,12 +1,11 @@
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 
 export async function resume(options: Options, output: Output): Promise<number> {
   const { name, api } = await findCluster(options);
   await api.order({ type: 'cluster.resume' });
   await api.until(({ state }) => !state.startsWith('paused.'));
-  if (output.json) output.out(`${JSON.stringify({ name, paused: false })}\n`);
-  else output.out(`${name} is resumed. \`./regent status\` shows any repairs.\n`);
+  printResult(output, { name, paused: false }, `${name} is resumed. \`./regent status\` shows any repairs.`);
   return 0;
 }

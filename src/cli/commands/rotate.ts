@@ -3,7 +3,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import type { Cluster } from '../../targets/target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 
 type RotateOptions = Options & { readonly token?: boolean };
@@ -32,8 +32,7 @@ async function replaceKeys({ name, api }: Cluster, output: Output): Promise<void
     if (!output.quiet) output.err(`  ✓ ${sentence}\n`);
   });
   const tookMs = Math.round(performance.now() - startedMs);
-  if (output.json) output.out(`${JSON.stringify({ name, steps, tookMs })}\n`);
-  else output.out('Rotated the SSH keys. To replace the tokens too, run `./regent rotate --token`.\n');
+  printResult(output, { name, steps, tookMs }, 'Rotated the SSH keys. To replace the tokens too, run `./regent rotate --token`.');
 }
 
 async function replaceTokens({ name, api }: Cluster, output: Output): Promise<void> {

@@ -5,7 +5,7 @@ import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
 import { kernelWaitOf, untilMoved } from '../../targets/operations/kernel-wait.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 
 /** Returns when the cluster is healthy at the new size. */
@@ -31,7 +31,6 @@ export async function scale(options: Options, output: Output, [containers = '']:
     return status.size === size && isOperational(status);
   });
   const tookMs = Math.round(performance.now() - startedMs);
-  if (output.json) output.out(`${JSON.stringify({ name, size, tookMs })}\n`);
-  else output.out(`${name} has ${size} containers, ${name}-0 to ${name}-${size - 1}.\n`);
+  printResult(output, { name, size, tookMs }, `${name} has ${size} containers, ${name}-0 to ${name}-${size - 1}.`);
   return 0;
 }

@@ -10,7 +10,7 @@ import { versions } from '../../targets/local/versions/store.ts';
 import { requireRoot } from '../../util/require-root.ts';
 import { selectCluster } from '../../targets/selection.ts';
 import { notForDeployment } from '../../targets/operations/misplaced.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { startAtBoot, startForService, stopForService } from '../../targets/local/lifecycle/boot.ts';
 
@@ -35,7 +35,7 @@ export async function uninstall(options: ServiceOptions, output: Output): Promis
   const unit = unitName(name);
   const removed = await uninstallBootService(name);
   const text = removed ? `Removed ${unit}. The cluster is unchanged, but no longer starts at boot.` : `${unit} is not installed.`;
-  output.out(`${output.json ? JSON.stringify({ name, unit, removed }) : text}\n`);
+  printResult(output, { name, unit, removed }, text);
   return 0;
 }
 
@@ -50,7 +50,7 @@ export async function status(options: ServiceOptions, output: Output): Promise<n
   const text = enabled
     ? `The cluster ${name} starts at boot, with Regent ${version}.\n${unit} is ${state}. For its log, run: journalctl -u ${unit}`
     : `${unit} is ${installed ? 'disabled' : 'not installed'}. To start the cluster at boot, run ${hint('service install', name)}.`;
-  output.out(`${output.json ? JSON.stringify({ name, unit, installed, enabled, state, version }) : text}\n`);
+  printResult(output, { name, unit, installed, enabled, state, version }, text);
   return enabled ? 0 : 1;
 }
 
@@ -58,13 +58,13 @@ export async function status(options: ServiceOptions, output: Output): Promise<n
 export async function start(options: ServiceOptions, output: Output): Promise<number> {
   const name = clusterName(options);
   await startForService(name, output);
-  output.out(output.json ? `${JSON.stringify({ name, running: true })}\n` : `The cluster ${name} is running.\n`);
+  printResult(output, { name, running: true }, `The cluster ${name} is running.`);
   return 0;
 }
 
 export async function stop(options: ServiceOptions, output: Output): Promise<number> {
   const name = clusterName(options);
   await stopForService(name, output);
-  output.out(output.json ? `${JSON.stringify({ name, running: false })}\n` : `The cluster ${name} is stopped.\n`);
+  printResult(output, { name, running: false }, `The cluster ${name} is stopped.`);
   return 0;
 }

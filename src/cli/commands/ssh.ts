@@ -1,8 +1,7 @@
 import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
-import { loginTo } from '../../targets/ssh/container-login.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import { logIn, relayStdio } from '../../targets/ssh/login.ts';
+import { logIn, relayStdio, loginTo } from '../../targets/ssh/login.ts';
 import type { Output } from '../../util/output.ts';
 
 type SshOptions = Options & { readonly root?: boolean; readonly stdio?: boolean };

@@ -1,6 +1,6 @@
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 
 type TokenOptions = Options & { readonly url?: boolean };
 
@@ -8,7 +8,6 @@ export async function token(options: TokenOptions, output: Output): Promise<numb
   const cluster = await findCluster(options);
   const { token: jupyter, url: address } = await cluster.jupyterLogin();
   const url = `${address}?token=${jupyter}`;
-  if (output.json) output.out(`${JSON.stringify({ name: cluster.name, token: jupyter, url })}\n`);
-  else output.out(`${options.url === true ? url : jupyter}\n`);
+  printResult(output, { name: cluster.name, token: jupyter, url }, options.url === true ? url : jupyter);
   return 0;
 }

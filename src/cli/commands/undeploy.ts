@@ -3,7 +3,7 @@ import type { Options } from '../../config/options.ts';
 import { confirm } from '../confirm.ts';
 import { readClusterFile } from '../../targets/servers/workstation/cluster-file.ts';
 import { fileArgument } from '../file-argument.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { removeDeployment } from '../../targets/servers/workstation/undeploy.ts';
 
 type UndeployOptions = Options & { readonly purge?: boolean; readonly force?: boolean; readonly yes?: boolean };
@@ -27,6 +27,6 @@ export async function undeploy(options: UndeployOptions, output: Output, args: r
     ...(purge && file.settings.infraEtcd !== undefined ? [`Delete /regent/${name}/ in the site's etcd before you reuse the name.`] : []),
     ...(packages.length === 0 ? [] : [`These Debian packages stay installed, with their services disabled: ${packages.join(' ')}`]),
   ];
-  output.out(`${output.json ? JSON.stringify(result) : lines.join('\n')}\n`);
+  printResult(output, result, lines.join('\n'));
   return 0;
 }

@@ -2,15 +2,15 @@ import { UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { describeRestore, type EtcdRestore } from '../../domain/snapshots.ts';
-import { labUrl } from '../../targets/local/access/urls.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { authorityFileOf, startCluster, type StartedCluster } from '../../targets/local/lifecycle/start.ts';
 import type { Options } from '../../config/options.ts';
 import { deferToRunningVersion } from '../../targets/local/versions/defer.ts';
 import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
 import { localCluster } from '../../targets/local/cluster.ts';
+import { labUrl } from '../../daemon/lab-url.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();
@@ -40,42 +40,35 @@ function report(
 ): void {
   const jupyterUrl = `${labUrl(settings)}?token=${token}`;
   const authorityFile = authorityFileOf(settings);
-  if (output.json) {
-    const nodes = status.containers
-      .map(({ name, address, agent, containerId, taskId }) => ({ name, address, agent, containerId, leader: taskId === status.leader }))
-      .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1));
-    output.out(
-      JSON.stringify({
-        name: local.name,
-        jupyterUrl,
-        token,
-        authorityFile,
-        inspectorUrl: inspector,
-        dockerHost: local.dockerHost,
-        nodes,
-        etcdRestore,
-        tookMs,
-      }) + '\n',
-    );
-    return;
-  }
+  const nodes = status.containers
+    .map(({ name, address, agent, containerId, taskId }) => ({ name, address, agent, containerId, leader: taskId === status.leader }))
+    .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1));
+  const document = {
+    name: local.name,
+    jupyterUrl,
+    token,
+    authorityFile,
+    inspectorUrl: inspector,
+    dockerHost: local.dockerHost,
+    nodes,
+    etcdRestore,
+    tookMs,
+  };
   const name = settings.name === 'regent' ? '' : ` --name ${settings.name}`;
-  output.out(
-    [
-      '',
-      ...(etcdRestore === null ? [] : [...describeRestore(etcdRestore), '']),
-      `Jupyter    ${jupyterUrl}`,
-      ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
-      ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
-      '',
-      'Try next:',
-      `  ./regent status${name}`,
-      `  ./regent verify${name}`,
-      `  ./regent ssh${name} ${settings.name}-1`,
-      // Docker does not list the containers of the Mesos containerizer.
-      ...(settings.containerizer === 'mesos' ? [] : [`  ./regent docker${name} ps`]),
-      `  ./regent chaos kill-leader${name}`,
-      '',
-    ].join('\n'),
-  );
+  const lines = [
+    '',
+    ...(etcdRestore === null ? [] : [...describeRestore(etcdRestore), '']),
+    `Jupyter    ${jupyterUrl}`,
+    ...(inspector === null ? [] : [`Inspector  ${inspector}`]),
+    ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
+    '',
+    'Try next:',
+    `  ./regent status${name}`,
+    `  ./regent verify${name}`,
+    `  ./regent ssh${name} ${settings.name}-1`,
+    // Docker does not list the containers of the Mesos containerizer.
+    ...(settings.containerizer === 'mesos' ? [] : [`  ./regent docker${name} ps`]),
+    `  ./regent chaos kill-leader${name}`,
+  ];
+  printResult(output, document, lines.join('\n'));
 }

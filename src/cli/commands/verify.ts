@@ -1,11 +1,11 @@
 import type { Verification } from '../../api/routes/diagnostics.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 
 export async function verify(options: Options, output: Output): Promise<number> {
   const result = await (await findCluster(options)).verify();
-  output.out(`${output.json ? JSON.stringify(result) : linesOf(result).join('\n')}\n`);
+  printResult(output, result, linesOf(result).join('\n'));
   return result.ok ? 0 : 1;
 }
 

@@ -1,11 +1,7 @@
-import { randomBytes } from 'node:crypto';
-import { MachineError } from '../../domain/errors.ts';
 import { createDemo } from '#inspector/demo.ts';
-import { startInspector } from '#inspector/server.ts';
-import { builtPage } from '../../inspector/built-page.ts';
-import { commandName } from '../../util/installation.ts';
 import { faults } from '../../sim/faults.ts';
 import { LiveWorld } from './live-world.ts';
+import { serveSimulation } from './serve.ts';
 
 /** The faults whose buttons are visible before the user expands the list. */
 const shownFirst = ['kill-leader', 'kill-follower', 'move-leader', 'kill-jupyter', 'kill-daemon', 'lose-agent', 'kill-master'];
@@ -44,23 +40,7 @@ export async function startDemo({ speed, size, seed, port }: DemoOptions): Promi
     },
     world.clock,
   );
-  const token = randomBytes(16).toString('hex');
-  const inspector = await startInspector({
-    feed: world.feed,
-    clock: world.clock,
-    redactor: world.redactor,
-    host: '127.0.0.1',
-    port,
-    token,
-    demo,
-    ...builtPage(),
-    printer: `${commandName} demo`,
-  }).catch((error: unknown) => {
-    throw new MachineError(`cannot listen on 127.0.0.1:${port}`, {
-      cause: error,
-      next: 'Choose another port with --port, or 0 for any free port.',
-    });
-  });
+  const inspector = await serveSimulation('demo', { feed: world.feed, clock: world.clock, redactor: world.redactor, port, demo });
   world.start();
   return {
     url: inspector.url,

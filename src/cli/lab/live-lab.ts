@@ -1,22 +1,19 @@
 /** Shows a lab in the inspector. Its nodes are live actors, driven by buttons for the scenario's next step and for every legal move. */
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { createActor, type AnyActorRef } from 'xstate';
-import { builtPage } from '../../inspector/built-page.ts';
 import type { LabFacts, Traffic } from '../../inspector/lab-facts.ts';
-import { commandName } from '../../util/installation.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { createFactsTeller, type FactsTeller } from '#inspector/facts-teller.ts';
 import { createFeed, type Feed } from '#inspector/feed.ts';
 import type { DemoFault } from '#inspector/feed-format.ts';
 import { createRedactor } from '#inspector/plain.ts';
-import { startInspector } from '#inspector/server.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
-import { MachineError } from '../../domain/errors.ts';
 import { networkMachine, type NetworkContext } from '../../labs/engine/network.machine.ts';
 import { beginPlay, choices, choose, frameAt, next, type Player } from '../../labs/engine/player.ts';
 import type { Frame, Scenario } from '../../labs/engine/scenario.ts';
 import { messageRow, moveRows } from './traffic.ts';
+import { serveSimulation } from '../demo/serve.ts';
 
 export interface LiveLab {
   readonly url: string;
@@ -36,34 +33,19 @@ export async function startLab(scenario: Scenario, port: number): Promise<LiveLa
   const redactor = createRedactor();
   const feed = createFeed({ clock, run: randomUUID(), title: scenario.name, source: 'lab' });
   const stage = new Stage(scenario, feed, redactor);
-  const token = randomBytes(16).toString('hex');
-  const inspector = await startInspector({
-    feed,
+  const demo = createDemo(
+    {
+      title: 'Moves',
+      faults: () => stage.buttons(),
+      speeds: [],
+      speed: () => 1,
+      setSpeed: () => undefined,
+      strike: (button) => stage.press(button),
+      refusal: 'That is not possible now.',
+    },
     clock,
-    redactor,
-    host: '127.0.0.1',
-    port,
-    token,
-    ...builtPage(),
-    printer: `${commandName} lab`,
-    demo: createDemo(
-      {
-        title: 'Moves',
-        faults: () => stage.buttons(),
-        speeds: [],
-        speed: () => 1,
-        setSpeed: () => undefined,
-        strike: (button) => stage.press(button),
-        refusal: 'That is not possible now.',
-      },
-      clock,
-    ),
-  }).catch((error: unknown) => {
-    throw new MachineError(`cannot listen on 127.0.0.1:${port}`, {
-      cause: error,
-      next: 'Choose another port with --port, or 0 for any free port.',
-    });
-  });
+  );
+  const inspector = await serveSimulation('lab', { feed, clock, redactor, port, demo });
   return {
     url: inspector.url,
     press: (button) => stage.press(button),

@@ -1,7 +1,14 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withCluster, withSettings } from './options.ts';
-import { addServiceCommand } from './service.ts';
+import { common, withCluster, withSettings, withName } from './options.ts';
+
+const serviceActions = [
+  ['install', 'start the cluster at boot and stop it cleanly at shutdown'],
+  ['uninstall', 'remove the systemd unit; a running cluster keeps running'],
+  ['status', 'show whether the cluster starts at boot; exit 1 if it does not'],
+  ['start', 'start the cluster with its saved settings, as the unit does at boot'],
+  ['stop', 'stop the cluster, as the unit does at shutdown'],
+] as const;
 
 export function addLifecycleCommands(program: Command, act: Act): void {
   program.commandsGroup('Start, use and stop:');
@@ -55,5 +62,13 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent down --purge')
     .action(act(async () => (await import('../commands/down.ts')).down));
 
-  addServiceCommand(program, act);
+  const service = program
+    .command('service')
+    .description('start a local cluster at boot, with systemd')
+    .addHelpText('after', '\nExample:\n  ./regent service install');
+  for (const [action, description] of serviceActions)
+    common(withName(service.command(action)))
+      .description(description)
+      .addHelpText('after', `\nExample:\n  ./regent service ${action}`)
+      .action(act(async () => (await import('../commands/service.ts'))[action]));
 }

@@ -1,15 +1,29 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { addApplyCommand } from './apply.ts';
-import { common, withCluster, withKernelTimeout } from './options.ts';
-import { addUpgradeCommand } from './upgrade.ts';
+import { common, withCluster, withKernelTimeout, appendToList } from './options.ts';
+import { settingSpecs } from '../../domain/settings.ts';
 
 const alsoStopsWaiting = '; also stop waiting for the other steps after this long, while the operation continues';
 
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
-  addApplyCommand(program, act);
-  addUpgradeCommand(program, act);
+  const apply = program.command('apply').optionsGroup('Settings (an omitted one keeps its value):');
+  for (const { flag, placeholder, help, allowed, commands } of settingSpecs)
+    if (commands.includes('apply') && flag !== 'name') apply.option(`--${flag} <${placeholder}>`, `${help}: ${allowed}`);
+  apply.option('--unset <SETTING[,SETTING]>', 'return these settings to their defaults', appendToList);
+  common(withKernelTimeout(withCluster(apply)))
+    .description('change memory, CPUs, image, packages, egress, kernel placement or log level, one container at a time')
+    .option('--dry-run', 'only show the plan')
+    .option('--abort', 'roll back the rollout in progress')
+    .addHelpText('after', '\nFor the size, use scale; other settings need down and up.')
+    .addHelpText('after', '\nExample:\n  ./regent apply --mem 4G --dry-run')
+    .action(act(async () => (await import('../commands/apply.ts')).apply));
+
+  common(withKernelTimeout(withCluster(program.command('upgrade'))))
+    .description("move a running cluster to this command's version of Regent")
+    .option('--dry-run', 'show the plan and change nothing')
+    .addHelpText('after', '\nExample:\n  git pull && ./regent upgrade')
+    .action(act(async () => (await import('../commands/upgrade.ts')).upgrade));
 
   common(withKernelTimeout(withCluster(program.command('scale')), alsoStopsWaiting))
     .description('change the number of containers while Jupyter keeps serving')

@@ -2,6 +2,9 @@
 import { Option, type Command } from 'commander';
 import { settingSpecs, type SettingsCommand } from '../../domain/settings.ts';
 
+/** Lets an option that takes a comma-separated list be repeated. */
+export const appendToList = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`);
+
 export function withSettings(command: Command, which: SettingsCommand): Command {
   for (const { flag, placeholder, help, allowed, fallback, commands, heading } of settingSpecs) {
     if (!commands.includes(which)) continue;
@@ -16,9 +19,7 @@ export function withSettings(command: Command, which: SettingsCommand): Command 
   if (which === 'up' || which === 'rig')
     command
       .option('--reset', 'forget the settings saved by earlier runs; data and tokens are kept')
-      .option('--unset <SETTING[,SETTING]>', 'forget these saved settings', (value, before?: string) =>
-        before === undefined ? value : `${before},${value}`,
-      );
+      .option('--unset <SETTING[,SETTING]>', 'forget these saved settings', appendToList);
   return command.option('--config <FILE>', 'read settings from a YAML file whose keys are the option names');
 }
 

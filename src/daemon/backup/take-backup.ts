@@ -67,10 +67,7 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
 }
 
 /** `scale` and `apply` override the settings that the daemon started with. */
-function changedAtRunTime({
-  size,
-  applied,
-}: ClusterStatus): Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'egress'>> {
+function changedAtRunTime({ size, applied }: ClusterStatus): Partial<Settings> {
   if (applied === undefined) return { nodes: size };
   return {
     nodes: size,

@@ -15,7 +15,7 @@ import { isActive, isAdvancing, settledSpec } from '../../domain/rollout.ts';
 import { readSettings, settingSpecs, type Settings } from '../../domain/settings.ts';
 import { rolloutView, type ClusterContext, type ClusterEvent } from '../../machines/cluster/context.ts';
 import { limits } from '../../machines/limits.ts';
-import type { ClusterActor, ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
+import { onSnapshot, type ClusterActor, type ClusterSnapshot as Snapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { egressInEffect } from '../settings.ts';
 
@@ -40,16 +40,12 @@ export const apply: Feature = (daemon) => {
   });
 
   let isLoaded = false;
-  actor.subscribe({
-    next: (snapshot) => {
-      if (log.level !== logLevel(snapshot.context)) log.level = logLevel(snapshot.context);
-      if (isLoaded || !snapshot.hasTag('serving')) return;
-      isLoaded = true;
-      const overridden = differences(configured, applied()).map(({ flag, to }) => `${flag} ${to}`);
-      if (overridden.length > 0) emit(createEvent('settings.overridden', { settings: overridden }));
-    },
-    // The daemon's own subscription reports errors. Without this callback, XState would rethrow them.
-    error: () => undefined,
+  onSnapshot(actor, (snapshot) => {
+    if (log.level !== logLevel(snapshot.context)) log.level = logLevel(snapshot.context);
+    if (isLoaded || !snapshot.hasTag('serving')) return;
+    isLoaded = true;
+    const overridden = differences(configured, applied()).map(({ flag, to }) => `${flag} ${to}`);
+    if (overridden.length > 0) emit(createEvent('settings.overridden', { settings: overridden }));
   });
 
   extendStatus(() => {

@@ -10,6 +10,7 @@ import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
 import { egressInEffect, type DaemonSettings } from '../settings.ts';
 import { storedNodesReader, type StoredNode } from '../stored-nodes.ts';
+import { onSnapshot } from '../cluster-logic.ts';
 
 const checkEveryMs = 1_000;
 const installTimeoutMs = 10_000;
@@ -70,16 +71,12 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
       }
     }
 
-    actor.subscribe({
-      next: (snapshot) => {
-        // In other states, the stored value of `apply` may not be loaded yet.
-        if (seen === entries().join(',') || !(snapshot.hasTag('serving') || snapshot.hasTag('paused'))) return;
-        if (seen !== undefined) emit(createEvent('egress.changed', { egress: entries() }));
-        seen = entries().join(',');
-        void check();
-      },
-      // The daemon's own subscription reports errors. Without this callback, XState would rethrow them.
-      error: () => undefined,
+    onSnapshot(actor, (snapshot) => {
+      // In other states, the stored value of `apply` may not be loaded yet.
+      if (seen === entries().join(',') || !(snapshot.hasTag('serving') || snapshot.hasTag('paused'))) return;
+      if (seen !== undefined) emit(createEvent('egress.changed', { egress: entries() }));
+      seen = entries().join(',');
+      void check();
     });
     afterApply.add(async () => {
       // Check twice, because the first check may only await pending work for the previous value.

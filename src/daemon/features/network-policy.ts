@@ -5,6 +5,7 @@ import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { Feature } from '../context.ts';
 import type { ContainerReports } from '../../domain/container-reports.ts';
 import { controlPlaneOf } from '../../provision/control-plane.ts';
+import { onSnapshot } from '../cluster-logic.ts';
 
 export const networkPolicy: Feature = ({ settings, actor, emit, onStop }) => {
   if (settings.networkPolicy === 'off') return;
@@ -18,15 +19,11 @@ export const networkPolicy: Feature = ({ settings, actor, emit, onStop }) => {
     report: emit,
   });
   onStop(stop);
-  actor.subscribe({
-    next: ({ context }) => {
-      if (context.reports === reports) return;
-      const known = new Set(attachedContainers(reports).map(({ taskId }) => taskId));
-      ({ reports } = context);
-      if (attachedContainers(reports).some(({ taskId }) => !known.has(taskId))) check();
-    },
-    // The daemon handles the error. XState would throw it again for an observer without a handler.
-    error: () => undefined,
+  onSnapshot(actor, ({ context }) => {
+    if (context.reports === reports) return;
+    const known = new Set(attachedContainers(reports).map(({ taskId }) => taskId));
+    ({ reports } = context);
+    if (attachedContainers(reports).some(({ taskId }) => !known.has(taskId))) check();
   });
 };
 

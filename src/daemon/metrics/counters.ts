@@ -1,6 +1,7 @@
 /** The only metrics that cannot be computed at scrape time. */
 import type { EventCode } from '../../domain/events/catalog.ts';
 import type { DaemonContext } from '../context.ts';
+import { onSnapshot } from '../cluster-logic.ts';
 
 export class Counters {
   /** By event code. */
@@ -31,13 +32,9 @@ export class Counters {
 export function startCounters(daemon: DaemonContext): Counters {
   const counters = new Counters();
   daemon.onEvent(({ code }) => counters.observeEvent(code));
-  daemon.actor.subscribe({
-    next: (snapshot) => {
-      const routed = snapshot.context.exposed.container;
-      counters.observeRoute(routed, snapshot.hasTag('transferringLeadership'));
-    },
-    // The daemon's own subscription handles it. Without this callback, XState would rethrow it.
-    error: () => undefined,
+  onSnapshot(daemon.actor, (snapshot) => {
+    const routed = snapshot.context.exposed.container;
+    counters.observeRoute(routed, snapshot.hasTag('transferringLeadership'));
   });
   return counters;
 }

@@ -1,8 +1,8 @@
 /** Checks of this host that do not depend on the mode. A check returns its result, or throws a `MachineError` that names the fix. */
-import { accessSync, constants } from 'node:fs';
+import { constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
-import { existingParent, freeMibAt } from '../../util/files.ts';
+import { existingParent, freeMibAt, canAccess } from '../../util/files.ts';
 import { listenError } from '../../util/ports.ts';
 import { error, ok, warning, type Result } from './result.ts';
 
@@ -48,12 +48,5 @@ export function findProgram(program: string): string | undefined {
   return `${process.env['PATH'] ?? ''}${delimiter}/usr/sbin${delimiter}/sbin`
     .split(delimiter)
     .map((folder) => join(folder, program))
-    .find((path) => {
-      try {
-        accessSync(path, constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
+    .find((path) => canAccess(path, constants.X_OK));
 }

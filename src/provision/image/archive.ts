@@ -15,22 +15,17 @@ export interface ArchivePlan {
   readonly texts: Readonly<Record<string, string>>;
 }
 
-/**
- * @param tag `repository:tag`
- * @param digests SHA-256 of each layer's tar, in hexadecimal, lowest first
- * @param config the `config` object of Docker's image specification
- */
-export function planArchive({
-  tag,
-  digests,
-  config,
-  created,
-}: {
-  tag: string;
-  digests: readonly string[];
-  config: object;
-  created: string;
-}): ArchivePlan {
+interface Image {
+  /** `repository:tag` */
+  readonly tag: string;
+  /** SHA-256 of each layer's tar, in hexadecimal, lowest first. */
+  readonly digests: readonly string[];
+  /** The `config` object of Docker's image specification. */
+  readonly config: object;
+  readonly created: string;
+}
+
+export function planArchive({ tag, digests, config, created }: Image): ArchivePlan {
   const common = { architecture: 'amd64', os: 'linux', created };
   const configText = JSON.stringify({
     ...common,

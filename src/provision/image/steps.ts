@@ -1,12 +1,12 @@
 /** Runs the steps of an image build: temporary folders, child processes, download retries and progress lines. */
-import { spawn } from 'node:child_process';
+import { spawn, execFile } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
 
 import { MachineError } from '../../domain/errors.ts';
 import { programEnvironment } from '../../util/program-environment.ts';
-import { aptProxyVariables } from './apt-proxy.ts';
 import { imageSources } from './image.ts';
 
 const maxAttempts = 3;
@@ -100,4 +100,16 @@ export async function timed<T>(log: (line: string) => void, step: string, work: 
 export function packLayer(directory: string, tar: string): Promise<void> {
   const normalized = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
   return run('tar', ['--create', '--file', tar, '--directory', directory, ...normalized, '.']);
+}
+
+/**
+ * Variables that give mmdebstrap the proxy of the host's apt, unless the environment already names one.
+ * mmdebstrap ignores the host's apt configuration, and an `--aptopt` would store the proxy, and its password, in the image.
+ */
+async function aptProxyVariables(): Promise<Record<string, string>> {
+  if ((process.env['http_proxy'] ?? '') !== '') return {};
+  const { stdout } = await promisify(execFile)('apt-config', ['dump', '--no-empty', '--format=%f %v%n', 'Acquire::http::Proxy']);
+  // Entries for single hosts, and the values DIRECT and false, do not match.
+  const proxy = /^Acquire::http::Proxy (\w+:\/\/.+)$/im.exec(stdout)?.[1];
+  return proxy === undefined ? {} : { http_proxy: proxy };
 }

@@ -1,8 +1,8 @@
 /** Identifies a versioned copy, and the version of this command. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { installationRoot } from '../../util/installation.ts';
 import { idOf } from './contents.ts';
+import { tryReadJson } from '../../util/files.ts';
 
 export interface Manifest {
   readonly id: string;
@@ -16,11 +16,7 @@ export const manifestFile = 'version.json';
 
 /** `null` if the folder is not a versioned copy. */
 export function readManifest(folder: string): Manifest | null {
-  try {
-    return JSON.parse(readFileSync(join(folder, manifestFile), 'utf8')) as Manifest;
-  } catch {
-    return null;
-  }
+  return tryReadJson(join(folder, manifestFile));
 }
 
 let ownId: string | undefined;

@@ -1,12 +1,12 @@
 /** What `run` needs. Contacts only the Mesos masters and the infra etcd that the settings name, and only reads. */
-import { accessSync, constants, existsSync } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { readKeyFile } from '../../adapters/store/key-file.ts';
 import { accessOf, createEtcdJsonClient, type EtcdServers } from '../../adapters/clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import { existingParent } from '../../util/files.ts';
+import { existingParent, canAccess } from '../../util/files.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
 import { gatherSettings } from '../../config/sources.ts';
 import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
@@ -73,10 +73,6 @@ async function checkCalico(etcd: EtcdServers): Promise<Result> {
 
 function cannotCreate(path: string): Result | null {
   const folder = existingParent(dirname(path));
-  try {
-    accessSync(`${folder}/.`, constants.W_OK);
-    return null;
-  } catch {
-    return error(`cannot create ${path}: ${folder} is not a writable folder`, "Run as the daemon's user, or choose another path.");
-  }
+  if (canAccess(`${folder}/.`, constants.W_OK)) return null;
+  return error(`cannot create ${path}: ${folder} is not a writable folder`, "Run as the daemon's user, or choose another path.");
 }

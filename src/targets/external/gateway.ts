@@ -1,6 +1,5 @@
 /** Derives the gateway's command line from the daemon's settings, and replaces this process with it. */
 import { existsSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { readPools } from '../../adapters/calico/inventory.ts';
 import { routeSigningKey } from '../../adapters/store/route-key.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
@@ -12,6 +11,7 @@ import { installationRoot } from '../../util/installation.ts';
 import { publicKeyText } from '../../protocols/signed-json.ts';
 import { gatewayProgram } from '../../provision/gateway.ts';
 import type { Output } from '../../util/output.ts';
+import { waitUntil } from '../../util/wait.ts';
 
 /** How long to wait for a daemon that starts at the same time to create the key file. */
 const keyFileTimeoutMs = 60_000;
@@ -44,12 +44,8 @@ export async function runGateway(settings: Settings, output: Output): Promise<ne
 /** Never creates the file: a key that the daemon does not have would make the gateway reject every route. */
 async function readSigner(keyFile: string, output: Output): Promise<string> {
   if (!existsSync(keyFile)) output.err(`regent: waiting for the daemon to create ${keyFile}\n`);
-  const deadlineMs = performance.now() + keyFileTimeoutMs;
-  while (!existsSync(keyFile)) {
-    if (performance.now() > deadlineMs)
-      throw new MachineError(`the key file ${keyFile} is missing`, { next: "Start the daemon, or copy the file from the daemon's host." });
-    await delay(250);
-  }
+  if (!(await waitUntil(() => existsSync(keyFile), keyFileTimeoutMs, 250)))
+    throw new MachineError(`the key file ${keyFile} is missing`, { next: "Start the daemon, or copy the file from the daemon's host." });
   return publicKeyText(routeSigningKey(keyFile, readKeyFile));
 }
 

@@ -7,7 +7,7 @@ import { importSecrets } from '../../adapters/backup/stored-secrets.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
 import { readSettings, settingSpecs } from '../../domain/settings.ts';
-import type { Output } from '../../util/output.ts';
+import { printResult, type Output } from '../../util/output.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { describeBackup } from '../backup/format.ts';
 import { announceRestore, hasContent, relocateSettings, restoreFiles, writePrivateFile } from '../backup/restore-job.ts';
@@ -15,8 +15,7 @@ import { absolutePath } from '../backup/repository-options.ts';
 import { openBackup, type RestoreRequest } from '../backup/open-backup.ts';
 import { requireRoot } from '../../util/require-root.ts';
 import { exitOnInterrupt } from '../../util/interrupted.ts';
-
-type Options = Readonly<Record<string, unknown>>;
+import type { Options } from '../../config/options.ts';
 
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` instead of overwriting anything */
 export async function restoreForRun(request: RestoreRequest, output: Output): Promise<void> {
@@ -50,8 +49,8 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   // The configuration comes last, so that no daemon starts with it too early.
   writePrivateFile(config, yaml);
   await finishShareRestore(share);
-  if (output.json) output.out(`${JSON.stringify({ name, backup, config })}\n`);
-  else output.out(`Restored ${describeBackup(backup)}. Start the daemon and the gateway with --config ${config}.\n`);
+  const text = `Restored ${describeBackup(backup)}. Start the daemon and the gateway with --config ${config}.`;
+  printResult(output, { name, backup, config }, text);
 }
 
 function override(restored: Readonly<Record<string, string>>, options: Options): Readonly<Record<string, string>> {

@@ -2,8 +2,6 @@
 import { UsageError } from '../../domain/errors.ts';
 import { formatAddress, overlaps, parseNetwork, type Network as Net } from '../../util/ipv4.ts';
 
-export { formatAddress, overlaps };
-
 /** A network in use. `by` describes its user, and completes an error message after "which is". */
 export interface TakenNet extends Net {
   readonly by: string;

@@ -1,8 +1,10 @@
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { tryCommand } from '../../util/process.ts';
 import { servicesFolder, type LocalCluster } from './description.ts';
 import { servicePid } from './services.ts';
+import { attempt } from '../../util/attempt.ts';
+import { tryRead } from '../../util/files.ts';
 
 /** The names of the links in an agent's network namespace; `null` if they cannot be listed. */
 export async function agentLinks(cluster: LocalCluster, agentName: string): Promise<ReadonlySet<string> | null> {
@@ -17,10 +19,7 @@ export async function agentLinks(cluster: LocalCluster, agentName: string): Prom
 
 /** Cheaper than starting `ip`. `null` if the process has exited or has not entered the namespace yet. */
 function linksSeenBy(pid: number, netns: string): ReadonlySet<string> | null {
-  try {
-    if (statSync(`/proc/${pid}/ns/net`).ino !== statSync(netns).ino) return null;
-    return new Set(readFileSync(`/proc/${pid}/net/dev`, 'utf8').match(/\S+(?=:)/g));
-  } catch {
-    return null;
-  }
+  const isInside = attempt(() => statSync(`/proc/${pid}/ns/net`).ino === statSync(netns).ino);
+  const devices = isInside === true ? tryRead(`/proc/${pid}/net/dev`) : null;
+  return devices === null ? null : new Set(devices.match(/\S+(?=:)/g));
 }

@@ -1,9 +1,10 @@
 /** Tries the connections that a local cluster needs over its bridge. Only a completed connection counts, since firewalls also refuse. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { tryCommand } from '../../util/process.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
+import { accepts } from '../../provision/bricks.ts';
 
 export const etcdPort = 2379;
 const probeMs = 1_500;
@@ -35,7 +36,7 @@ async function reachesHost({ hostAddress, masters }: LocalCluster, agent: LocalA
   try {
     if (mayListen) await once(listener.listen(preferred, hostAddress), 'listening').catch(() => undefined);
     for (const port of new Set([preferred, etcdPort]))
-      if (await connectsFromHost(hostAddress, port)) return await connectsFrom(agent, hostAddress, port);
+      if (await accepts(hostAddress, port, probeMs)) return await connectsFrom(agent, hostAddress, port);
     return true;
   } finally {
     listener.close();
@@ -50,21 +51,10 @@ async function isReachable({ netns, address }: LocalAgent, peer: LocalAgent): Pr
     await Promise.race([once(listener.stdout, 'readable'), once(listener, 'exit')]);
     const port = Number(String(listener.stdout.read()));
     if (!Number.isInteger(port)) return false;
-    return (await Promise.all([connectsFromHost(address, port), connectsFrom(peer, address, port)])).every(Boolean);
+    return (await Promise.all([accepts(address, port, probeMs), connectsFrom(peer, address, port)])).every(Boolean);
   } finally {
     listener.kill('SIGKILL');
   }
-}
-
-function connectsFromHost(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: probeMs });
-    const finish = (isConnected: boolean) => (): void => {
-      socket.destroy();
-      resolve(isConnected);
-    };
-    socket.once('connect', finish(true)).once('error', finish(false)).once('timeout', finish(false));
-  });
 }
 
 async function connectsFrom({ netns }: LocalAgent, address: string, port: number): Promise<boolean> {

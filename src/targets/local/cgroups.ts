@@ -5,6 +5,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { tryRead } from '../../util/files.ts';
+import { attempt } from '../../util/attempt.ts';
 
 export const clusterCgroup = (name: string): string => `regent-${name}`;
 
@@ -78,11 +80,8 @@ export function prioritizeCpu(name: string, groups: readonly string[], mounted =
     if (version === 2) for (const folder of [root, local]) enableController(join(folder, 'cgroup.subtree_control'), 'cpu', writeFileSync);
     for (const folder of [local, ...groups.map((group) => join(local, group))]) {
       mkdirSync(folder, { recursive: true });
-      try {
-        writeFileSync(join(folder, file), weight);
-      } catch {
-        // A host that is itself a container may refuse the write. `verify` reports any resulting problem.
-      }
+      // A host that is itself a container may refuse the write. `verify` reports any resulting problem.
+      attempt(() => writeFileSync(join(folder, file), weight));
     }
   }
 }
@@ -120,12 +119,9 @@ export function capContainerCpu(name: string, groups: readonly string[], mounted
     for (const group of groups) {
       const folder = join(root, clusterCgroup(name), group);
       mkdirSync(folder, { recursive: true });
-      try {
-        if (version === 2) writeFileSync(join(folder, 'cpu.max'), `${quotaUs} ${cpuPeriodUs}`);
-        else writeFileSync(join(folder, 'cpu.cfs_quota_us'), String(quotaUs));
-      } catch {
-        // The kernel lacks CPU quotas, or the host is itself a container. The cap is optional.
-      }
+      const [file, quota] = version === 2 ? ['cpu.max', `${quotaUs} ${cpuPeriodUs}`] : ['cpu.cfs_quota_us', String(quotaUs)];
+      // The cap is optional: the kernel may lack CPU quotas, or the host may itself be a container.
+      attempt(() => writeFileSync(join(folder, file), quota));
     }
   }
 }
@@ -170,14 +166,11 @@ export function clusterPids(name: string): readonly number[] {
 }
 
 function isMember(pid: string, group: string): boolean {
-  try {
-    if (!isCgroupMember(readFileSync(`/proc/${pid}/cgroup`, 'utf8'), group)) return false;
-    // Zombies do not count. In /proc/PID/stat the state follows the parenthesized name (proc(5)).
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    // The process has exited.
-    return false;
-  }
+  // A process that has exited has neither file.
+  if (!isCgroupMember(tryRead(`/proc/${pid}/cgroup`) ?? '', group)) return false;
+  const stat = tryRead(`/proc/${pid}/stat`);
+  // Zombies do not count. In /proc/PID/stat the state follows the parenthesized name (proc(5)).
+  return stat !== null && !/\) Z /.test(stat);
 }
 
 /** @param text the content of /proc/PID/cgroup: one `id:controllers:path` line per hierarchy */

@@ -8,7 +8,7 @@ import type { Cluster } from '../target.ts';
 import { localApi } from './access/api.ts';
 import { recordSize, readClusterFiles } from './access/cluster-files.ts';
 import { upgradeRequired } from './access/earlier-release.ts';
-import type * as StoredAccess from './access/stored-access.ts';
+import type * as StoredAccess from './access/store.ts';
 import { formatOf } from './description.ts';
 
 /** A frozen daemon must not delay the fallback for long. */
@@ -28,7 +28,7 @@ export function localCluster(name: string): Cluster {
     changeRequest: async (options, output) => (await import('./access/change-request.ts')).localRequest(base, options, output),
     snapshot: async (countdown) =>
       isFirstRelease()
-        ? (await import('./final-snapshot/direct-snapshot.ts')).takeDirectSnapshot(readClusterFiles(name).cluster)
+        ? (await import('./final-snapshot/final-snapshot.ts')).takeDirectSnapshot(readClusterFiles(name).cluster)
         : base.snapshot(countdown),
     async agents() {
       const { mesos, agents } = readClusterFiles(name).cluster;
@@ -54,6 +54,6 @@ export function localCluster(name: string): Cluster {
 function orFromStore<T>(fromApi: Promise<T>, fromStore: (store: typeof StoredAccess) => Promise<T>): Promise<T> {
   return fromApi.catch(async (error: unknown) => {
     if (!hasCode(error, 'REGENT_NO_DAEMON') && !hasCode(error, 'REGENT_OLDER_CONTAINERS')) throw error;
-    return fromStore(await import('./access/stored-access.ts'));
+    return fromStore(await import('./access/store.ts'));
   });
 }

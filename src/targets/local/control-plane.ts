@@ -170,11 +170,8 @@ export async function completeCalico(cluster: LocalCluster): Promise<void> {
 }
 
 async function respondsOk(url: string): Promise<boolean> {
-  try {
-    return (await fetch(url, { signal: AbortSignal.timeout(2_000) })).ok;
-  } catch {
-    return false;
-  }
+  const response = await fetch(url, { signal: AbortSignal.timeout(2_000) }).catch(() => null);
+  return response?.ok === true;
 }
 
 /** etcdctl is installed in the same folder as etcd. */

@@ -1,11 +1,11 @@
 /** The description of a local cluster (rig.json). Code outside `src/targets/local` learns the cluster's layout only from it. */
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { EtcdServers } from '../../adapters/calico/datastore.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { formats, requireKnownFormat } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
-import { writeDurably } from '../../util/files.ts';
+import { writeDurably, tryReadJson } from '../../util/files.ts';
 
 export const stateRoot = '/var/lib/regent';
 
@@ -93,13 +93,9 @@ export function requireKnownState(name: string): void {
 }
 
 function parseDescriptionFile(file: string): LocalCluster | null {
-  try {
-    const cluster = JSON.parse(readFileSync(file, 'utf8')) as Omit<LocalCluster, 'masters' | 'zookeeper'>;
-    // An earlier release had a single master, and stored neither `masters` nor `zookeeper`.
-    return { masters: cluster.mesos === 'embedded' ? [cluster.mesosMaster] : [], zookeeper: [], ...cluster };
-  } catch {
-    return null;
-  }
+  const cluster = tryReadJson<Omit<LocalCluster, 'masters' | 'zookeeper'>>(file);
+  // An earlier release had a single master, and stored neither `masters` nor `zookeeper`.
+  return cluster && { masters: cluster.mesos === 'embedded' ? [cluster.mesosMaster] : [], zookeeper: [], ...cluster };
 }
 
 export function writeDescription(cluster: LocalCluster): void {

@@ -5,7 +5,7 @@ import { createDockerEngine } from '../../adapters/docker/engine.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { containerdProgram, containerdSocket, dockerdCommand, dockerFiles, dockerPidFile } from '../../provision/docker.ts';
 import { command, tryCommand } from '../../util/process.ts';
-import { formatAddress, parseNet } from './addresses.ts';
+import { parseNet } from './addresses.ts';
 import { containersCgroup } from './cgroups.ts';
 import type { LocalCluster } from './description.ts';
 import { pruneImages } from './images.ts';
@@ -13,6 +13,8 @@ import { isMountPoint, removeLargeFolder } from './mounts.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, startService } from './services.ts';
 import { linkName, type LocalSettings } from './settings.ts';
+import { succeeds } from '../../util/attempt.ts';
+import { formatAddress } from '../../util/ipv4.ts';
 
 /** Inside `docker`, so that a disk mounted there holds the images of every Docker release. dockerd reserves `docker/containerd`. */
 const containerdRoot = ({ stateDir }: LocalCluster): string => join(stateDir, 'docker/containerd-root');
@@ -69,17 +71,7 @@ export async function startDocker(cluster: LocalCluster, services: string): Prom
   await Promise.all([startService(services, 'containerd'), startService(services, 'dockerd')]);
   await awaitReady(cluster, 'containerd', () => existsSync(containerdSocket(cluster)), 40_000, 25);
   const docker = createDockerEngine(cluster.dockerHost);
-  await awaitReady(
-    cluster,
-    'dockerd',
-    () =>
-      docker.list().then(
-        () => true,
-        () => false,
-      ),
-    40_000,
-    25,
-  );
+  await awaitReady(cluster, 'dockerd', () => succeeds(docker.list()), 40_000, 25);
 }
 
 /** Loads the image unless the engine already has its tag, and then removes other versions of it. */

@@ -11,16 +11,14 @@ import { tableOf } from './firewall.ts';
 import { deleteInfraEtcdData } from './infra-etcd-snapshot.ts';
 import { journalOf } from './journal.ts';
 import { findLeftovers, linksOf, namespacesOf } from './leftovers.ts';
-import { machineLock, upkeepLockWaitMs, withLock } from '../../util/lock.ts';
+import { machineLock, withLock } from '../../util/lock.ts';
 import { restoreMachine } from './machine.ts';
 import { removeFolder, removeLargeFolder, unmountUnder } from './mounts.ts';
-import { runQuietly, type Phase } from '../../util/phase.ts';
+import type { Phase } from '../../util/phase.ts';
 import { terminateProcesses, processesIn } from './processes.ts';
 import { preserveSettings, savedSettingsFile } from './saved-settings.ts';
 import { stopSupervisors, serviceNames, stopService } from './services.ts';
 import { versions } from './versions/store.ts';
-
-export { leftovers } from './leftovers.ts';
 
 export interface Removal {
   /** Whether a cluster of that name existed. */
@@ -30,18 +28,10 @@ export interface Removal {
 }
 
 /**
- * Removes a local cluster. Unless `purge` is set, it keeps the bricks, images, infra etcd, snapshots, settings and logs.
+ * Removes a local cluster. Unless `purge` is set, it keeps the bricks, images, infra etcd, snapshots, settings and logs. The caller must
+ * hold the cluster's lock.
  *
- * @throws {RegentError} `REGENT_BUSY` if another process holds the cluster's lock; `REGENT_LEFTOVERS` if something could not be removed.
- * The journal is then kept, so that the next `down` can retry
- */
-export function removeCluster(name: string, { purge, phase = runQuietly }: { purge: boolean; phase?: Phase }): Promise<Removal> {
-  return withLock(name, upkeepLockWaitMs, () => removeClusterLocked(name, { purge, phase }));
-}
-
-/**
- * The work of `removeCluster`. The caller must hold the cluster's lock.
- *
+ * @throws {RegentError} `REGENT_LEFTOVERS` if something could not be removed. The journal is then kept, so that the next `down` can retry
  * @param forgetStore whether to delete the infra etcd's data too
  */
 export async function removeClusterLocked(

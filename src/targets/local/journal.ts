@@ -12,6 +12,7 @@ import { removeFirewalldSetting, type FirewalldSetting } from './firewalld.ts';
 import { removeFolder, unmountUnder } from './mounts.ts';
 import { terminateProcesses, processesIn } from './processes.ts';
 import { stopSupervisors } from './services.ts';
+import { attempt } from '../../util/attempt.ts';
 
 export type Entry =
   /** `keep` marks user data, which only a purge deletes. */
@@ -64,28 +65,17 @@ export class Journal {
   }
 
   #read(): Set<string> {
-    this.#lines ??= new Set(
-      existsSync(this.#file)
-        ? readFileSync(this.#file, 'utf8')
-            .split('\n')
-            .filter((line) => line !== '')
-        : [],
-    );
-    return this.#lines;
+    if (this.#lines !== null) return this.#lines;
+    const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '';
+    return (this.#lines = new Set(text.split('\n').filter((line) => line !== '')));
   }
 }
 
 /** A cluster's journal. It is in the state folder, which survives a reboot. */
 export const journalOf = (name: string): Journal => new Journal(join(clusterPaths(name).state, 'journal.jsonl'));
 
-function parseEntry(line: string): Entry | null {
-  try {
-    return JSON.parse(line) as Entry;
-  } catch {
-    // The writer was killed in mid-line, so the resource was never created.
-    return null;
-  }
-}
+/** `null` if the writer was killed in mid-line, in which case the resource was never created. */
+const parseEntry = (line: string): Entry | null => attempt(() => JSON.parse(line) as Entry);
 
 async function undo(entry: Entry, purge: boolean): Promise<void> {
   switch (entry.kind) {

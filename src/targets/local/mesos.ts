@@ -2,10 +2,10 @@
  * Prepares a local cluster for an external Mesos: the image archive for its containerizer, self-contained CNI plugin wrappers, and the
  * agents' command lines. docs/mesos-and-calico.md explains the flags.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { containerizerFlags, launcherWithoutSysrq } from '../../provision/apache-mesos.ts';
-import { writeIfDifferent } from '../../util/files.ts';
+import { writeIfDifferent, writeExecutable } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { clusterCgroup } from './cgroups.ts';
@@ -38,8 +38,7 @@ export function prepareForMesos(cluster: LocalCluster, settings: Pick<LocalSetti
       `exec ${shellQuote(join(cluster.calicoBinDir, name))}`,
       '',
     ];
-    writeIfDifferent(join(plugins, name), script.join('\n'));
-    chmodSync(join(plugins, name), 0o755);
+    writeExecutable(join(plugins, name), script.join('\n'));
   }
 }
 
@@ -56,8 +55,7 @@ function writeMounts(cluster: LocalCluster): void {
   const real = join(cluster.runDir, 'mesos-launcher');
   const wrapper = join(cluster.runDir, 'mesos-containerizer');
   mkdirSync(real, { recursive: true });
-  writeIfDifferent(wrapper, launcherWithoutSysrq(shellQuote(join(real, 'mesos-containerizer'))));
-  chmodSync(wrapper, 0o755);
+  writeExecutable(wrapper, launcherWithoutSysrq(shellQuote(join(real, 'mesos-containerizer'))));
   // The `enterMesos` script sources this file, with the agent's command line as its arguments.
   writeIfDifferent(
     join(cluster.runDir, 'mesos-mounts'),
@@ -110,22 +108,16 @@ export function agentFlags(cluster: LocalCluster, agent: LocalAgent, master: str
   ];
 }
 
-/** The command that starts the agent in its network and mount namespaces. `program` must be on the caller's PATH. */
-export function agentCommand(
-  cluster: LocalCluster,
-  agent: LocalAgent,
-  master: string,
-  resources: AgentResources,
-  program = 'mesos-agent',
-): readonly string[] {
-  return [agentFolders(cluster, agent).enterMesos, program, ...agentFlags(cluster, agent, master, resources)];
+/** The command that starts the agent in its network and mount namespaces. `mesos-agent` must be on the caller's PATH. */
+export function agentCommand(cluster: LocalCluster, agent: LocalAgent, master: string, resources: AgentResources): readonly string[] {
+  return [agentFolders(cluster, agent).enterMesos, 'mesos-agent', ...agentFlags(cluster, agent, master, resources)];
 }
 
 /** The command that starts an external master on this host, at an address that all agents can reach. */
-export function masterCommand(cluster: LocalCluster, program = 'mesos-master'): readonly string[] {
+export function masterCommand(cluster: LocalCluster): readonly string[] {
   const url = new URL(cluster.mesosMaster);
   return [
-    program,
+    'mesos-master',
     `--ip=${url.hostname}`,
     `--advertise_ip=${url.hostname}`,
     `--port=${url.port}`,

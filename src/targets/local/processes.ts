@@ -3,22 +3,12 @@ import { readdirSync, readlinkSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryRead } from '../../util/files.ts';
+import { attempt } from '../../util/attempt.ts';
 
 /** The pids in the network namespace that is mounted at `path`. */
 export function processesIn(path: string): readonly number[] {
-  let inode: number;
-  try {
-    inode = statSync(path).ino;
-  } catch {
-    return [];
-  }
-  return allProcesses().filter((pid) => {
-    try {
-      return readlinkSync(`/proc/${pid}/ns/net`) === `net:[${inode}]`;
-    } catch {
-      return false;
-    }
-  });
+  const inode = attempt(() => statSync(path).ino);
+  return inode === null ? [] : allProcesses().filter((pid) => procLink(pid, 'ns/net') === `net:[${inode}]`);
 }
 
 /** Process ids whose command line is exactly this. */
@@ -29,23 +19,16 @@ export function processesWithCommandLine(...argv: readonly string[]): readonly n
 
 /** Process ids whose working directory is below this folder. */
 export function processesWorkingIn(folder: string): readonly number[] {
-  return allProcesses().filter((pid) => {
-    try {
-      return readlinkSync(`/proc/${pid}/cwd`).startsWith(`${folder}/`);
-    } catch {
-      return false;
-    }
-  });
+  return allProcesses().filter((pid) => procLink(pid, 'cwd')?.startsWith(`${folder}/`));
 }
 
 /** The file name of a process's executable; `null` if it cannot be read, as after the process has exited. */
 export function programOf(pid: number): string | null {
-  try {
-    return basename(readlinkSync(`/proc/${pid}/exe`));
-  } catch {
-    return null;
-  }
+  const executable = procLink(pid, 'exe');
+  return executable === null ? null : basename(executable);
 }
+
+const procLink = (pid: number, link: string): string | null => attempt(() => readlinkSync(`/proc/${pid}/${link}`));
 
 function allProcesses(): readonly number[] {
   return readdirSync('/proc')
@@ -57,22 +40,17 @@ function allProcesses(): readonly number[] {
 /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when no process is left, or 5 s after the grace period. */
 export async function terminateProcesses(find: () => readonly number[], graceMs = 2_000): Promise<void> {
   const endMs = performance.now() + graceMs;
-  signal(find(), 'SIGTERM');
+  signalAll(find(), 'SIGTERM');
   for (;;) {
     const left = find();
     if (left.length === 0 || performance.now() > endMs + 5_000) return;
     // Signal on every pass, because a process may fork while it is being killed.
-    if (performance.now() > endMs) signal(left, 'SIGKILL');
+    if (performance.now() > endMs) signalAll(left, 'SIGKILL');
     await delay(20);
   }
 }
 
-function signal(pids: readonly number[], name: NodeJS.Signals): void {
-  for (const pid of pids) {
-    try {
-      process.kill(pid, name);
-    } catch {
-      // The process has already exited.
-    }
-  }
+/** Ignores the processes that have already exited. */
+export function signalAll(pids: Iterable<number>, name: NodeJS.Signals): void {
+  for (const pid of pids) attempt(() => process.kill(pid, name));
 }

@@ -7,13 +7,13 @@
  * No cleanup is needed, because the routes disappear with the bridge and the namespaces.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { createCalicoDatastore } from '../../adapters/calico/datastore.ts';
 import { ipMonitor, monitorChanges } from '../../util/change-monitor.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import type { LocalCluster } from './description.ts';
 import { linkName } from './settings.ts';
+import { tryRead } from '../../util/files.ts';
 
 /** Interval between checks for deleted routes, which cause no link event. */
 const checkIntervalMs = 5_000;
@@ -99,10 +99,6 @@ async function reconcileContainerRoutes({ bridge }: LocalCluster, gateways: Read
 
 /** A route cannot be added over a link without a carrier. The carrier's return triggers another reconciliation. */
 function hasCarrier(link: string): boolean {
-  try {
-    return readFileSync(`/sys/class/net/${link}/carrier`, 'utf8').trim() === '1';
-  } catch {
-    // Reading `carrier` fails while the link is down.
-    return false;
-  }
+  // Reading `carrier` fails while the link is down.
+  return tryRead(`/sys/class/net/${link}/carrier`)?.trim() === '1';
 }

@@ -6,6 +6,7 @@ import { RegentError } from '../../domain/errors.ts';
 import { settingSpecs, type SettingSpec } from '../../domain/settings.ts';
 import { writeDurably } from '../../util/files.ts';
 import type { LocalCluster, ClusterPaths } from './description.ts';
+import { attempt } from '../../util/attempt.ts';
 
 const format = 1;
 
@@ -67,12 +68,8 @@ export function preserveSettings(folders: Folders, cluster: Layout): void {
 
 /** The effective settings that `up` gave the daemon; `null` if there are none. */
 export function readDaemonConfig({ run }: Folders): SettingValues | null {
-  try {
-    const document = parse(readFileSync(join(run, 'regent.yaml'), 'utf8')) as Record<string, unknown>;
-    return Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)]));
-  } catch {
-    return null;
-  }
+  const document = attempt(() => parse(readFileSync(join(run, 'regent.yaml'), 'utf8')) as Record<string, unknown>);
+  return document && Object.fromEntries(Object.entries(document).map(([flag, value]) => [flag, String(value)]));
 }
 
 /** The daemon's configuration mixes the user's settings with defaults and with values that `up` computes at every start. */
@@ -103,13 +100,7 @@ export function isFile(path: string): boolean {
   return !/^\/(dev\/(stdin|fd\/)|proc\/)/.test(path) && existsSync(path) && statSync(path).isFile();
 }
 
-function parseObject(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
-}
+const parseObject = (text: string): Readonly<Record<string, unknown>> => ({ ...attempt(() => JSON.parse(text) as object) });
 
 function isValues(value: unknown): value is SettingValues {
   return typeof value === 'object' && value !== null && Object.values(value).every((each) => typeof each === 'string');

@@ -25,6 +25,7 @@ import { writeDurably, writeExecutable } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { waitUntil } from '../../util/wait.ts';
 import { terminateProcesses, processesWithCommandLine, processesWorkingIn, programOf } from './processes.ts';
+import { attempt } from '../../util/attempt.ts';
 
 export type Service = { readonly name: string } & (
   | {
@@ -32,8 +33,6 @@ export type Service = { readonly name: string } & (
       readonly run: readonly string[];
     }
   | (Program & {
-      /** The account that runs the program. Default: root. */
-      readonly user?: string;
       /** Shell lines that run before the program. */
       readonly before?: readonly string[];
     })
@@ -121,10 +120,9 @@ export function addService(folder: string, logDir: string, service: Service): vo
 
 function scriptOf(service: Service): string {
   if ('run' in service) return script(service.run);
-  const { command, env = {}, user, before = [] } = service;
+  const { command, env = {}, before = [] } = service;
   const exports = Object.entries(env).map(([key, value]) => `export ${key}=${shellQuote(value)}`);
-  const asUser = user === undefined ? [] : ['chpst', '-u', user];
-  return script([...before, ...exports, `exec ${[...asUser, ...command].map(shellQuote).join(' ')}`]);
+  return script([...before, ...exports, `exec ${command.map(shellQuote).join(' ')}`]);
 }
 
 function script(lines: readonly string[]): string {
@@ -138,14 +136,10 @@ export function isRunning(folder: string, name: string): Promise<boolean> {
 
 /** The pid of a running service; otherwise `null`. */
 export function servicePid(folder: string, name: string): number | null {
-  try {
-    // `supervise/pid` also names the finish script. This file has the id at byte 12, and at byte 19 a 1 for the service itself.
-    const status = readFileSync(join(folder, name, 'supervise/status'));
-    const pid = status.readUInt32LE(12);
-    return status[19] === 1 && pid > 0 ? pid : null;
-  } catch {
-    return null;
-  }
+  // `supervise/pid` also names the finish script. This file has the id at byte 12, and at byte 19 a 1 for the service itself.
+  const status = attempt(() => readFileSync(join(folder, name, 'supervise/status')));
+  const pid = status?.[19] === 1 ? status.readUInt32LE(12) : 0;
+  return pid > 0 ? pid : null;
 }
 
 export function serviceNames(folder: string): readonly string[] {

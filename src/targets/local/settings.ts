@@ -6,19 +6,18 @@ import { join } from 'node:path';
 import { MachineError, RegentError, UsageError } from '../../domain/errors.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
-import { chooseNet, formatAddress, formatNet, overlaps, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
+import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
 import { readFormerDescription, readDescription, clusterPaths, type LocalCluster } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { zooKeeperServers } from './zookeeper.ts';
+import { formatAddress, overlaps } from '../../util/ipv4.ts';
 
 export interface LocalSettings {
   readonly name: string;
   readonly agents: number;
   /** Default: a free network. */
   readonly pool: string | undefined;
-  /** The bridge's /24 network. Default: a free network. */
-  readonly subnet?: string;
   readonly calicoBinDir: string;
   /** Archive that `docker load` takes, and the tag in it. */
   readonly imagePath: string;
@@ -43,7 +42,7 @@ export interface LocalSettings {
 /** The settings that determine a cluster's names, folders and addresses. */
 export type ClusterLayout = Pick<
   LocalSettings,
-  'name' | 'agents' | 'pool' | 'subnet' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters'
+  'name' | 'agents' | 'pool' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -80,13 +79,11 @@ export function planCluster(
   const free = (cidr: string | undefined, among: readonly TakenNet[]): string | undefined =>
     cidr === undefined || findOverlap(cidr, among) !== undefined ? undefined : cidr;
 
-  if (settings.subnet !== undefined) refuseOverlap('--subnet', settings.subnet, taken);
   // The chosen subnet must not overlap a pool that the user requested.
   const requested = settings.pool === undefined ? [] : [{ ...parseNet(settings.pool), by: `--pool ${settings.pool}` }];
-  const subnet =
-    standing?.subnet ?? settings.subnet ?? free(former?.subnet, [...taken, ...requested]) ?? choose([...taken, ...requested], 50, 24);
+  const subnet = standing?.subnet ?? free(former?.subnet, [...taken, ...requested]) ?? choose([...taken, ...requested], 50, 24);
   const takenToo = [...taken, { ...parseNet(subnet), by: `the bridge of ${settings.name} itself` }];
-  if (standing === null && settings.pool !== undefined) refuseOverlap('--pool', settings.pool, takenToo);
+  if (standing === null && settings.pool !== undefined) refuseOverlap(settings.pool, takenToo);
   const pool = standing?.pool ?? settings.pool ?? free(former?.pool, takenToo) ?? choose(takenToo, 60, 16);
 
   const { base } = parseNet(subnet);
@@ -139,7 +136,6 @@ function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): v
   const requested: (readonly [string, string | undefined, string])[] = [
     ['--agents', String(settings.agents), String(standing.agents.length)],
     ['--pool', settings.pool === undefined ? undefined : formatNet(parseNet(settings.pool)), standing.pool],
-    ['--subnet', settings.subnet === undefined ? undefined : formatNet(parseNet(settings.subnet)), standing.subnet],
   ];
   const calico = [settings.calicoBinDir, standing.calicoBinDir] as const;
   // Each version has its own path to the embedded Calico.
@@ -169,11 +165,11 @@ function findOverlap(cidr: string, taken: readonly TakenNet[]): TakenNet | undef
   return taken.find((net) => overlaps(net, parseNet(cidr)));
 }
 
-function refuseOverlap(flag: string, cidr: string, taken: readonly TakenNet[]): void {
+function refuseOverlap(cidr: string, taken: readonly TakenNet[]): void {
   const overlap = findOverlap(cidr, taken);
   if (overlap === undefined) return;
-  throw new UsageError(`${flag}: ${cidr} overlaps ${formatNet(overlap)}, which is ${overlap.by}`, {
-    next: `Pass an unused network. If ${flag} is neither given nor saved, Regent picks one.`,
+  throw new UsageError(`--pool: ${cidr} overlaps ${formatNet(overlap)}, which is ${overlap.by}`, {
+    next: 'Pass an unused network. If --pool is neither given nor saved, Regent picks one.',
   });
 }
 
@@ -226,7 +222,7 @@ function otherClusters(name: string): readonly LocalCluster[] {
 /** Throws if the given pool, or every pool that Regent could choose, overlaps a network in use. */
 export function checkPool(name: string, pool: string | undefined): void {
   if (pool === undefined) choose(takenNets(name), 60, 16);
-  else refuseOverlap('--pool', pool, takenNets(name));
+  else refuseOverlap(pool, takenNets(name));
 }
 
 /** A small unused network, for a cluster without containers. */

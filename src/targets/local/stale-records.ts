@@ -25,12 +25,7 @@ export function markAllStopped(name: string): void {
  *
  * @throws {RegentError} `REGENT_STORE_UNREACHABLE`
  */
-export async function deleteStaleRecords({
-  name,
-  stateDir,
-  infraEtcd,
-  mesos,
-}: Pick<LocalCluster, 'name' | 'stateDir' | 'infraEtcd' | 'mesos'>): Promise<void> {
+export async function deleteStaleRecords({ name, stateDir, infraEtcd, mesos }: LocalCluster): Promise<void> {
   if (!existsSync(markerOf(stateDir))) return;
   // Keep the framework id with an external Mesos, where the framework stays registered for its failover timeout of a week.
   await deleteContainerState(infraEtcd, name, join(stateDir, 'key'), mesos === 'external' && !existsSync(frameworkMarkerOf(stateDir)));

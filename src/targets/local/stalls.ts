@@ -1,7 +1,6 @@
 /** Measures scheduling and disk stalls on this host while `up` runs. etcd's election timeout is derived from the result. */
-import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { existingParent } from '../../util/files.ts';
 
 export interface StallWorkerData {
   /** The longest stall of each window in microseconds, or -1 if the window is unfinished. Shared memory allows a synchronous read. */
@@ -27,10 +26,8 @@ const maxWindows = 600;
  */
 export function measureStalls(folder: string, syncs: boolean): () => number | undefined {
   const seen = new Int32Array(new SharedArrayBuffer(maxWindows * Int32Array.BYTES_PER_ELEMENT)).fill(-1);
-  let existing = folder;
-  while (!existsSync(existing)) existing = dirname(existing);
   const worker = new Worker(new URL('stalls.worker.ts', import.meta.url), {
-    workerData: { seen, windowMs, folder: existing, syncs } satisfies StallWorkerData,
+    workerData: { seen, windowMs, folder: existingParent(folder), syncs } satisfies StallWorkerData,
   });
   // The measurement is optional: without it, the default election timeout applies.
   worker.on('error', () => undefined);

@@ -6,9 +6,9 @@ import { hint } from '../../domain/hint.ts';
 import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
 import { chownShare } from '../../provision/owned-folder.ts';
 import { mountOptions, volumeOptions } from '../../provision/storage.ts';
-import { replaceFile, writeDurably } from '../../util/files.ts';
+import { replaceFile, writeDurably, tryReadJson } from '../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { waitUntil, poll } from '../../util/wait.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { brickOf, bricksOf, maxReplica } from './bricks.ts';
 import type { LocalCluster } from './description.ts';
@@ -16,6 +16,7 @@ import { isMountPoint } from './mounts.ts';
 import { terminateProcesses, processesIn, programOf } from './processes.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, isRunning, servicePid, startService, stopService } from './services.ts';
+import { succeeds } from '../../util/attempt.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
 interface VolumeConfig {
@@ -245,34 +246,17 @@ async function prepareShare(cluster: LocalCluster): Promise<void> {
   const [first] = cluster.agents;
   if (first === undefined) return;
   const { share } = agentFolders(cluster, first);
-  const usable = await waitUntil(
-    () => {
-      try {
-        chownShare(share);
-        return true;
-      } catch {
-        // Until enough bricks are connected the volume is read-only.
-        return false;
-      }
-    },
-    30_000,
-    50,
-  );
+  // Until enough bricks are connected the volume is read-only.
+  const usable = await waitUntil(() => succeeds(Promise.try(chownShare, share)), 30_000, 50);
   if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share-agent1', cluster.name)}.` });
 }
 
 /** Waits for every brick. After the deadline, `required` bricks are enough. */
 async function awaitBricks(cluster: LocalCluster, required = bricksOf(cluster).length): Promise<void> {
   const count = bricksOf(cluster).length;
-  let online = 0;
-  await waitUntil(
-    async () => {
-      online = countOnlineBricks((await gluster(cluster, ['volume', 'status', volume, '--xml'])).stdout);
-      return online >= count;
-    },
-    20_000,
-    50,
-  );
+  const countOnline = async (): Promise<number> =>
+    countOnlineBricks((await gluster(cluster, ['volume', 'status', volume, '--xml'])).stdout);
+  const online = await poll(countOnline, (found) => found >= count, 20_000, 50);
   if (online < required)
     throw new MachineError(`only ${online} of ${count} GlusterFS bricks are online`, {
       next: `Run ${hint('logs glusterd-agent1', cluster.name)}.`,
@@ -293,13 +277,7 @@ async function glusterOrThrow(cluster: LocalCluster, args: readonly string[]): P
     });
 }
 
-function readMarker(cluster: LocalCluster): VolumeConfig | null {
-  try {
-    return JSON.parse(readFileSync(markerOf(cluster), 'utf8')) as VolumeConfig;
-  } catch {
-    return null;
-  }
-}
+const readMarker = (cluster: LocalCluster): VolumeConfig | null => tryReadJson(markerOf(cluster));
 
 function writeMarker(cluster: LocalCluster, config: VolumeConfig): void {
   replaceFile(markerOf(cluster), `${JSON.stringify(config)}\n`);

@@ -19,7 +19,7 @@ export function localTarget(name: string): Target {
     doctor: async (settings, options, output) => (await import('./doctor/settings.ts')).examineLocalCluster(settings, options, output),
     upgrade: async (options, output, approve) => (await import('./upgrade/upgrade.ts')).upgradeLocal(name, options, output, approve),
     restore: async (request, output) => (await import('./restore/restore.ts')).restoreLocally(request, output),
-    stop: async (request, output) => (await import('./lifecycle/down.ts')).stopOnRequest(name, request, output),
+    stop: async (request, output) => (await import('./lifecycle/stop.ts')).stopOnRequest(name, request, output),
     savedSettings: async () => readSavedSettings(clusterPaths(name), null).settings,
   };
 }

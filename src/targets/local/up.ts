@@ -43,16 +43,13 @@ import { commandVersion } from '../../provision/versions/manifest.ts';
 import { versions } from './versions/store.ts';
 import { checkZooKeeper } from './zookeeper.ts';
 
-export { servicesFolder } from './description.ts';
-export type { Phase } from '../../util/phase.ts';
-
 /**
  * Creates a local cluster, or completes a partly created one. Idempotent. If none of its processes is alive, as after a reboot, the cluster
  * is removed and recreated with its data.
  *
  * @param warn receives warnings, such as data lost in a power failure
  *
- * @throws {MachineError} if a component cannot be set up; what was created stays in the journal for `removeCluster`
+ * @throws {MachineError} if a component cannot be set up; what was created stays in the journal for `down`
  *
  * @throws {UsageError} if a requested network is in use, or a setting differs from that of the running cluster
  *

@@ -1,7 +1,7 @@
 /** The change that an `apply` command line requests. */
 import type { Change, ChangePlan } from '../../domain/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { readSettings, settingSpecs } from '../../domain/settings.ts';
+import { readSettings, settingSpecs, type SettingSource } from '../../domain/settings.ts';
 import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { warn, type Output } from '../../util/output.ts';
@@ -20,6 +20,19 @@ function givenFlag(options: Options, flags: readonly string[]): string | undefin
   return flags.find((flag) => options[settingSpecs.find((spec) => spec.flag === flag)?.key ?? flag] !== undefined);
 }
 
+/** The given settings that need no new image. */
+function changeOf(sources: readonly SettingSource[]): Change {
+  const isGiven = (flag: string): boolean => sources.some(({ values }) => values[flag] !== undefined);
+  const { cpus, mem, kernels, logLevel, egress } = readSettings(sources);
+  return {
+    memMib: mem,
+    ...(isGiven('cpus') && { cpus }),
+    ...(isGiven('kernels') && { kernels }),
+    ...(isGiven('log-level') && { logLevel }),
+    ...(isGiven('egress') && { egress: egress.join(',') }),
+  };
+}
+
 /** For a cluster of `regent run`, whose images and configuration file the operator manages. */
 export function externalRequest(options: Options): ChangeRequest {
   const localOnly = givenFlag(options, ['requirements', 'debian-packages', 'notebook', 'unset']);
@@ -29,15 +42,7 @@ export function externalRequest(options: Options): ChangeRequest {
     });
   const sources = sourcesOf(options, process.env);
   const given = (flag: string): string | undefined => sources.findLast(({ values }) => values[flag] !== undefined)?.values[flag];
-  const { image, cpus, mem, kernels, logLevel, egress } = readSettings(sources);
-  const change = {
-    image,
-    memMib: mem,
-    ...(given('cpus') !== undefined && { cpus }),
-    ...(given('kernels') !== undefined && { kernels }),
-    ...(given('log-level') !== undefined && { logLevel }),
-    ...(given('egress') !== undefined && { egress: egress.join(',') }),
-  };
+  const change = { image: readSettings(sources).image, ...changeOf(sources) };
   const expected = settingSpecs
     .filter(({ flag, commands }) => commands.includes('run') && !commands.includes('apply') && flag !== 'socket')
     .flatMap(({ flag }) => (given(flag) === undefined ? [] : [[flag, given(flag) ?? ''] as const]));
@@ -64,15 +69,7 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
       for (const [flag] of given.filter(([each]) => needsDeploy(each))) warn(output, `${flag} is not applied: deploy again to change it`);
     return { ...source, values: Object.fromEntries(given.filter(([flag]) => applicable.includes(flag))) };
   });
-  const isGiven = (flag: string): boolean => sources.some(({ values }) => values[flag] !== undefined);
-  const { cpus, mem, kernels, logLevel, egress } = readSettings(sources);
-  const change = {
-    memMib: mem,
-    ...(isGiven('cpus') && { cpus }),
-    ...(isGiven('kernels') && { kernels }),
-    ...(isGiven('log-level') && { logLevel }),
-    ...(isGiven('egress') && { egress: egress.join(',') }),
-  };
+  const change = changeOf(sources);
   return { change, execute: (rollOut) => rollOut(change) };
 }
 

@@ -1,6 +1,6 @@
 /** Tears down a cluster's Mesos framework through its daemon, and reports how far that got. */
 import { isSubscribed, type ClusterStatus } from '../../domain/status.ts';
-import { waitUntil } from '../../util/wait.ts';
+import { poll } from '../../util/wait.ts';
 
 export interface RunningDaemon {
   /** `null` if the daemon does not respond. */
@@ -27,16 +27,9 @@ export async function tearDownFramework(daemon: RunningDaemon, withinMs: number)
 
 /** Returns `null` once the daemon accepts a teardown, or the reason why it does not. A paused daemon accepts one without a subscription. */
 export async function awaitTearDownReady(daemon: RunningDaemon, withinMs: number): Promise<string | null> {
-  let responds = false;
-  const isReady = await waitUntil(
-    async () => {
-      const status = await daemon.status();
-      responds = status !== null;
-      return status !== null && (isSubscribed(status.state) || status.state.startsWith('paused.'));
-    },
-    withinMs,
-    pollIntervalMs,
-  );
-  if (isReady) return null;
-  return responds ? `the daemon could not subscribe within ${withinMs / 1000} s` : 'the daemon does not answer';
+  const isReady = (status: Pick<ClusterStatus, 'state'> | null): boolean =>
+    status !== null && (isSubscribed(status.state) || status.state.startsWith('paused.'));
+  const last = await poll(() => daemon.status(), isReady, withinMs, pollIntervalMs);
+  if (isReady(last)) return null;
+  return last !== null ? `the daemon could not subscribe within ${withinMs / 1000} s` : 'the daemon does not answer';
 }

@@ -2,6 +2,7 @@
 import type { Secrets } from './deployment.ts';
 import type { Port } from './part.ts';
 import { parseRecord, type HostRecord } from './record.ts';
+import { attempt } from '../../util/attempt.ts';
 
 export interface Facts {
   readonly os: string;
@@ -94,10 +95,4 @@ function parseListener(line: string): Facts['listeners'][number] {
 }
 
 /** A damaged copy counts as empty, and is repaired from the other control hosts. */
-function parseSecrets(text: string): Secrets {
-  try {
-    return { ...(JSON.parse(text) as Secrets) };
-  } catch {
-    return {};
-  }
-}
+const parseSecrets = (text: string): Secrets => ({ ...attempt(() => JSON.parse(text) as Secrets) });

@@ -1,6 +1,7 @@
 /** What every host stores about its deployment. A step is recorded before it is taken, so that any workstation can resume it. */
 import { RegentError } from '../../domain/errors.ts';
 import type { Deployment } from './deployment.ts';
+import { attempt } from '../../util/attempt.ts';
 
 export const recordFormat = 1;
 
@@ -43,12 +44,7 @@ export function parseRecord(text: string, subject: string): HostRecord {
   const damaged = new RegentError('REGENT_RECORD_DAMAGED', `${subject} is damaged`, {
     next: 'Delete the file. The next deploy then replaces this host as if it were empty.',
   });
-  let record: Partial<HostRecord>;
-  try {
-    record = { ...(JSON.parse(text) as object) };
-  } catch {
-    throw damaged;
-  }
+  const record: Partial<HostRecord> = { ...attempt(() => JSON.parse(text) as object) };
   if (typeof record.format === 'number' && record.format > recordFormat)
     throw new RegentError('REGENT_UNKNOWN_FORMAT', `${subject} has format ${record.format}, but this release reads only ${recordFormat}`, {
       next: 'Use the newer release of Regent that wrote it.',

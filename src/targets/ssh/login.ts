@@ -11,6 +11,9 @@ import type { LoginGrant } from '../../adapters/ssh/operator-login.ts';
 import { splice } from '../../api/splice.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { withTerminal } from '../../util/interactive.ts';
+import { openSshTunnel } from '../../api/routes/access.ts';
+import { findRunningContainer, type NamedContainer } from '../../domain/find-container.ts';
+import type { Cluster } from '../target.ts';
 
 const connectTimeoutMs = 5_000;
 
@@ -100,4 +103,15 @@ async function relayOnce(tunnel: Duplex): Promise<Server> {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return server;
+}
+
+/** @throws {UsageError} if no running container has that hostname or task id */
+export function loginTo(cluster: Cluster, container: string, containers: readonly NamedContainer[], user: 'regent' | 'root'): Login {
+  const { taskId, address } = findRunningContainer(container, containers);
+  return {
+    user,
+    address,
+    authorize: (publicKey) => cluster.signSshKey(publicKey, user),
+    ...(!cluster.hasContainerRoute && { openTunnel: () => cluster.api.tunnel(openSshTunnel, { container: taskId }) }),
+  };
 }

@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { WebSocket } from 'ws';
-import { makeCertificate, type OwnCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
 import { GatewayClient } from '../../../src/adapters/gateway-client.ts';
 import { freePort, noEtcd, TestEtcd, start } from '../servers.ts';
 import { until, within } from '../../patience.ts';
 import { ask, Gateway, Upstream } from './fixtures.ts';
 import { signer } from './signer.ts';
+import { makeCertificate, type OwnCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 
 describe('browser security of the gateway', { skip: noEtcd }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-tls-'));

@@ -11,11 +11,11 @@ import { tryCommand } from '../../../src/util/process.ts';
 import { faults, observeRoles } from '../../../src/verify/chaos/faults.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { readStatus } from '../../../src/targets/local/access/daemon-client.ts';
 import { until } from '../../patience.ts';
 import { baseUrl, login, outputOf, type GetWorld } from './context.ts';
 import { freePort } from '../free-ports.ts';
 import { main, regent, tryRegent } from '../test-cluster.ts';
+import { readStatus } from '../../../src/targets/local/access/api.ts';
 
 const run = (program: string, ...args: readonly string[]): Promise<string> => outputOf(tryCommand(program, args, { timeoutMs: 120_000 }));
 

@@ -4,12 +4,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { clusterPaths, servicesFolder } from '../../../src/targets/local/description.ts';
-import { leftovers } from '../../../src/targets/local/down.ts';
 import { blockReplication } from '../../../src/targets/local/replication-block.ts';
 import { stopService } from '../../../src/targets/local/services.ts';
 import { command, tryCommand, type CommandResult } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { main, name, regent, tryRegent } from '../test-cluster.ts';
+import { leftovers } from '../leftovers.ts';
 
 const services = servicesFolder({ runDir: clusterPaths(name).run });
 

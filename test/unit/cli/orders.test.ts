@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { sendCommand } from '../../../src/targets/local/access/daemon-client.ts';
+import { sendCommand } from '../../../src/targets/local/access/api.ts';
 
 /** What a daemon was sent, and how the command that sent it ends. */
 async function given(answer: { readonly state: string; readonly isTaken: boolean }) {

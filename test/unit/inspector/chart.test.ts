@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { createMachine, setup, type AnyStateMachine } from 'xstate';
-import { differences } from '../../../src/cli/commands/statecharts.ts';
-import { allMachines, layoutEngine, renderStatecharts } from '../../../tools/statecharts.ts';
+import { statechartFiles } from '../../../src/cli/commands/statecharts.ts';
+import { allMachines, layoutEngine } from '../../../tools/statecharts.ts';
 import { fonts, graphOf, triggerOf, type TransitionRef } from '#inspector/chart/graph.ts';
 import { layoutChart, type Box, type Chart } from '#inspector/chart/layout.ts';
 import { machineJson } from '#inspector/chart/machine-json.ts';
@@ -17,6 +17,7 @@ import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { within } from '../../patience.ts';
 import { storageMachine } from '../../../src/machines/storage.machine.ts';
+import { differences } from '../../../src/cli/generated-files.ts';
 
 const machines: AnyStateMachine[] = [];
 const charts: Chart[] = [];
@@ -34,7 +35,7 @@ const contains = (outer: Box, inner: Box): boolean =>
 const overlap = (a: Box, b: Box): boolean => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 test('the files in statecharts/ are those that the code gives', async () => {
-  assert.deepEqual(differences(await renderStatecharts()), [], 'run ./regent statecharts');
+  assert.deepEqual(differences(await statechartFiles()), [], 'run ./regent statecharts');
 });
 
 test("in each of the charts every state is inside its parent, beside its siblings, below its parent's text", () => {

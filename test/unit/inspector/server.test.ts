@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
 import { setup } from 'xstate';
-import { makeCertificate } from '../../../src/targets/local/lifecycle/certificate.ts';
 import { createControls } from '#inspector/control.ts';
 import type { FeedEvent, RecordingLine } from '#inspector/feed-format.ts';
 import { isInspector } from '#inspector/home.ts';
 import { startInspector, type InspectorServer } from '#inspector/server.ts';
 import { handClock, isFrame, openViewer, realClock, run, watch } from './parts.ts';
+import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 
 const token = 'a-token-of-some-length';
 const controlToken = 'another-token-of-some-length';

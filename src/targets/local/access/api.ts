@@ -2,6 +2,9 @@ import { ApiClient } from '../../../api/client.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
 import { completeStatus, upgradeRequired } from './earlier-release.ts';
+import { tearDown as tearDownRoute } from '../../../api/routes/cluster.ts';
+import type { OperatorCommand } from '../../../domain/operator-commands.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 /** @throws {RegentError} `REGENT_NOT_UP` unless the cluster has been started; its daemon may be down */
 export function localApi(name: string): ApiClient {
@@ -18,3 +21,23 @@ export function localApi(name: string): ApiClient {
 
 /** Rejects with `REGENT_NOT_UP` or `REGENT_NO_DAEMON`. */
 export const readStatusOf = async (name: string): Promise<ClusterStatus> => localApi(name).status();
+
+/** For the code that manages a local cluster, which expects that the daemon may be down. */
+const clientAt = (socket: string): ApiClient => new ApiClient({ socket }, { completeStatus });
+
+/** `null` if no daemon responds in time. */
+export function readStatus(socket: string, timeoutMs = 3_000): Promise<ClusterStatus | null> {
+  return clientAt(socket)
+    .status({ timeoutMs })
+    .catch(() => null);
+}
+
+/** Asks the daemon to remove its framework and containers. Resolves to whether it did. */
+export function tearDown(socket: string): Promise<boolean> {
+  return succeeds(clientAt(socket).call(tearDownRoute, undefined, { timeoutMs: 30_000 }));
+}
+
+/** Sends an operator command to the daemon. @throws {RegentError} `REGENT_NOT_NOW` or `REGENT_NO_DAEMON` */
+export function sendCommand(socket: string, order: OperatorCommand): Promise<void> {
+  return clientAt(socket).order(order);
+}

@@ -1,7 +1,7 @@
+import { request } from 'node:http';
 import { MachineError } from '../../../domain/errors.ts';
 import type { LocalCluster } from '../description.ts';
 import { ignoredVariables } from '../../../util/program-environment.ts';
-import { enginePings } from '../../doctor/engine-pings.ts';
 import { hint } from '../../../domain/hint.ts';
 import { runInteractively } from '../../../util/interactive.ts';
 
@@ -21,4 +21,23 @@ export async function runDocker(
     });
   }
   return runInteractively('env', [...ignoredVariables().map((variable) => `--unset=${variable}`), 'docker', '-H', dockerHost, ...args]);
+}
+
+/**
+ * Whether a Docker engine responds to `GET /_ping` (Docker Engine API).
+ *
+ * @param dockerHost `unix:///path/to/docker.sock`
+ */
+export function enginePings(dockerHost: string, withinMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const ping = request(
+      { socketPath: dockerHost.replace(/^unix:\/\//, ''), path: '/_ping', signal: AbortSignal.timeout(withinMs) },
+      (response) => {
+        response.resume();
+        resolve(response.statusCode === 200);
+      },
+    );
+    ping.on('error', () => resolve(false));
+    ping.end();
+  });
 }

@@ -3,14 +3,11 @@ import { createDockerEngine } from '../../../adapters/docker/engine.ts';
 import { labUrlOfConfig } from '../../../daemon/lab-url.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { createEtcdJsonClient } from '../../../adapters/clients/etcd-json.ts';
-import type { LocalCluster } from '../description.ts';
+import { servicesFolder, type LocalCluster } from '../description.ts';
 import { partStates } from '../part-states.ts';
 import { daemonServices, serviceNames, servicePid } from '../services.ts';
 import { storageProblems } from '../storage-health.ts';
-import { servicesFolder } from '../up.ts';
 import { readClusterFiles, socketPath } from './cluster-files.ts';
-import { readStatus } from './daemon-client.ts';
-import { enginePings } from '../../doctor/engine-pings.ts';
 import type { Problem, StatusReport } from '../../status/report.ts';
 import { hint } from '../../../domain/hint.ts';
 import { daysSince, oldAfterDays } from '../../../provision/image/age.ts';
@@ -19,6 +16,9 @@ import { readUpgradeRecord } from '../upgrade/record.ts';
 import { runningVersion } from '../versions/running.ts';
 import { freeMibAt } from '../../../util/files.ts';
 import { minFreeMib } from '../../../domain/host-health.ts';
+import { succeeds } from '../../../util/attempt.ts';
+import { readStatus } from './api.ts';
+import { enginePings } from './docker.ts';
 
 export async function localStatus(name: string): Promise<StatusReport> {
   const { cluster, settings } = readClusterFiles(name);
@@ -78,12 +78,7 @@ export function problemsOf(
 
 async function explainNoDaemon({ name, infraEtcd }: LocalCluster, services: string): Promise<RegentError> {
   const etcd = createEtcdJsonClient(infraEtcd, pingMs);
-  if (
-    !(await etcd.get('/regent').then(
-      () => true,
-      () => false,
-    ))
-  ) {
+  if (!(await succeeds(etcd.get('/regent')))) {
     return new RegentError('REGENT_NO_DAEMON', `the daemon and the infra etcd of ${name} are not responding`, {
       next: `Check ${hint('logs infra-etcd', name)}.`,
     });

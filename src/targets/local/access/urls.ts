@@ -28,5 +28,3 @@ async function firstFree(address: string, candidates: readonly (string | undefin
     if (candidate?.address === address && (await isPortFree(address, candidate.port))) return `${address}:${candidate.port}`;
   return `${address}:${await freePort(address)}`;
 }
-
-export { labUrl } from '../../../daemon/lab-url.ts';

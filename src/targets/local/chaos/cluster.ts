@@ -15,12 +15,12 @@ import { partStates } from '../part-states.ts';
 import { serviceNames, servicePid } from '../services.ts';
 import { keyPath, readClusterFiles, socketPath } from '../access/cluster-files.ts';
 import { readToken } from '../lifecycle/start.ts';
-import { sendCommand, readStatus } from '../access/daemon-client.ts';
 import { Frozen } from './frozen.ts';
 import { GatewayClient } from '../../../adapters/gateway-client.ts';
 import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/store.ts';
 import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 import { rootCommandTimeoutMs } from '../../../verify/cluster-view.ts';
+import { sendCommand, readStatus } from '../access/api.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;
@@ -92,4 +92,9 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
       await Promise.all([etcd.close(), store.close(), outside.close()]);
     },
   };
+}
+
+export async function withChaosCluster<T>(name: string, work: (cluster: ChaosCluster) => Promise<T>): Promise<T> {
+  const cluster = await openChaosCluster(name);
+  return work(cluster).finally(() => cluster.close());
 }

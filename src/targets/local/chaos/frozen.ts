@@ -1,4 +1,5 @@
 import { constants } from 'node:os';
+import { signalAll } from '../processes.ts';
 
 /** Tracks the processes that were sent SIGSTOP, and resumes them on `thaw`, SIGHUP, SIGINT or SIGTERM. */
 export class Frozen {
@@ -19,13 +20,7 @@ export class Frozen {
   }
 
   thaw(): void {
-    for (const pid of this.#pids) {
-      try {
-        process.kill(pid, 'SIGCONT');
-      } catch {
-        // The process has already exited.
-      }
-    }
+    signalAll(this.#pids, 'SIGCONT');
     this.#pids.clear();
   }
 }

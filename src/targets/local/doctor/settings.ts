@@ -11,8 +11,7 @@ import { error, failure, ok, runChecks, warning, type Checks, type Finding } fro
 import { hostChecks, isRoot, needsRoot } from './host.ts';
 import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
 import { runTrial } from './trial.ts';
-
-type Options = Readonly<Record<string, unknown>>;
+import type { Options } from '../../../config/options.ts';
 
 /** A failed `up` also leaves processes, so check for the configuration too. Only root can see that file. */
 const isStarted = (name: string): boolean => clusterPids(name).length > 0 && (!isRoot || existsSync(configPath(name)));

@@ -2,8 +2,9 @@
 import { RegentError } from '../../../domain/errors.ts';
 import { hasLeader, possiblyAhead, rankSources, type Survey } from '../../../domain/snapshot-source.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
-import { waitUntil } from '../../../util/wait.ts';
-import type { Members } from './members.ts';
+import { poll } from '../../../util/wait.ts';
+import { openMembers, type Members } from './members.ts';
+import type { LocalCluster } from '../description.ts';
 
 const wakeTimeoutMs = 10_000;
 const pollEveryMs = 250;
@@ -38,21 +39,21 @@ export async function takeFinalSnapshot(members: Members, stopWrites: () => Prom
 
 /** Frozen or stopped members are woken only if they may hold the latest writes. */
 async function surveyAwake(members: Members): Promise<Survey> {
-  let survey = await members.survey();
-  if (possiblyAhead(survey).length === 0) return survey;
-  await members.wake(survey.unresponsive);
-  await waitUntil(
-    async () => {
-      survey = await members.survey();
-      return possiblyAhead(survey).length === 0;
-    },
-    wakeTimeoutMs,
-    pollEveryMs,
-  );
-  return survey;
+  const isConclusive = (survey: Survey): boolean => possiblyAhead(survey).length === 0;
+  const first = await members.survey();
+  if (isConclusive(first)) return first;
+  await members.wake(first.unresponsive);
+  return poll(() => members.survey(), isConclusive, wakeTimeoutMs, pollEveryMs);
 }
 
 function requireNone(ahead: readonly string[]): void {
   if (ahead.length > 0)
     throw new RegentError('REGENT_SNAPSHOT_FAILED', `etcd does not respond in container ${ahead.join(', ')}, which may hold newer keys`);
+}
+
+/** Takes a snapshot for a daemon that cannot (release 8e28db5), and returns all snapshots, newest first. */
+export async function takeDirectSnapshot(cluster: LocalCluster): Promise<readonly Snapshot[]> {
+  const members = await openMembers(cluster);
+  const survey = await members.survey();
+  return (await members.save(rankSources(survey), !hasLeader(survey))).snapshots;
 }

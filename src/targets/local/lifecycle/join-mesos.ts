@@ -4,7 +4,7 @@ import { callOperator, agentsOf, type MesosAgent } from '../../../adapters/mesos
 import { agentFlagsOf } from '../../../adapters/mesos-containerizer/agent.ts';
 import { MachineError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Containerizer } from '../../../domain/task-info.ts';
-import { waitUntil } from '../../../util/wait.ts';
+import { poll } from '../../../util/wait.ts';
 import type { LocalCluster } from '../description.ts';
 
 /** How long to wait for newly started agents to register. */
@@ -22,15 +22,8 @@ const masterTimeoutMs = 3_000;
  * @throws {MachineError} if no master responds
  */
 export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs): Promise<void> {
-  let why: string | null = null;
-  await waitUntil(
-    async () => {
-      why = await callOperator(access, { type: 'GET_AGENTS' }, withinMs).then(() => null, errorMessageOf);
-      return why === null;
-    },
-    withinMs,
-    pollIntervalMs,
-  );
+  const check = (): Promise<string | null> => callOperator(access, { type: 'GET_AGENTS' }, withinMs).then(() => null, errorMessageOf);
+  const why = await poll(check, (found) => found === null, withinMs, pollIntervalMs);
   if (why === null) return;
   throw new MachineError(why, {
     next:
@@ -50,15 +43,8 @@ export async function findMaster(access: MesosAccess, withinMs = masterTimeoutMs
  */
 export async function joinMesos(cluster: LocalCluster, access: MesosAccess, requested: Containerizer | undefined): Promise<Containerizer> {
   const mesos = access.masters;
-  let problem: string | null = null;
-  await waitUntil(
-    async () => {
-      problem = await agentsOf(access).then((agents) => whyAgentsUnusable(cluster, mesos, agents), errorMessageOf);
-      return problem === null;
-    },
-    registrationTimeoutMs,
-    pollIntervalMs,
-  );
+  const check = (): Promise<string | null> => agentsOf(access).then((agents) => whyAgentsUnusable(cluster, mesos, agents), errorMessageOf);
+  const problem = await poll(check, (found) => found === null, registrationTimeoutMs, pollIntervalMs);
   if (problem !== null) {
     const name = cluster.name === 'regent' ? '' : ` --name ${cluster.name}`;
     throw new MachineError(problem, {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { readMesosAccess } from '../../../adapters/mesos/access.ts';
 import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
 import { routeSignerOf } from '../../../adapters/store/route-key.ts';
-import { MachineError, RegentError, UsageError } from '../../../domain/errors.ts';
+import { MachineError, RegentError, UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { metricsPorts } from '../../../domain/metrics-ports.ts';
 import { defaultMemoryMib, parseInspect, parseListen, type Settings } from '../../../domain/settings.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
@@ -13,7 +13,7 @@ import { waitUntil } from '../../../util/wait.ts';
 import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
-import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
+import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
 import { checkMachine } from '../preconditions.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { logTail } from '../service-logs.ts';
@@ -22,19 +22,20 @@ import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
 import { measureStalls } from '../stalls.ts';
 import { storageProblems } from '../storage-health.ts';
-import { servicesFolder, provisionCluster } from '../up.ts';
+import { provisionCluster } from '../up.ts';
 import { restartMarker } from '../upgrade/record.ts';
 import type { Runtime } from '../../../provision/program.ts';
 import { checkBackupSettings, concludeRestore } from '../restore/start-checks.ts';
-import { checkCertificate, makeCertificate, ownCertificate } from './certificate.ts';
 import { keyPath, recordSize, socketPath, writeConfig } from '../access/cluster-files.ts';
-import { readStatus } from '../access/daemon-client.ts';
 import { phasesOf, Progress, type Output } from '../../../util/output.ts';
 import { findMaster, joinMesos } from './join-mesos.ts';
 import { localSettings } from './start-settings.ts';
 import { inspectAddress, listenAddress } from '../access/urls.ts';
 import { planStart, savePlan } from './start-plan.ts';
 import { hint } from '../../../domain/hint.ts';
+import { makeCertificate, ownCertificate } from '../../../adapters/tls/own-certificate.ts';
+import { TlsFiles } from '../../../util/tls-files.ts';
+import { readStatus } from '../access/api.ts';
 
 /** How long the cluster may take to become healthy once its infrastructure is ready. */
 const healthyTimeoutMs = 120_000;
@@ -214,4 +215,16 @@ export async function readToken(cluster: LocalCluster, keyFile: string): Promise
   return store.secret('jupyter-token', () =>
     Promise.reject(new RegentError('REGENT_NOT_UP', 'the cluster has no token yet', { next: 'Run `./regent up`.' })),
   );
+}
+
+/** @throws {UsageError} if the user's files are unreadable or do not belong together */
+function checkCertificate(certFile: string, keyFile: string): void {
+  try {
+    void new TlsFiles(certFile, keyFile);
+  } catch (cause) {
+    throw new UsageError(`--tls-cert, --tls-key: ${errorMessageOf(cause)}`, {
+      cause,
+      next: 'Pass a certificate and its private key in PEM, or let Regent create them: --tls --unset tls-cert,tls-key.',
+    });
+  }
 }

@@ -5,9 +5,9 @@ import { tryCommand } from '../../../util/process.ts';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import { daemonServices, servicePid, startService, stopService } from '../services.ts';
 import { readConfig, socketPath } from '../access/cluster-files.ts';
-import { readStatus, tearDown } from '../access/daemon-client.ts';
 import { awaitTearDownReady, tearDownFramework, type RunningDaemon } from '../../operations/tear-down.ts';
 import { openReadOnlyStore } from '../access/store.ts';
+import { readStatus, tearDown } from '../access/api.ts';
 
 /** How long to wait for a daemon to subscribe, if it has just started or has lost its connection to Mesos. */
 const subscribeTimeoutMs = 30_000;

@@ -4,8 +4,8 @@ import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
-import { alignBootService, uninstallBootService } from '../boot-service.ts';
-import { readDescription, requireKnownState, servicesFolder, type LocalCluster } from '../description.ts';
+import { alignBootService, uninstallBootService, isBootServiceInstalled } from '../boot-service.ts';
+import { readDescription, requireKnownState, servicesFolder, clusterPaths, type LocalCluster } from '../description.ts';
 import { removeClusterLocked, type Removal } from '../down.ts';
 import { markFrameworkRemoved } from '../stale-records.ts';
 import { requestInfraEtcdCheck } from '../infra-etcd-snapshot.ts';
@@ -17,6 +17,9 @@ import { takeFinalSnapshot } from '../final-snapshot/final-snapshot.ts';
 import { openMembers } from '../final-snapshot/members.ts';
 import { phasesOf, warn, type Output } from '../../../util/output.ts';
 import { leaveMesos, requireMesosReachable, startDaemons, stopDaemons } from './stop-daemons.ts';
+import { exitOnInterrupt } from '../../../util/interrupted.ts';
+import { requireRoot } from '../../../util/require-root.ts';
+import type { Stopped, StopRequest } from '../../target.ts';
 
 export interface StopOptions {
   readonly purge?: boolean;
@@ -95,4 +98,18 @@ async function stopFramework(cluster: LocalCluster, force: boolean): Promise<voi
   markFrameworkRemoved(cluster.name);
   // If the infra etcd is down, its files may be damaged, so have the next `up` check them.
   if (!(await isRunning(servicesFolder(cluster), 'infra-etcd'))) requestInfraEtcdCheck(cluster.stateDir);
+}
+
+/** `down` for a local cluster. */
+export async function stopOnRequest(name: string, { purge, force, confirmPurge }: StopRequest, output: Output): Promise<Stopped> {
+  requireRoot();
+  requireKnownState(name);
+  if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name);
+  exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);
+  const { removed, kept, snapshot } = await stopCluster(name, { purge, force }, output);
+  const notes = [
+    ...(purge && removed ? ['Its files, etcd keys and settings are deleted.'] : []),
+    ...(isBootServiceInstalled(name) ? [`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.`] : []),
+  ];
+  return { name, removed, kept, snapshot, notes };
 }

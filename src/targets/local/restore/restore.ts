@@ -12,10 +12,9 @@ import { readDescription, clusterPaths, type LocalCluster } from '../description
 import { withLock } from '../../../util/lock.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
-import { labUrl } from '../access/urls.ts';
 import { keyPath } from '../access/cluster-files.ts';
 import { mergeSettings } from '../lifecycle/merge-settings.ts';
-import { withClusterName, warn, type Output } from '../../../util/output.ts';
+import { withClusterName, warn, printResult, type Output } from '../../../util/output.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 import { startCluster } from '../lifecycle/start.ts';
 import { describeBackup } from '../../backup/format.ts';
@@ -25,8 +24,8 @@ import { unfinishedRestore } from './start-checks.ts';
 import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { exitOnInterrupt } from '../../../util/interrupted.ts';
-
-type Options = Readonly<Record<string, unknown>>;
+import type { Options } from '../../../config/options.ts';
+import { labUrl } from '../../../daemon/lab-url.ts';
 
 /** The settings of `run` that describe the site's own Mesos, network and storage. */
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
@@ -61,8 +60,8 @@ async function restoreAndStart(job: RestoreJob, options: Options, output: Output
   if (status.etcdRestore?.snapshot === null)
     throw new RegentError('REGENT_BACKUP_DAMAGED', `the files are restored, but etcd is empty: ${status.etcdRestore.skipped.join('; ')}`);
   const jupyterUrl = `${labUrl(settings)}?token=${token}`;
-  if (output.json) output.out(`${JSON.stringify({ name, backup, jupyterUrl, token })}\n`);
-  else output.out(`\nRestored ${describeBackup(backup)}.\n\nJupyter    ${jupyterUrl}\n\nCheck it with ${hint('verify', name)}.\n`);
+  const text = `\nRestored ${describeBackup(backup)}.\n\nJupyter    ${jupyterUrl}\n\nCheck it with ${hint('verify', name)}.`;
+  printResult(output, { name, backup, jupyterUrl, token }, text);
 }
 
 function nextStep({ name, backup }: RestoreJob): RestoreRecord['step'] {

@@ -6,17 +6,14 @@ import { servicesFolder, type LocalCluster } from '../description.ts';
 import { logTail } from '../service-logs.ts';
 import { servicePid, signalService, startService } from '../services.ts';
 import { nodeOf } from '../../../provision/versions/contents.ts';
+import { attempt } from '../../../util/attempt.ts';
 
 const readyWithinMs = 90_000;
 /** The third process within one wait means that two have exited. */
 const crashLoopStarts = 3;
 
 export function runsFrom(cluster: LocalCluster, service: string, copy: string): boolean {
-  try {
-    return readlinkSync(`/proc/${servicePid(servicesFolder(cluster), service)}/exe`) === realpathSync(nodeOf(copy));
-  } catch {
-    return false;
-  }
+  return attempt(() => readlinkSync(`/proc/${servicePid(servicesFolder(cluster), service)}/exe`) === realpathSync(nodeOf(copy))) ?? false;
 }
 
 /** Resolves when the service's process has exited. After `graceMs` it is killed. */

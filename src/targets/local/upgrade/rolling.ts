@@ -21,7 +21,6 @@ import { commandVersion, isCommandInCopy } from '../../../provision/versions/man
 import { versions } from '../versions/store.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { configPath, readClusterFiles, socketPath, writeConfig } from '../access/cluster-files.ts';
-import { readStatus } from '../access/daemon-client.ts';
 import type { KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { describePlan, followRollout, planRollout, rollOut } from '../../operations/rollout.ts';
@@ -30,7 +29,7 @@ import { addClusterServices, checkStart, startCluster } from '../lifecycle/start
 import { planStart } from '../lifecycle/start-plan.ts';
 import type { UpgradePlan } from '../../operations/upgrade-plan.ts';
 import { prepareStep, prepareUpgrade } from './prepare.ts';
-import { localApi } from '../access/api.ts';
+import { localApi, readStatus } from '../access/api.ts';
 
 const lockWaitMs = 30_000;
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { servicesFolder, type LocalCluster } from '../description.ts';
 import { addService, removeService, servicePid, signalService, startService } from '../services.ts';
 import { awaitServices, stopProcess, restartService, runsFrom } from './restart.ts';
+import { attempt } from '../../../util/attempt.ts';
 
 const spare = 'gateway-spare';
 /** Longer than the gateway waits for its open requests. */
@@ -61,14 +62,6 @@ function isListening(pid: number | null, port: number): boolean {
     .map((line) => line.trim().split(/\s+/))
     .filter(([, local = '', , state]) => state === '0A' && Number.parseInt(local.slice(-4), 16) === port)
     .map((fields) => `socket:[${fields[9]}]`);
-  const descriptors = unlessGone(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
-  return descriptors.some((fd) => sockets.includes(unlessGone(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? ''));
-}
-
-function unlessGone<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
+  const descriptors = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
+  return descriptors.some((fd) => sockets.includes(attempt(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? ''));
 }

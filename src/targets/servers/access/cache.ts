@@ -1,10 +1,14 @@
-/** What a workstation remembers of the deployments that it has used. All of it can be fetched again over SSH. */
+/**
+ * What a workstation remembers of the deployments that it has used. All of it can be fetched again over SSH.
+ * Errors are therefore ignored: a damaged or unwritable cache only makes commands slower.
+ */
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { replaceFile } from '../../../util/files.ts';
 import type { Deployment } from '../deployment.ts';
 import type { Settings } from '../../../domain/settings.ts';
+import { attempt } from '../../../util/attempt.ts';
 
 export type SshSettings = Pick<Settings, 'sshUser' | 'sshConfig'>;
 
@@ -21,15 +25,6 @@ const format = 1;
 export function folderOf(name: string): string {
   const { XDG_CACHE_HOME: cache = '' } = process.env;
   return join(isAbsolute(cache) ? cache : join(homedir(), '.cache'), 'regent/deployments', name);
-}
-
-/** Ignores errors, because a damaged or unwritable cache only makes commands slower. */
-function attempt<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
 }
 
 /** The cached deployments of that name. There can be several. */

@@ -14,6 +14,7 @@ import { errorMessageOf } from '../../../domain/errors.ts';
 import { saveKnown, type KnownDeployment } from './cache.ts';
 import type { SshRoute } from './selection.ts';
 import type { Servers } from './servers.ts';
+import { attempt } from '../../../util/attempt.ts';
 
 const redialMs = 250;
 /** How long TLS may take before SSH is tried. */
@@ -66,11 +67,7 @@ function overTls(deployment: Deployment, credentials: string): Dial {
 }
 
 function isCurrent(credentials: string | undefined): credentials is string {
-  try {
-    return new X509Certificate(credentials ?? '').validToDate.getTime() - Date.now() > renewBeforeMs;
-  } catch {
-    return false;
-  }
+  return attempt(() => new X509Certificate(credentials ?? '').validToDate.getTime() - Date.now() > renewBeforeMs) ?? false;
 }
 
 /**

@@ -1,15 +1,11 @@
 /** What every other part relies on: the folders, the current copy of Regent, the key file, and the files that settings name. */
-import { lstatSync, mkdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { newKeyFile } from '../../../adapters/store/key-file.ts';
-import { syncFolder } from '../../../util/files.ts';
 import type { Part } from '../part.ts';
+import { ensureLink, targetOf } from './engines/link.ts';
 
 const command = '/usr/local/bin/regent';
-
-function targetOf(link: string): string | null {
-  return lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() === true ? readlinkSync(link) : null;
-}
 
 export const base: Part = {
   name: 'base',
@@ -33,13 +29,7 @@ export const base: Part = {
   prepare: async ({ deployment, paths, report }) => {
     for (const folder of [paths.run, dirname(command)]) mkdirSync(folder, { recursive: true });
     const [link, copy] = [paths.runtime.sourceDir, join(paths.install, 'versions', deployment.version)];
-    if (targetOf(link) !== copy) {
-      rmSync(`${link}.partial`, { force: true });
-      symlinkSync(copy, `${link}.partial`);
-      renameSync(`${link}.partial`, link);
-      syncFolder(paths.install);
-      report(`switch to Regent ${deployment.version}`);
-    }
+    if (ensureLink(link, copy)) report(`switch to Regent ${deployment.version}`);
     if (lstatSync(command, { throwIfNoEntry: false }) === undefined) symlinkSync(join(link, 'regent'), command);
   },
 

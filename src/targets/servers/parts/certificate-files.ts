@@ -6,6 +6,7 @@ import { isDueForRenewal } from '../../../adapters/tls/series.ts';
 import { gatewayFileMode, gatewayFolder } from './gateway-account.ts';
 import type { HostPaths } from '../paths.ts';
 import { readIfPresent, writeIfChanged } from './support.ts';
+import { attempt } from '../../../util/attempt.ts';
 
 const suffix = '.series';
 
@@ -13,11 +14,7 @@ export const seriesFile = (pem: string): string => pem + suffix;
 
 /** Empty if the file is missing or damaged. */
 export function readSeries(pem: string): readonly KeyedCertificate[] {
-  try {
-    return [...(JSON.parse(readIfPresent(seriesFile(pem))) as KeyedCertificate[])];
-  } catch {
-    return [];
-  }
+  return attempt(() => [...(JSON.parse(readIfPresent(seriesFile(pem))) as KeyedCertificate[])]) ?? [];
 }
 
 /**

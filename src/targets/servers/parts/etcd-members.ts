@@ -7,7 +7,8 @@ import { controlHosts, type Host } from '../deployment.ts';
 import type { HookContext } from '../part.ts';
 import { unitName, type HostPaths } from '../paths.ts';
 import { tlsFiles } from './certificates.ts';
-import { otherControlHosts, retryMembershipChange, succeeds } from './support.ts';
+import { otherControlHosts, retryMembershipChange } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 const failure = 'cannot change the members of the infra etcd';
 

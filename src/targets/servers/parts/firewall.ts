@@ -12,7 +12,8 @@ import { routerId } from './floating-address/keepalived.ts';
 import { forwardingMarker, restoreForwarding, wasForwardingOff } from './forwarding.ts';
 import { createGatewayAccount, gatewayAccount, removeGatewayAccount } from './gateway-account.ts';
 import { meshDevice, routesPool } from './mesh.ts';
-import { script, succeeds } from './support.ts';
+import { script } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 const vrrpProtocol = 112;
 const vxlan = { device: '"vxlan.calico"', port: 4789, id: 4096 };

@@ -10,7 +10,8 @@ import type { HookContext, Part } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
 import { faultFile, keepalivedConfig } from './floating-address/keepalived.ts';
-import { highPriority, otherControlHosts, readIfPresent, seeLog, succeeds } from './support.ts';
+import { highPriority, otherControlHosts, readIfPresent, seeLog } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 /** An eligible host that receives no advertisements takes the address within this time. */
 const electionMs = 1_500;

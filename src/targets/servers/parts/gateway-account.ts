@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { HookContext } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
-import { succeeds } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 export const gatewayAccount = (cluster: string): string => `regent-${cluster}`;
 

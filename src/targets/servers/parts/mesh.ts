@@ -6,7 +6,8 @@ import type { Deployment, Host } from '../deployment.ts';
 import type { Part, PartContext } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
-import { highPriority, script, secretOf, succeeds } from './support.ts';
+import { highPriority, script, secretOf } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 /** IPv4, UDP and WireGuard headers. */
 const overheadBytes = 20 + 8 + 32;

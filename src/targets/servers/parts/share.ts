@@ -14,7 +14,8 @@ import { brickProblem } from './gluster/brick.ts';
 import { clientProblem, volfileServers } from './gluster/client.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { dropLegacyOption } from './gluster/versions.ts';
-import { highPriority, script, seeLog, succeeds } from './support.ts';
+import { highPriority, script, seeLog } from './support.ts';
+import { succeeds } from '../../../util/attempt.ts';
 
 const clientOptions = [
   '--no-daemon',

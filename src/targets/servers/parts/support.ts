@@ -33,12 +33,6 @@ export function writeIfChanged(path: string, content: string, mode?: number): bo
   return true;
 }
 
-export const succeeds = (attempt: Promise<unknown>): Promise<boolean> =>
-  attempt.then(
-    () => true,
-    () => false,
-  );
-
 export const otherControlHosts = ({ deployment, host }: Placement): readonly Host[] =>
   controlHosts(deployment).filter(({ index }) => index !== host.index);
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { MachineError, UsageError } from '../../../../domain/errors.ts';
 import type { Deployment } from '../../deployment.ts';
 import type { Prerequisite } from '../../part.ts';
+import { attempt } from '../../../../util/attempt.ts';
 
 type EngineName = 'mesos' | 'calico';
 
@@ -43,12 +44,8 @@ const pathsOf = (program: ProgramName, prefixes: readonly string[]): readonly st
 const prefixesIn = (folder: string): readonly string[] => ['', 'usr', 'usr/local', 'opt/cni'].map((prefix) => join(folder, prefix));
 
 function isExecutable(path: string): boolean {
-  try {
-    const status = statSync(path);
-    return status.isFile() && (status.mode & 0o100) !== 0;
-  } catch {
-    return false;
-  }
+  const status = attempt(() => statSync(path));
+  return status !== null && status.isFile() && (status.mode & 0o100) !== 0;
 }
 
 /** The path of an engine's program on this host. @throws {MachineError} if the program is missing */

@@ -7,8 +7,9 @@ import { accepts, brickProcess, volume } from '../../../../provision/bricks.ts';
 import type { Host } from '../../deployment.ts';
 import type { Obstacle } from '../../obstacle.ts';
 import type { HookContext, Placement } from '../../part.ts';
-import { otherControlHosts, succeeds } from '../support.ts';
+import { otherControlHosts } from '../support.ts';
 import { glusterLayout } from './layout.ts';
+import { succeeds } from '../../../../util/attempt.ts';
 
 /** GlusterFS' id for a host's brick. Bricks are in the order of the seats, and a replacement keeps its predecessor's id. */
 export const brickId = ({ seat }: Host): string => `${volume}-client-${Number(seat) - 1}`;

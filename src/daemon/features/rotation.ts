@@ -1,9 +1,10 @@
-import { rotateTokens } from '../../api/routes/keys.ts';
-import { createEvent } from '../../domain/events/catalog.ts';
+import { rotateTokens, rotateKeys } from '../../api/routes/keys.ts';
+import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Feature } from '../context.ts';
 import { revokeLogins } from '../revoke-logins.ts';
 import { storedNodesReader } from '../stored-nodes.ts';
+import { renewKeys } from '../../adapters/ssh/renewal.ts';
 
 export const tokenRotation: Feature = ({ api, settings, tokens, secrets, shell, inspector, authority, emit, onEvent, status }) => {
   tokens.onUpdate(() => {
@@ -28,4 +29,16 @@ export const tokenRotation: Feature = ({ api, settings, tokens, secrets, shell, 
       };
     }),
   );
+};
+
+/** Rotations run one at a time. One stops when its client disconnects, and the next continues from there. */
+export const keyRotation: Feature = ({ api, authority, shell, nodes, emit }) => {
+  const rotations = new Queues();
+  api.stream(rotateKeys, (_, { send, signal }) => {
+    const report: ReportEvent = (event) => {
+      emit(event);
+      send({ sentence: event.sentence });
+    };
+    return rotations.add('keys', async () => renewKeys({ authority, shell, nodes, report, signal }));
+  });
 };
