@@ -71,11 +71,8 @@ export function writeExecutable(path: string, text: string): void {
 }
 
 export function removeIfEmpty(folder: string): void {
-  try {
-    rmdirSync(folder);
-  } catch {
-    // The folder is in use, or already gone.
-  }
+  // This fails if the folder is in use, or already gone.
+  attempt(() => rmdirSync(folder));
 }
 
 /** The text of a file; `null` if it cannot be read for any reason. */

@@ -5,7 +5,6 @@ import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { injectMix, injectRounds, type ChaosRun } from '../../targets/local/chaos/inject.ts';
 import { findLocalName } from '../../targets/find-target.ts';
-import { integerOption } from '../integer-option.ts';
 
 type ChaosOptions = Options & { readonly count: string; readonly seed: string };
 
@@ -15,8 +14,13 @@ export async function chaos(options: ChaosOptions, output: Output, [name]: reado
   const cluster = findLocalName(options, 'chaos', onServers);
   const fault = [...faultNames, 'mix' as const].find((each) => each === name);
   if (fault === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
-  const run = { cluster, count: integerOption('count', options.count, 1), seed: integerOption('seed', options.seed, 1) };
+  const run = { cluster, count: positiveInteger('count', options.count), seed: positiveInteger('seed', options.seed) };
   return fault === 'mix' ? mix(run, output) : repeat(fault, run, output);
+}
+
+function positiveInteger(flag: string, text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1) return Number(text);
+  throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a positive integer.' });
 }
 
 async function repeat(name: FaultName, run: ChaosRun, output: Output): Promise<number> {

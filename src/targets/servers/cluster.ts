@@ -19,6 +19,8 @@ export function serversCluster(connection: Connection): Cluster {
     verify: async () => (await import('./access/verify.ts')).verifyDeployed(connection, verifyTimeoutMs),
     async changeRequest(options, output) {
       if (options['config'] === undefined) return base.changeRequest(options, output);
+      // Report an unreachable daemon before any usage error.
+      await api.status();
       const { values } = await servers.refresh();
       return (await import('../operations/change-request.ts')).serversRequest(options, values, output);
     },

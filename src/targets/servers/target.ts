@@ -34,8 +34,11 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
       (await import('./access/logs.ts')).printDeployedLogs((await open()).servers, part, { follow, lines }, output),
     doctor: async (_, options, output) => (await import('./access/doctor.ts')).examineDeployment(selection, options, output),
     async upgrade(options, output, approve) {
-      if (typeof config !== 'string' || !('hosts' in fileSource(config).values)) throw upgradeNeedsFile(selection.name);
-      return (await import('./workstation/upgrade.ts')).upgradeServers(config, options, output, approve);
+      if (typeof config === 'string' && 'hosts' in fileSource(config).values)
+        return (await import('./workstation/upgrade.ts')).upgradeServers(config, options, output, approve);
+      // Report an unreachable daemon before the usage error.
+      await (await open()).api.status();
+      throw upgradeNeedsFile(selection.name);
     },
     restore: async (request, output) => (await import('./workstation/restore.ts')).restoreToServers(String(config), request, output),
     stop: () => Promise.reject(cannotStopDeployment(selection.name)),

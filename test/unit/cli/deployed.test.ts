@@ -16,6 +16,9 @@ import { readMessage, writeMessage, type OpenHost } from '../../../src/targets/s
 import { chaos } from '../../../src/cli/commands/chaos.ts';
 import { serversRequest } from '../../../src/targets/operations/change-request.ts';
 import { down } from '../../../src/cli/commands/down.ts';
+import { serversCluster } from '../../../src/targets/servers/cluster.ts';
+import { ApiClient } from '../../../src/api/client.ts';
+import { upgrade } from '../../../src/cli/commands/upgrade.ts';
 
 const name = `deployed${process.pid}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-deployed-'));
@@ -85,6 +88,25 @@ test('apply takes options and edited keys, and warns of edits that need a deploy
   assert.deepEqual(change, { memMib: undefined, cpus: 2, logLevel: 'debug' });
   assert.deepEqual(warnings, ['regent: warning: https-port is not applied: deploy again to change it\n']);
   assert.throws(() => serversRequest({ config, image: 'other' }, {}, output), { next: /regent deploy/ });
+});
+
+test('apply and upgrade report an unreachable daemon before a usage error', async () => {
+  const output = createOutput({ json: false, quiet: true, redraw: false });
+  const read = async (): Promise<Deployment> => deploymentOn('one', 'a,b,c');
+  const servers = { open: () => assert.fail('no host is contacted'), deployment: read, refresh: read };
+  const cluster = serversCluster({ name, api: new ApiClient({ socket: join(folder, 'absent.sock') }), servers });
+  await assert.rejects(cluster.changeRequest({ config: file('a,b,c'), image: 'other' }, output), { code: 'REGENT_NO_DAEMON' });
+
+  const sshConfig = join(folder, 'ssh-config');
+  writeFileSync(sshConfig, 'ProxyCommand false\n');
+  rememberDeployment(await read(), { ...ssh, sshConfig });
+  await assert.rejects(upgrade({ name }, output), { code: 'REGENT_NO_DAEMON' });
+});
+
+test('chaos takes its count and seed only in decimal digits', async () => {
+  const output = createOutput({ json: false, quiet: true, redraw: false });
+  for (const count of ['1e3', '0x10', '1.0', '0'])
+    await assert.rejects(chaos({ name, count, seed: '1' }, output, ['kill-leader']), { code: 'REGENT_USAGE', message: /--count/ });
 });
 
 test("a message is found after a login script's output, and the following bytes are kept", async () => {

@@ -76,11 +76,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
       const { daemonKeys } = await readAuthority(name, store);
       const privateKeys = daemonKeys.map(({ privateKey }) => privateKey);
       const connection = await connect({ host: address, port: 22, username: 'root', privateKeys, fingerprint: null });
-      try {
-        return await connection.run(command, { signal: AbortSignal.timeout(rootCommandTimeoutMs) });
-      } finally {
-        connection.close();
-      }
+      return connection.run(command, { signal: AbortSignal.timeout(rootCommandTimeoutMs) }).finally(() => connection.close());
     },
     cutOff: (cut) => injectNetworkFault(cluster, cut),
     exposure: () => store.readExposure(),
