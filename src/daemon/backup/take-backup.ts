@@ -66,8 +66,10 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   };
 }
 
+type LiveSettings = Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'egress'>>;
+
 /** `scale` and `apply` override the settings that the daemon started with. */
-function changedAtRunTime({ size, applied }: ClusterStatus): Partial<Settings> {
+function changedAtRunTime({ size, applied }: ClusterStatus): LiveSettings {
   if (applied === undefined) return { nodes: size };
   return {
     nodes: size,

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { deleteContainerState } from '../../adapters/store/delete-container-state.ts';
 import { clusterPaths, type LocalCluster } from './description.ts';
 
+type Store = Pick<LocalCluster, 'name' | 'stateDir' | 'infraEtcd' | 'mesos'>;
+
 const markerOf = (stateDir: string): string => join(stateDir, 'all-containers-dead');
 const frameworkMarkerOf = (stateDir: string): string => join(stateDir, 'framework-ended');
 
@@ -25,7 +27,7 @@ export function markAllStopped(name: string): void {
  *
  * @throws {RegentError} `REGENT_STORE_UNREACHABLE`
  */
-export async function deleteStaleRecords({ name, stateDir, infraEtcd, mesos }: LocalCluster): Promise<void> {
+export async function deleteStaleRecords({ name, stateDir, infraEtcd, mesos }: Store): Promise<void> {
   if (!existsSync(markerOf(stateDir))) return;
   // Keep the framework id with an external Mesos, where the framework stays registered for its failover timeout of a week.
   await deleteContainerState(infraEtcd, name, join(stateDir, 'key'), mesos === 'external' && !existsSync(frameworkMarkerOf(stateDir)));
