@@ -61,5 +61,9 @@ export function grantLoginFromStore(name: string, publicKey: string, user: strin
 
 async function withStore<T>(name: string, read: (store: ClusterStore) => Promise<T>): Promise<T> {
   const store = openReadOnlyStore(readClusterFiles(name).cluster);
-  return read(store).finally(() => store.close());
+  try {
+    return await read(store);
+  } finally {
+    await store.close();
+  }
 }

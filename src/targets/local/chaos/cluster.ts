@@ -92,5 +92,9 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
 
 export async function withChaosCluster<T>(name: string, work: (cluster: ChaosCluster) => Promise<T>): Promise<T> {
   const cluster = await openChaosCluster(name);
-  return work(cluster).finally(() => cluster.close());
+  try {
+    return await work(cluster);
+  } finally {
+    await cluster.close();
+  }
 }

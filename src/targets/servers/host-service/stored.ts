@@ -10,7 +10,11 @@ export async function withStore<T>({ paths }: Placement, read: (store: ClusterSt
   const settings = daemonSettings(gatherSettings({ config: paths.daemonConfig }, {}));
   const { name: clusterName, keyFile, infraEtcd } = settings;
   const store = createClusterStore({ endpoints: infraEtcdFrom(infraEtcd, settings), clusterName, keyFile, readOnly: true });
-  return read(store, settings).finally(() => store.close());
+  try {
+    return await read(store, settings);
+  } finally {
+    await store.close();
+  }
 }
 
 /** Reads Jupyter's token. The fallback never runs, because a read-only store rejects instead of creating a missing secret. */
