@@ -42,7 +42,7 @@ export interface Counterexample {
 }
 
 export interface Found {
-  /** Number of distinct states, including those outside the bounds. */
+  /** Number of distinct states. A state beyond the instance's bounds is counted, but its successors are not explored. */
   readonly states: number;
   /** Number of transitions tried, including those that led to known states. */
   readonly steps: number;

@@ -16,7 +16,7 @@ export type RestoreOptions = Options & {
 };
 
 export interface RestoreRequest {
-  /** A backup's id, or `latest`. */
+  /** A backup's id, or `latest`, which is the default. */
   readonly wanted: string | undefined;
   /** The restored cluster's name. Default: the backup's. */
   readonly name: string | undefined;

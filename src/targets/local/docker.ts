@@ -74,7 +74,7 @@ export async function startDocker(cluster: LocalCluster, services: string): Prom
   await awaitReady(cluster, 'dockerd', () => succeeds(docker.list()), 40_000, 25);
 }
 
-/** Loads the image unless the engine already has its tag, and then removes other versions of it. */
+/** Does nothing if the engine has the tag. Otherwise, it loads the image and removes its other versions. */
 export async function loadImage(
   cluster: LocalCluster,
   { imageTag, imagePath }: Pick<LocalSettings, 'imageTag' | 'imagePath'>,

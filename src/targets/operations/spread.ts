@@ -8,7 +8,7 @@ import type { KernelWaitRequest, Until } from './kernel-wait.ts';
 type Places = ReadonlyMap<string, string>;
 
 /**
- * Resolves once the cluster is healthy and no agent with capacity has two containers fewer than another.
+ * Resolves once the cluster is healthy and no agent with capacity has two containers fewer than another, or a round moves nothing.
  *
  * @param report receives a message for each container that was moved
  */
