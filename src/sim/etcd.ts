@@ -559,8 +559,8 @@ export class SimEtcd {
     const { leader } = cluster;
     const followers = this.#connected(cluster).filter((process) => process !== leader);
     const first = this.#lags.int(0, followers.length);
-    const withOrderedWrites = [...(leader === null ? [] : [leader]), ...followers.slice(first), ...followers.slice(0, first)];
-    for (const process of withOrderedWrites.slice(0, quorum(this.#voters(cluster).length))) process.log = cluster.log;
+    const inOrder = [...(leader === null ? [] : [leader]), ...followers.slice(first), ...followers.slice(0, first)];
+    for (const process of inOrder.slice(0, quorum(this.#voters(cluster).length))) process.log = cluster.log;
     for (const process of this.#processes(cluster)) this.#catchUpLater(process);
   }
 

@@ -41,7 +41,7 @@ interface Addressed {
 export type ExposureMessage = { [Type in keyof Bodies]: Addressed & Bodies[Type] & { readonly type: Type } }[keyof Bodies];
 export type MessageOf<Type extends ExposureMessage['type']> = Extract<ExposureMessage, { type: Type }>;
 
-/** A node's two outputs, which the lab kernel interprets: `send` for messages to other nodes, and `say` for the log. */
+/** A node's two outputs, which the lab engine interprets: `send` for messages to other nodes, and `say` for the log. */
 export const speech = {
   send: (_args: unknown, _params: { readonly messages: readonly ExposureMessage[] }) => undefined,
   say: (_args: unknown, _params: { readonly sentence: string }) => undefined,

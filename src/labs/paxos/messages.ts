@@ -28,7 +28,7 @@ export function messageOf<Type extends PaxosMessage['type']>(event: PaxosEvent, 
   return event as MessageOf<Type>;
 }
 
-/** A node's two outputs, which the lab kernel interprets: `send` for messages to other nodes, and `say` for the log. */
+/** A node's two outputs, which the lab engine interprets: `send` for messages to other nodes, and `say` for the log. */
 export const speech = {
   send: (_args: unknown, _params: { readonly messages: readonly PaxosMessage[] }) => undefined,
   say: (_args: unknown, _params: { readonly sentence: string }) => undefined,

@@ -83,7 +83,7 @@ export function raftNode(rules: Rules = paperRules) {
     types: { context: {} as RaftContext, events: {} as RaftEvent, input: {} as RaftInput },
     delays: { electionTimeout: Number.POSITIVE_INFINITY, heartbeat: Number.POSITIVE_INFINITY },
     actions: {
-      // These are no-ops: the lab kernel reads their parameters from each transition.
+      // These are no-ops: the lab engine reads their parameters from each transition.
       send: (_args, _params: { readonly messages: readonly RaftMessage[] }) => undefined,
       say: (_args, _params: { readonly sentence: string }) => undefined,
       /** Section 5.1: any message with a later term raises this node's term, which also clears its vote. */
