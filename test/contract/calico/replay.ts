@@ -302,7 +302,7 @@ export class Replay {
     if (name === '08-felix-start') for (const agent of [1, 2, 3]) await this.#startFelix(agent);
     if (name === '35-felix-killed') await this.world.killFelix(1);
     if (name === '36-felix-back') await this.#startFelix(1);
-    if (name === '37-container-deleted') await this.#removeContainer('c2');
+    if (name === '37-container-gone') await this.#removeContainer('c2');
     return {};
   }
 
