@@ -6,7 +6,7 @@
  */
 import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeLargeFolder } from '../src/targets/local/mounts.ts';
 import { contractTarget, OptionError } from './contract/options.ts';
@@ -21,14 +21,12 @@ interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly folders: readonly string[];
   /** The number of files that run in parallel. */
   readonly concurrency: number;
-  /** A file that needs all CPUs. It runs before the others, in a step of its own. */
-  readonly exclusiveFile?: string;
   /** The timeout of one test. */
   readonly timeoutMs: number;
   /** A program that runs after the test files, and gets the options of `sim`. */
   readonly program?: string;
   /** Consecutive suites of one pool run as one step, because the longest file of each would leave the other CPUs idle. */
-  readonly pool?: 'installations' | 'computation' | 'clusters';
+  readonly pool?: 'installations' | 'computation';
 }
 
 /** These tests spend half of their time waiting for timers and other programs. */
@@ -37,8 +35,8 @@ const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mod
 const installing = { concurrency: availableParallelism() + 1, timeoutMs: 30 * 60_000, mode: 'alone', pool: 'installations' } as const;
 /** A background test may get no CPU time for as long as the clusters run. */
 const cpuBound = { concurrency: availableParallelism(), timeoutMs: 3 * 3_600_000, mode: 'background', pool: 'computation' } as const;
-/** Each file has a cluster of its own, and waits for much of its time. A third cluster would starve the others. */
-const withClusters = { concurrency: 2, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
+/** One cluster can keep two CPUs busy. Beside a second one, Jupyter stalls for long enough that a planned move drops requests. */
+const withClusters = { concurrency: 1, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
 
 /** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
 const buildImages: ScheduledStep = { name: 'images', args: ['test/runner/build-images.ts'], mode: 'alone' };
@@ -54,11 +52,11 @@ const suites = new Map<string, Suite>([
   ['model', { ...cpuBound, folders: ['models'] }],
   ['lab', { ...cpuBound, folders: ['labs'] }],
   ['sim', { ...cpuBound, folders: ['sim'], program: 'sim/run-histories.ts' }],
-  ['rig', { ...withClusters, folders: ['rig'], pool: 'clusters' }],
-  ['attacks', { ...withClusters, folders: ['attacks'], pool: 'clusters' }],
-  ['hosts', { ...withClusters, folders: ['hosts'], exclusiveFile: 'test/hosts/deploy.test.ts' }],
+  ['rig', { ...withClusters, folders: ['rig'] }],
+  ['attacks', { ...withClusters, folders: ['attacks'] }],
+  ['hosts', { ...withClusters, folders: ['hosts'] }],
   ['browser', { ...withClusters, folders: ['browser'], mode: 'alone' }],
-  ['soak', { ...withClusters, folders: ['soak'], concurrency: 1, mode: 'alone' }],
+  ['soak', { ...withClusters, folders: ['soak'], mode: 'alone' }],
   // Each guest occupies one CPU.
   ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
 ]);
@@ -129,13 +127,9 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
     { cwd: root },
   ).toSorted();
   const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : all;
-  const [exclusive, others] = [files.filter((file) => file === suite.exclusiveFile), files.filter((file) => file !== suite.exclusiveFile)];
   const steps: ScheduledStep[] = [];
   // `--seed` replays one simulation run, and skips the test files.
-  if (options.seed === undefined) {
-    for (const file of exclusive) steps.push(testStep(`${name}: ${basename(file, '.test.ts')}`, suite, [file]));
-    if (others.length > 0) steps.push(testStep(name, suite, others));
-  }
+  if (options.seed === undefined && files.length > 0) steps.push(testStep(name, suite, files));
   if (suite.program !== undefined)
     steps.push({ name: 'simulation runs', args: [join('test', suite.program), ...simArguments()], mode: suite.mode });
   return steps;
