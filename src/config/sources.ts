@@ -6,6 +6,7 @@ import {
   settingSpecs,
   readSettings,
   requireSafeAddresses,
+  whyTlsIsRequired,
   type Settings,
   type SettingSource,
   type SettingSpec,
@@ -42,9 +43,9 @@ export function gatherSettings(...given: Parameters<typeof sourcesOf>): Settings
 /** Throws as `gatherSettings` does. */
 export function settingsToRun(sources: readonly SettingSource[]): Settings {
   const settings = readSettings(sources);
-  if (settings.tls && settings.inspect !== 'off' && (settings.tlsCert === undefined || settings.tlsKey === undefined))
+  if (settings.tls && whyTlsIsRequired(settings.inspect) !== null && (settings.tlsCert === undefined || settings.tlsKey === undefined))
     throw new UsageError('tls is set, but `run` has no certificate to serve the inspector with', {
-      next: 'Set tls-cert and tls-key (only `up` creates a certificate), or turn the inspector off with --inspect off.',
+      next: 'Set tls-cert and tls-key (only `up` creates a certificate), or keep the inspector on loopback with --inspect 127.0.0.1:0.',
     });
   requireSafeAddresses(settings);
   return settings;

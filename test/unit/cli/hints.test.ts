@@ -49,7 +49,7 @@ test('the default cluster is named while the environment selects another', async
 });
 
 test('a piped configuration file is still there after its name has been read', () => {
-  const script = 'printf "name: ops\\ntls: true" | "$0" src/cli/main.ts run --config /dev/stdin';
+  const script = 'printf "name: ops\\ntls: true\\ninspect: 0.0.0.0:7000" | "$0" src/cli/main.ts run --config /dev/stdin';
   const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath], { cwd: root, encoding: 'utf8' });
   assert.equal(status, 2);
   assert.match(stderr, /tls is set, but `run` has no certificate/);

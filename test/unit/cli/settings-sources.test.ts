@@ -105,11 +105,13 @@ test('paths from every source are made absolute', () => {
   assert.deepEqual([mesosSecretFile, mesosCa, keyFile], [join(process.cwd(), 'secret'), join(folder, 'ca.pem'), '/etc/key']);
 });
 
-test('run refuses tls without a certificate, unless it serves no inspector', () => {
+test('run refuses tls without a certificate only if other machines can reach the inspector', () => {
   const config = file('tls: true');
   const refusal = { code: 'REGENT_USAGE', next: /tls-cert and tls-key/ };
-  assert.throws(() => gatherSettings({ config }, {}), refusal);
+  assert.equal(gatherSettings({ config }, {}).inspect, '127.0.0.1:0');
+  assert.equal(gatherSettings({ config, inspect: 'localhost:7000', listen: '0.0.0.0:8888' }, {}).tlsCert, undefined);
+  assert.throws(() => gatherSettings({ config, inspect: '0.0.0.0:7000' }, {}), refusal);
   assert.throws(() => gatherSettings({ insecure: true, inspect: '0.0.0.0:7000' }, { REGENT_TLS: 'true' }), refusal);
-  assert.equal(gatherSettings({ config, tlsCert: '/c', tlsKey: '/k' }, {}).tlsCert, '/c');
+  assert.equal(gatherSettings({ config, inspect: '0.0.0.0:7000', tlsCert: '/c', tlsKey: '/k' }, {}).tlsCert, '/c');
   assert.equal(gatherSettings({ config, inspect: 'off' }, {}).inspect, 'off');
 });
