@@ -16,7 +16,16 @@ import {
   type AnyActorRef,
   type AnyStateMachine,
 } from 'xstate';
-import { checkModel, describeStructure, Run, shortestPath, type Counterexample, type ModelOptions, type ModelReport } from '#model-tests';
+import {
+  checkModel,
+  describeStructure,
+  Run,
+  shortestPath,
+  type Counterexample,
+  type Invariant,
+  type ModelOptions,
+  type ModelReport,
+} from '#model-tests';
 import { builtIn, model } from './model-tests-outcomes.ts';
 
 const kid = fromCallback(() => assert.fail('an actor of the program was run'));
@@ -316,15 +325,31 @@ describe('the result of an invariant', () => {
   ];
   for (const [name, check, message] of results)
     test(`${name} fails, from a check and from a factory`, () => {
+      const isLenient = ['false', '"0"', '"null"', '"NaN"', '""'].includes(name);
       for (const invariant of [check, () => check])
-        assert.match(
-          only(checkModel(counter, { [name === '"null"' ? 'invariants' : 'laws']: { it: invariant as never } })).message,
-          message,
-        );
+        assert.match(only(checkModel(counter, { [isLenient ? 'invariants' : 'laws']: { it: invariant as never } })).message, message);
     });
 
   test('an invariant in `laws` may return null, and options may be shared with describeStructure, as in earlier releases', () => {
     assertPasses(counter, { laws: { it: () => (step) => step.answered && assert.fail() }, used: [], waitsForEver: {} } as ModelOptions);
+  });
+
+  test('a law `condition && assert(…)` passes with a note, and is still checked after it was falsy', () => {
+    for (const falsy of [false, 0, '']) {
+      const below = (limit: number): ModelOptions<typeof counter> => ({
+        laws: { it: () => (step) => (step.context.n > 5 || falsy) && assert.ok(step.context.n < limit, 'too large') },
+      });
+      assert.match(assertPasses(counter, below(13) as ModelOptions).notes.join(), /never true.*`invariants`.*: it$/);
+      assert.partialDeepStrictEqual(only(checkModel(counter, below(9))), { message: 'too large', context: '{ n: 9 }' });
+    }
+  });
+
+  test('a law that ever returns true fails at its first false, even if that came earlier', () => {
+    for (const it of [({ context }) => context.n === 7, ({ context }) => context.n > 0] satisfies Invariant<typeof counter>[]) {
+      const report = checkModel(counter, { laws: { it } });
+      assert.partialDeepStrictEqual(only(report), { message: 'the invariant returned false', context: '{ n: 0 }', isShortest: true });
+      assert.deepEqual([only(report).moves, report.notes], [[], []]);
+    }
   });
 
   test('one that reads the clock makes the search incomplete, even if only the initial state has a timer', () => {

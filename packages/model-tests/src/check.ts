@@ -41,9 +41,11 @@ export interface Check {
   readonly shapeReads: ReadonlySet<string>;
 }
 
-export function check(subject: Subject): Check {
+/** @param predicates the checks in `laws` that are known to return `true` */
+export function check(subject: Subject, predicates = new Set<string>()): Check {
   const { machine, options } = subject;
-  const monitors = monitorsOf(options);
+  const ignored = new Set<string>();
+  const monitors = monitorsOf(options, { predicates, ignored });
   const coverage = new Coverage(subject);
   const stepper = new Stepper(subject, monitors, coverage);
   const shapeReads = new Set<string>();
@@ -75,9 +77,11 @@ export function check(subject: Subject): Check {
     const isHistorical = stepper.historical.has(found.invariant);
     return exact.includes(found) && !isHistorical ? { ...found, isShortest: true } : shorten(subject, monitors, found, isHistorical);
   });
+  // A law that returned `false` before its first `true` has failed after all. A second search finds the shortest path to that failure.
+  if ([...ignored].some((name) => predicates.has(name))) return check(subject, predicates);
   const { steps, untaken } = coverage;
   const payloads = missingPayloads(subject);
-  const notes = notesOf(subject, coverage, stepper.untyped, payloads);
+  const notes = notesOf(subject, coverage, stepper.untyped, ignored, payloads);
   return {
     report: { states: extent.states, steps, isComplete: skipped.length === 0, skipped, notes, counterexamples, untaken },
     coverage,
@@ -116,6 +120,7 @@ function notesOf(
   { machine, options }: Subject,
   coverage: Coverage,
   untyped: Iterable<string>,
+  ignored: Iterable<string>,
   payloads: readonly string[],
 ): readonly string[] {
   const { runActions = false, answers, failures, goesOn = [], events = [], rests, ends } = options;
@@ -139,6 +144,7 @@ function notesOf(
     '`rests` or `ends` has names that match no innermost state': states.filter((name) => !leafNamesOf(machine).includes(name)),
     '`events` has types that no state handles': [...given].filter((type) => !isHandled(type)),
     'invariants returned a number or an object, which counted as true': [...untyped],
+    'laws returned false but never true, which passed; in `invariants` it would fail': [...ignored],
   };
   return Object.entries(lists).flatMap(([title, names]) => (names.length === 0 ? [] : [`${title}: ${names.join(', ')}`]));
 }

@@ -12,8 +12,16 @@ export interface Monitor {
   readonly isStateful: boolean;
 }
 
-export function monitorsOf({ laws = {}, invariants = {} }: ModelOptions): readonly Monitor[] {
-  return [...Object.entries(laws).map(monitorOf).map(acceptingNull), ...Object.entries(invariants).map(monitorOf)];
+/** Names of checks in `laws`, by what they have returned so far. */
+export interface LawResults {
+  /** They have returned `true`. */
+  readonly predicates: Set<string>;
+  /** They have returned a falsy value that was ignored. */
+  readonly ignored: Set<string>;
+}
+
+export function monitorsOf({ laws = {}, invariants = {} }: ModelOptions, results: LawResults): readonly Monitor[] {
+  return [...Object.entries(laws).map((law) => lenient(monitorOf(law), results)), ...Object.entries(invariants).map(monitorOf)];
 }
 
 function monitorOf([name, invariant]: readonly [string, Judge]): Monitor {
@@ -25,11 +33,20 @@ function monitorOf([name, invariant]: readonly [string, Judge]): Monitor {
   return { name, create, isStateful: !isBare && create() !== check };
 }
 
-/** Earlier releases ignored the result of a check in `laws`, so `step.answered && assert(…)`, which can be `null`, must keep passing. */
-function acceptingNull(monitor: Monitor): Monitor {
+/**
+ * 0.1.0 ignored the result of a check in `laws`, so `condition && assert(…)` must keep passing. That form never returns `true`, so a
+ * falsy result counts only for a check that does. `null` always passes.
+ */
+function lenient(monitor: Monitor, { predicates, ignored }: LawResults): Monitor {
   const create = (): Judge => {
     const check = monitor.create();
-    return (...given) => check(...given) ?? undefined;
+    return (...given) => {
+      const result = check(...given) ?? undefined;
+      if (result === true) predicates.add(monitor.name);
+      if (result || result === undefined || predicates.has(monitor.name)) return result;
+      ignored.add(monitor.name);
+      return undefined;
+    };
   };
   return { ...monitor, create };
 }

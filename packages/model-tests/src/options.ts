@@ -40,7 +40,7 @@ export interface ModelOptions<M extends AnyStateMachine = AnyStateMachine> {
   readonly failures?: { readonly [Name in ActorName<M>]?: Tries<M> };
   /** Properties that must hold in every run. Each key is the name of a test. */
   readonly invariants?: Readonly<Record<string, Invariant<M>>>;
-  /** Alias of `invariants`. If both are given, both are checked. */
+  /** As `invariants`, but a falsy result fails only a check that also returns `true`. If both are given, both are checked. */
   readonly laws?: Readonly<Record<string, Invariant<M>>>;
   /** Custom actions to execute, by name (of the function, if inline), or `true` for all. By default they are only recorded. */
   readonly runActions?: boolean | readonly string[];
