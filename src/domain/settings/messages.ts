@@ -25,6 +25,9 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
 export function suggestSetting(unknown: string, flags: readonly string[]): string {
   const letters = (text: string): string => text.toLowerCase().replace(/^regent_|[^a-z0-9]/g, '');
   const typed = letters(unknown.slice(0, maxEchoLength));
+  if (typed === 'sshport') return 'Add the port to each entry of hosts, such as 192.0.2.11:2222.';
+  if (/^(ssh(key|private|identity|jump|proxy|option)|identityfile|proxyjump)/.test(typed))
+    return 'Set it in ~/.ssh/config, or in the file that ssh-config names.';
   const [closest] = flags
     .flatMap((flag) => [letters(flag), ...(synonyms[flag] ?? [])].map((name) => ({ flag, name, distance: editDistance(typed, name) })))
     .filter(

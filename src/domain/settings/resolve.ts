@@ -15,13 +15,17 @@ export interface SettingSource {
 
 /** @throws {UsageError} if the text is not a valid value */
 export function readSetting(
-  { read, allowed }: Pick<SettingSpec, 'read' | 'allowed'>,
+  { read, normalize, allowed, isList }: Pick<SettingSpec, 'read' | 'normalize' | 'allowed' | 'isList'>,
   given: string,
   place: string,
 ): Settings[keyof Settings] {
   const value = read(given);
-  if (value === null) throw new UsageError(`${place}: "${excerpt(given)}" is not allowed`, { next: `Give ${allowed}.` });
-  return value;
+  if (value !== null) return value;
+  // The commas in a ZooKeeper URL or in a URL's password separate no items.
+  const items = isList !== true || /^zk:|:\/\/.*@/i.test(given) ? [] : (given.match(/[^\s,]+/g) ?? []);
+  const bad = items.length > 1 ? items.findIndex((item) => (read(item) ?? read(normalize?.(item) ?? item)) === null) : -1;
+  const position = bad < 0 ? '' : ` (item ${bad + 1} of ${items.length})`;
+  throw new UsageError(`${place}: "${excerpt(items[bad] ?? given)}" is not allowed${position}`, { next: `Give ${allowed}.` });
 }
 
 /** Reads all sources in order; an invalid value is an error even if a later source overrides it. */

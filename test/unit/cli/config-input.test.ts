@@ -133,6 +133,17 @@ describe('a value', () => {
         for (const way of everyWay(flag, text)) assertRefused(way, new RegExp(`"${RegExp.escape(text)}" is not allowed`));
   });
 
+  test('that is a list names its first bad item', () => {
+    const lists = {
+      hosts: ['a, b, c:70000, -v', /"c:70000" is not allowed \(item 3 of 4\)/],
+      egress: ['PyPI.org .example.org a/b', /"a\/b" is not allowed \(item 3 of 3\)/],
+      'host-names': [`${'Lab.example.org,'.repeat(20)}a_b`, /"a_b" is not allowed \(item 21 of 21\)/],
+      mesos: ['zk://a:2181,b:x/mesos', /"zk:\/\/a:2181,b:x\/mesos" is not allowed\n/],
+      'infra-etcd': ['https://me:se,cret@a:2379', /"https:\/\/…@a:2379" is not allowed\n/],
+    } as const;
+    for (const [flag, [text, message]] of Object.entries(lists)) for (const way of everyWay(flag, text)) assertRefused(way, message);
+  });
+
   test('is never echoed at length, or with its password', () => {
     for (const way of everyWay('nodes', 'x'.repeat(5_000))) assertRefused(way, /x…" is not allowed/);
     for (const flag of ['image', 'key-file']) for (const way of everyWay(flag, 'x'.repeat(9_000))) assertRefused(way, /limit of 8192/);
@@ -257,6 +268,12 @@ describe('a file', () => {
     for (const [key, flag] of Object.entries(meant))
       assertRefused(() => fromFile(`${key}: 512`), new RegExp(`line 1: unknown key "${key}"\n  Did you mean "${flag}"\\?\n$`));
     for (const key of ['zebra', '__proto__']) assertRefused(() => fromFile(`${key}: 1`), /\n {2}See docs\/settings.md/);
+  });
+
+  test('with an SSH option that is no setting says where it belongs', () => {
+    for (const key of ['ssh-port', 'ssh_port']) assertRefused(() => fromFile(`${key}: 22`), /\n {2}Add the port to each entry of hosts/);
+    for (const key of ['ssh-key', 'ssh-key-file', 'identity-file', 'ProxyJump']) assertRefused(() => fromFile(`${key}: a`), /ssh-config/);
+    assertRefused(() => fromFile('ssh-usr: a'), /Did you mean "ssh-user"/);
   });
 
   test('may be UTF-8 or UTF-16, with or without a byte order mark, with any line ending', () => {

@@ -186,7 +186,9 @@ describe('settings', () => {
       assert.throws(read, (error: unknown) => {
         assert.ok(error instanceof UsageError, String(error));
         assert.ok(error.message.includes(`some place, key ${flag}`), error.message);
-        assert.ok(error.message.includes(`"${text}"`), error.message);
+        const position = /\(item (\d+) of \d+\)$/.exec(error.message)?.[1];
+        const named = position === undefined ? text : text.match(/[^\s,]+/g)?.[Number(position) - 1];
+        assert.ok(error.message.includes(`"${named}"`), error.message);
         assert.equal(error.next, `Give ${allowed}.`);
         return true;
       });
