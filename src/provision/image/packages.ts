@@ -100,8 +100,10 @@ export function explainPipFailure(output: string, isPublished: boolean, kind: No
     return new UsageError(`--requirements: ${unhashed}: not pinned with == and --hash`, {
       next: 'If one requirement has a hash, pip needs one for every requirement and dependency.',
     });
-  const last = output.trim().split('\n').at(-1) ?? '';
-  return new UsageError(`--requirements: pip rejected the file: ${last.replace(/^ERROR: /, '')}`, {
+  const lines = output.trim().split('\n');
+  const reason = lines.findLast((line) => line.startsWith('ERROR: ')) ?? lines.at(-1) ?? '';
+  // pip names the line of a temporary copy, which the user never sees.
+  return new UsageError(`--requirements: pip rejected the file: ${reason.replace(/^ERROR: | \(from line \d+ of .*/g, '')}`, {
     next: 'Write one package per line, as for `pip install -r`.',
   });
 }

@@ -7,6 +7,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
+import { excerpt } from '../../domain/settings/messages.ts';
 
 /** pip takes constraints only from a second file, so the text carries them as comments. */
 const constraintMark = '#regent-constraint: ';
@@ -17,8 +18,11 @@ const nextOption = /\s+(?=--[a-z]|-[a-z]\s)/;
 /** A path or URL, with an optional `NAME @` before it, and optional extras, markers and options after it. */
 const directReference =
   /^(?<name>[\w.-]+\s*(?:\[.*?\])?\s*@\s*)?(?<location>[a-z][a-z+]*:\/\/\S+|[^\s;]*\/[^;]*?|[^\s;]+\.(?:whl|zip|tar\.gz)|\.+)(?<rest>\[.*|\s*;.*|\s+--.*)?$/;
+/** How a requirement by name begins. pip checks the rest, and expands variables first. */
+const namedRequirement = /^[\w.-]+(\s*\[.*?\])?(\s*($|[(;@<>]|[=!~]=)|\s+-)|\$\{/;
 
 const isUrl = (location: string): boolean => /^[a-z][a-z+]*:\/\//.test(location);
+const withoutCredentials = (line: string): string => line.replace(/\/\/\S*@(?=\S*\/)/, '//');
 
 /**
  * A UTF-8 file that names no other file is returned unchanged.
@@ -72,7 +76,7 @@ function expandOption(line: string, letter: string, value: string, source: Sourc
 
 function withAbsolutePath(line: string, source: Source): string {
   const { name = '', location, rest = '' } = directReference.exec(line)?.groups ?? {};
-  if (location === undefined) return line;
+  if (location === undefined) return namedRequirement.test(line) ? line : refuseOtherFormat(line, source);
   if (!/\.whl([?#].*)?;?$/.test(location)) refuseSourceBuild(line, source);
   if (isUrl(location)) return line;
   const path = resolveLocation(location, source);
@@ -88,8 +92,14 @@ function resolveLocation(location: string, { path }: Source): string {
 }
 
 function refuseSourceBuild(line: string, { path, place }: Source): never {
-  throw new UsageError(`${place}: "${line.replace(/\/\/\S*@(?=\S*\/)/, '//')}" in ${path} needs a source build, which is not supported`, {
+  throw new UsageError(`${place}: "${withoutCredentials(line)}" in ${path} needs a source build, which is not supported`, {
     next: 'Build a wheel with `pip wheel` and name that file, or install the package from a Jupyter terminal.',
+  });
+}
+
+function refuseOtherFormat(line: string, { path, place }: Source): never {
+  throw new UsageError(`${place}: "${excerpt(withoutCredentials(line))}" in ${path} is not a pip requirement`, {
+    next: 'Write one package per line, such as numpy>=2. In a conda environment, `pip list --format=freeze` prints such a file.',
   });
 }
 

@@ -37,7 +37,13 @@ const said = {
     "ERROR: Invalid requirement: 'numpy pandas': Expected end or semicolon (from line 1 of r.txt)\n",
     false,
     UsageError,
-    /pip rejected the file: Invalid requirement: 'numpy pandas'/,
+    /pip rejected the file: Invalid requirement: 'numpy pandas': Expected end or semicolon$/,
+  ],
+  'an error of several lines': [
+    "ERROR: Invalid requirement: 'numpy>=': Expected end or semicolon\n    numpy>=\n         ^ (from line 1 of /tmp/r.txt)\n",
+    false,
+    UsageError,
+    /pip rejected the file: Invalid requirement: 'numpy>=': Expected end or semicolon$/,
   ],
   'no index': [
     `WARNING: Retrying (Retry(total=0, connect=None)) after connection broken by 'NewConnectionError(…)': ` +

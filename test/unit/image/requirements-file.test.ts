@@ -57,3 +57,23 @@ test('a missing include, a cycle, a source build and a binary file are refused b
   assert.throws(() => read({ 'r.txt': 'PK\x03\x04\0\0' }), /not a text file/);
   assert.throws(() => readRequirements('/dev/zero', '--requirements'), /cannot be read/);
 });
+
+test('a line that is no requirement is refused with the name of its file', () => {
+  const conda = 'name: lab\ndependencies:\n  - numpy=2.1\n';
+  assert.throws(() => read({ 'environment.yml': conda }), { message: /"name: lab" in .*environment\.yml is not/, next: /conda/ });
+  for (const line of ['dependencies:', '[project]', 'requires-python = ">=3.13"', 'numpy pandas', 'numpy=2.1=py313_0', '{'])
+    assert.throws(() => read({ 'r.txt': '-r b.txt', 'b.txt': line }), /in .*b\.txt is not a pip requirement/, line);
+  const valid = [
+    'a.b_c-d',
+    'a [x, y] ~= 1.0',
+    'a (>=1)',
+    'a!=1',
+    'a===1',
+    'a<2',
+    'a;os_name=="posix"',
+    'a --hash=sha256:00',
+    'a${PIN}',
+    '${A}',
+  ];
+  for (const line of valid) assert.equal(read({ 'r.txt': line }), line);
+});
