@@ -3,7 +3,7 @@
  * The text is a requirements file again. Markers, hashes and variables stay in it for pip to evaluate.
  */
 import { hash } from 'node:crypto';
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, readSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UsageError, errorMessageOf } from '../../domain/errors.ts';
@@ -11,6 +11,11 @@ import { excerpt } from '../../domain/settings/messages.ts';
 
 /** pip takes constraints only from a second file, so the text carries them as comments. */
 const constraintMark = '#regent-constraint: ';
+
+/** For a file and all that it includes. Each include counts, so this also bounds the nesting. */
+const limits = { sizeMib: 4, includes: 256 } as const;
+
+class LimitExceeded extends Error {}
 
 const fileOption = /^(-[rcf]|--(?:requirement|constraint|find-links)(?=[\s=]))[\s=]*(?:"(.*)"|'(.*)'|(.*))$/;
 const linksAmongOptions = /^(-.*\s)?(-f|--find-links)/;
@@ -28,12 +33,28 @@ const withoutCredentials = (line: string): string => line.replace(/\/\/\S*@(?=\S
  * A UTF-8 file that names no other file is returned unchanged.
  *
  * @param place how errors name the setting, such as `--requirements`
+ * @param saved an earlier result, which is returned if the file exceeds a limit. Releases without limits may have saved it.
  * @throws {UsageError}
  */
-export function readRequirements(path: string, place: string): string {
-  const text = readText(path, place);
-  const lines = expand(text, { path, place, isConstraint: false, parents: [] });
-  return lines.join('\n') === logicalLines(text).join('\n') ? text : lines.map((line) => `${line}\n`).join('');
+export function readRequirements(path: string, place: string, saved?: SavedCopy): string {
+  const budget = { bytes: limits.sizeMib * 1024 ** 2, includes: limits.includes };
+  try {
+    const text = readText(path, place, budget);
+    const lines = expand(text, { path, place, isConstraint: false, parents: [], budget });
+    return lines.join('\n') === logicalLines(text).join('\n') ? text : lines.map((line) => `${line}\n`).join('');
+  } catch (error) {
+    if (!(error instanceof LimitExceeded)) throw error;
+    const problem = `${place}: ${path} exceeds the limit of ${error.message}`;
+    if (saved?.text === undefined)
+      throw new UsageError(problem, { next: 'Check that it is the right file. The files that it includes count too.' });
+    saved.warn(`${problem}; using its saved copy`);
+    return saved.text;
+  }
+}
+
+interface SavedCopy {
+  readonly text: string | undefined;
+  readonly warn: (message: string) => void;
 }
 
 /** The constraints in a result of `readRequirements`, as a file for pip's `-c`. */
@@ -48,6 +69,8 @@ interface Source {
   readonly isConstraint: boolean;
   /** The real paths of the files that include this one. */
   readonly parents: readonly string[];
+  /** What is left of the limits. All files share it. */
+  readonly budget: { bytes: number; includes: number };
 }
 
 function expand(text: string, source: Source): readonly string[] {
@@ -67,7 +90,9 @@ function expandOption(line: string, letter: string, value: string, source: Sourc
   if (isUrl(location)) return line;
   const path = resolve(dirname(source.path), location);
   if (letter === 'f') return `--find-links ${pathToFileURL(resolveLocation(location, source)).href}`;
-  const text = readText(path, `${source.place}: "${line}" in ${source.path}`);
+  source.budget.includes -= 1;
+  if (source.budget.includes < 0) throw new LimitExceeded(`${limits.includes} includes`);
+  const text = readText(path, `${source.place}: "${line}" in ${source.path}`, source.budget);
   const parents = [...source.parents, isRegular(source.path) ? realpathSync(source.path) : source.path];
   if (parents.includes(realpathSync(path)))
     throw new UsageError(`${source.place}: ${path} includes itself`, { next: `Remove "${line}" from ${source.path}.` });
@@ -122,17 +147,32 @@ function logicalLines(text: string): readonly string[] {
 
 const isRegular = (path: string): boolean => statSync(path).isFile();
 
-function readText(path: string, place: string): string {
+/** The size of a pipe is unknown until it is read. */
+function readAtMost(path: string, maxBytes: number): Buffer {
+  const descriptor = openSync(path, 'r');
+  try {
+    const buffer = Buffer.allocUnsafe(maxBytes);
+    let length = 0;
+    for (let count = 1; count > 0 && length < maxBytes; length += count) count = readSync(descriptor, buffer.subarray(length));
+    return buffer.subarray(0, length);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function readText(path: string, place: string, budget: Source['budget']): string {
   let bytes: Buffer;
   try {
     if (statSync(path).isCharacterDevice() && !['/dev/stdin', '/dev/null'].includes(path)) throw new Error('it is a device');
-    bytes = readFileSync(path);
+    bytes = readAtMost(path, budget.bytes + 1);
   } catch (cause) {
     throw new UsageError(`${place}: ${path} cannot be read (${errorMessageOf(cause)})`, {
       cause,
       next: 'Pass a file with one package per line.',
     });
   }
+  budget.bytes -= bytes.length;
+  if (budget.bytes < 0) throw new LimitExceeded(`${limits.sizeMib} MiB`);
   const [first, second] = bytes;
   const isBigEndian = first === 0 || (first === 0xfe && second === 0xff);
   const isUtf16 = isBigEndian || second === 0 || (first === 0xff && second === 0xfe);

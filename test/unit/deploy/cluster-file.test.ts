@@ -83,3 +83,14 @@ test('a second workstation without the named files resolves the same deployment'
   const second = await resolveTarget({ ...request, file: read(text), record, secrets: first.secrets });
   assert.deepEqual([second.deployment, second.secrets, warnings.length], [first.deployment, first.secrets, 2]);
 });
+
+test('requirements over a limit are refused, unless the cluster or the backup has a copy', async () => {
+  const warnings: string[] = [];
+  const file = read(`${minimal}requirements: list.txt\n`);
+  const request = { file, record: null, secrets: {}, prefersLocalImage: false, warn: (line: string) => void warnings.push(line) };
+  writeFileSync(join(file.path, '../list.txt'), '#'.repeat(5 * 1024 ** 2));
+  await assert.rejects(resolveTarget(request), /key requirements \(line 3\).*exceeds the limit/);
+  const secrets = { 'file/requirements': btoa('six\n') };
+  assert.deepEqual((await resolveTarget({ ...request, secrets })).secrets, secrets);
+  assert.match(warnings.join(), /exceeds the limit.*using its saved copy/);
+});

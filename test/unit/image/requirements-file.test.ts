@@ -77,3 +77,13 @@ test('a line that is no requirement is refused with the name of its file', () =>
   ];
   for (const line of valid) assert.equal(read({ 'r.txt': line }), line);
 });
+
+test('the size and the number of includes are limited, in all files together', () => {
+  const comments = `#${'-'.repeat(2 * 1024 ** 2)}\n`;
+  assert.throws(() => read({ 'r.txt': `${comments}${comments}six` }), /r\.txt exceeds the limit of 4 MiB/);
+  assert.throws(() => read({ 'r.txt': '-r b.txt\n-r b.txt', 'b.txt': comments }), /r\.txt exceeds the limit of 4 MiB/);
+  const nested = (depth: number, times: number): Record<string, string> =>
+    Object.fromEntries(Array.from({ length: depth + 1 }, (_, k) => [`r${k}`, k === depth ? 'six' : `-r r${k + 1}\n`.repeat(times)]));
+  assert.equal(read(nested(256, 1)), 'six\n');
+  for (const files of [nested(257, 1), nested(12, 2)]) assert.throws(() => read(files), /r0 exceeds the limit of 256 includes/);
+});

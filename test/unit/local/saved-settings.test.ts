@@ -3,6 +3,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
+import { readSettings } from '../../../src/domain/settings.ts';
+import { readImageInputs } from '../../../src/targets/local/lifecycle/start-plan.ts';
 import { preserveSettings, readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-saved-'));
@@ -57,4 +59,19 @@ test('a damaged or newer file is refused with a fix, and down leaves it unchange
     preserveSettings(folders, cluster);
     assert.equal(readFileSync(file, 'utf8'), text);
   }
+});
+
+test('saved requirements over a limit do not block a start, but a new file is refused', () => {
+  const requirements = join(folder, 'large.txt');
+  writeFileSync(requirements, '#'.repeat(5 * 1024 ** 2));
+  const warnings: string[] = [];
+  const inputs = (savedPath: string): unknown =>
+    readImageInputs(
+      { settings: { ...readSettings([]), name: `saved${process.pid}`, requirements }, explicit: { requirements }, inherited: {} },
+      { settings: { requirements: savedPath }, addresses: {}, imageInputs: { requirements: 'six\n' } },
+      (line) => void warnings.push(line),
+    );
+  assert.throws(() => inputs(join(folder, 'other.txt')), /large\.txt exceeds the limit/);
+  assert.deepEqual(inputs(requirements), { requirements: 'six\n' });
+  assert.match(warnings.join(), /using its saved copy/);
 });

@@ -1,4 +1,5 @@
 /** What `up` and `rig up` start: the settings, and the inputs of the image. */
+import { existsSync } from 'node:fs';
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, type SettingSource } from '../../../domain/settings.ts';
 import { shellQuote } from '../../../util/shell.ts';
@@ -16,6 +17,7 @@ import {
 import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
+import { restoreRecordPath } from '../restore/record.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
@@ -109,7 +111,7 @@ function refuseOtherImage(
     const path = settings[flag];
     const used = saved.imageInputs[flag];
     if (flag in inherited && !isFile(path ?? '')) continue;
-    if (path === undefined ? used === undefined : readImageInput(flag, path) === used) continue;
+    if (path === undefined ? used === undefined : readImageInput(flag, path, { name, saved, warn }) === used) continue;
     if (flag === 'image' && path !== undefined && used === undefined && imageArchive(path).tag === tag) continue;
     if (!(flag in inherited))
       throw new UsageError(`--${flag}: cannot change the image while the cluster ${name} is running`, {
@@ -124,23 +126,30 @@ export function readImageInputs(
   saved: SavedSettings,
   warn: (message: string) => void,
 ): SettingValues {
-  const { image, requirements } = settings;
+  const { name, image, requirements } = settings;
   const packagesFlag = requirements !== undefined ? 'requirements' : settings.debianPackages && 'debian-packages';
   if (image !== undefined && packagesFlag !== undefined)
     throw new UsageError(`--${packagesFlag} cannot be combined with --image`, {
       next: 'Omit one of them, or drop a saved one with --unset.',
     });
-  if (image !== undefined) return { image: readImageInput('image', image) };
+  if (image !== undefined) return { image: imageArchive(image).id };
   if (requirements === undefined) return {};
   if ('requirements' in inherited && 'requirements' in saved.imageInputs && !isFile(requirements)) {
     warn(`${requirements} no longer exists; using its saved copy`);
     return saved.imageInputs;
   }
-  return { requirements: readImageInput('requirements', requirements) };
+  return { requirements: readImageInput('requirements', requirements, { name, saved, warn }) };
 }
 
-function readImageInput(flag: 'requirements' | 'image', path: string): string {
-  return flag === 'image' ? imageArchive(path).id : readRequirements(path, '--requirements');
+function readImageInput(
+  flag: 'requirements' | 'image',
+  path: string,
+  { name, saved, warn }: { readonly name: string; readonly saved: SavedSettings; readonly warn: (message: string) => void },
+): string {
+  if (flag === 'image') return imageArchive(path).id;
+  // A restore may have saved the same file under another path.
+  const isSaved = saved.settings[flag] === path || existsSync(restoreRecordPath(name));
+  return readRequirements(path, '--requirements', { text: isSaved ? saved.imageInputs[flag] : undefined, warn });
 }
 
 /** The values that differ from their defaults, as they would be typed. Credentials in a URL are hidden. */

@@ -99,7 +99,9 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   mkdirSync(dirname(paths.state), { recursive: true });
   recordStep(job, 'data');
   for (const [path, content] of files) writePrivateFile(path, content);
-  writeSavedSettings(paths, { settings, addresses: manifest.addresses, imageInputs: {} });
+  const { requirements } = manifest.settingFiles;
+  const imageInputs = requirements === undefined ? {} : { requirements: Buffer.from(requirements, 'base64').toString() };
+  writeSavedSettings(paths, { settings, addresses: manifest.addresses, imageInputs });
 }
 
 async function usableHere(values: SettingValues, { manifest }: RestoreJob, output: Output): Promise<SettingValues> {

@@ -98,9 +98,12 @@ function readNamedFiles(request: TargetRequest): Secrets {
   for (const flag of fileFlags.filter((each) => each in file.values && !workstationOnly.includes(each))) {
     const path = file.values[flag] ?? '';
     if (existsSync(path) && !isFile(path)) refuse(file, flag, `"${path}" is not a regular file`, 'Give the path of a file.');
-    secrets[`file/${flag}`] = existsSync(path)
-      ? Buffer.from((flag === 'requirements' ? readRequirements : readSettingFile)(path, file.place(flag))).toString('base64')
-      : keepDeployed(request, flag, request.secrets[`file/${flag}`]);
+    const deployed = request.secrets[`file/${flag}`];
+    const read = (): string | Buffer =>
+      flag === 'requirements'
+        ? readRequirements(path, file.place(flag), { text: deployed && fromBase64(deployed), warn: request.warn })
+        : readSettingFile(path, file.place(flag));
+    secrets[`file/${flag}`] = existsSync(path) ? Buffer.from(read()).toString('base64') : keepDeployed(request, flag, deployed);
   }
   for (const owner of ['tls', 'infra-etcd'].filter((each) => `${each}-cert` in file.values)) {
     // The newline makes an empty file fail the check; `createSecureContext` would treat an empty string as not given.
