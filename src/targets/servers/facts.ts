@@ -36,6 +36,8 @@ export interface Facts {
   readonly hasUnfinishedPackages: boolean;
   /** Whether any file or unit of a part may exist. */
   readonly isInstalled: boolean;
+  /** The clusters of other names that are installed on the host. */
+  readonly otherClusters: readonly string[];
   readonly record: HostRecord | null;
   readonly secrets: Secrets;
 }
@@ -78,6 +80,7 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
     addedPackages: [...new Set(all('package'))],
     hasUnfinishedPackages: one('installing') === 'yes',
     isInstalled: one('installed') === 'yes',
+    otherClusters: all('other-cluster'),
     record: all('record').length === 0 ? null : parseRecord(fromBase64(one('record')), recordName),
     secrets: parseSecrets(fromBase64(one('secrets'))),
   };

@@ -52,6 +52,27 @@ test('one run reports the problems of all hosts', async () => {
   assert.match(await refusal(site), /\.3: Mesos is not installed.*in use by another machine/s);
 });
 
+test("a mistyped name is one problem, which names the hosts' cluster", async () => {
+  using site = new SimulatedSite();
+  const running = {
+    otherClusters: ['lob'],
+    routes: ['10.231.7.0/24'],
+    listeners: [{ port: 2379, protocol: 'tcp', program: 'etcd' }],
+  } as const;
+  for (const k of [1, 2, 3]) site.server(k).overrides = running;
+  site.neighbours = ['192.0.2.100'];
+  const text = await refusal(site);
+  assert.match(text, /^regent: 192\.0\.2\.1, 192\.0\.2\.2, 192\.0\.2\.3: these hosts run the cluster lob, not lab\n +Correct name/);
+  assert.doesNotMatch(text, /problems|Stop|etcd|floating/);
+});
+
+test("another cluster's host does not hide the problems of the other hosts", async () => {
+  using site = new SimulatedSite();
+  site.server(2).overrides = { freeMib: { install: 500, data: 10_000 } };
+  site.server(3).overrides = { otherClusters: ['lob'], routes: ['10.231.7.0/24'] };
+  assert.match(await refusal(site), /2 problems.*\.3: this host runs the cluster lob.*\.2: the disk/s);
+});
+
 test('a slow connection over IPv6, a VPN route and equal hostnames pass', async () => {
   using site = new SimulatedSite();
   site.server(3).overrides = {

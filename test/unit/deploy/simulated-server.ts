@@ -68,6 +68,7 @@ export class SimulatedServer {
       engines: [],
       addedPackages: [],
       hasUnfinishedPackages: false,
+      otherClusters: [],
       isInstalled: existsSync(join(paths.config, 'ledger.json')),
       record: record === undefined ? null : parseRecord(record, `${address}: the record`),
       secrets: JSON.parse(readIfPresent(paths.secrets) ?? '{}') as Secrets,

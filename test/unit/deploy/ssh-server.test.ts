@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { serversOverSsh } from '../../../src/targets/servers/access/servers.ts';
 import { imageArtifact } from '../../../src/targets/servers/workstation/artifacts.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { SshServer } from '../../../src/targets/servers/ssh-server.ts';
@@ -42,6 +43,23 @@ test('an artifact appears only when complete, and can be copied from host to hos
   assert.ok(readFileSync(join(root, 'b/opt/regent-lab', artifact.path, 'image.tar')).equals(content));
   await second.uninstall({ withData: true });
   assert.equal(existsSync(join(root, 'b/opt/regent-lab')), false);
+});
+
+test('the survey and an operator command find the cluster that a host runs under another name', async (t) => {
+  mkdirSync(join(root, 'd/etc/regent-lob'), { recursive: true });
+  mkdirSync(join(root, 'd/etc/regent-notes'));
+  writeFileSync(join(root, 'd/etc/regent-lob/ledger.json'), '{}');
+  assert.deepEqual((await connect('d').survey()).otherClusters, ['lob']);
+
+  t.mock.method(SshHost.prototype, 'spawn', (command: readonly string[]) =>
+    new LocalShell('d', {}).spawn(command.map((word) => word.replace(/^\//, `${root}/d/`))),
+  );
+  const servers = serversOverSsh('lab', { hosts: ['d'], sshUser: undefined, sshConfig: undefined, known: undefined });
+  await assert.rejects(servers.refresh(), { code: 'REGENT_NOT_UP', message: /these hosts run the cluster lob$/, next: /^Correct name/ });
+
+  mkdirSync(join(root, 'd/etc/regent-lab'));
+  writeFileSync(join(root, 'd/etc/regent-lab/ledger.json'), '{}');
+  assert.deepEqual((await connect('d').survey()).otherClusters, ['lob']);
 });
 
 test('the lock admits one command, and ends with its connection', async (t) => {

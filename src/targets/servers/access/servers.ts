@@ -69,23 +69,29 @@ export function serversOverSsh(name: string, route: SshRoute): Servers {
 async function fetchDeployment(name: string, hosts: readonly SshHost[]): Promise<Deployment> {
   const { config, record } = hostPaths(name);
   const marker = 'regent-record:';
-  const command = ['sh', '-c', `if [ -d "$1" ] && [ -f "$2" ]; then echo ${marker}; cat "$2"; fi`, 'sh', config, record];
+  const script = `if [ -d "$1" ] && [ -f "$2" ]; then echo ${marker}; cat "$2"; else echo "\${1%/*}"/regent-*/ledger.json; fi`;
+  const command = ['sh', '-c', script, 'sh', config, record];
+  const others = new Set<string>();
   const records: ReturnType<typeof parseRecord>[] = [];
   const errors: unknown[] = [];
   const enough = Promise.withResolvers<void>();
   const streams = hosts.map((host) => ({ host, stream: sshStream(host, { command }).end() }));
   const reads = streams.map(async ({ host, stream }) => {
-    const [, json] = (await text(stream)).split(`${marker}\n`);
+    const [before = '', json] = (await text(stream)).split(`${marker}\n`);
+    for (const [, other = name] of before.matchAll(/\/regent-([a-z0-9-]+)\/ledger\.json/g)) if (other !== name) others.add(other);
     if (json !== undefined && records.push(parseRecord(json, `${record} on ${host.label}`)) === 2) enough.resolve();
   });
   await Promise.race([enough.promise, Promise.all(reads.map((read) => read.catch((error: unknown) => errors.push(error))))]);
   for (const { stream } of streams) stream.destroy();
   const [newest] = records.toSorted((one, other) => other.serial - one.serial);
   if (newest !== undefined) return newest.deployment;
-  if (errors.length === 0)
-    throw new RegentError('REGENT_NOT_UP', `the cluster ${name} is not deployed on ${hosts.map(({ label }) => label).join(', ')}`, {
-      next: 'Check the name and the hosts, or run `./regent deploy FILE`.',
+  const absent = `the cluster ${name} is not deployed on ${hosts.map(({ label }) => label).join(', ')}`;
+  if (errors.length === 0 && others.size > 0)
+    throw new RegentError('REGENT_NOT_UP', `${absent}: these hosts run the cluster ${[...others].join(' and ')}`, {
+      next: 'Correct name or hosts in the file.',
     });
+  if (errors.length === 0)
+    throw new RegentError('REGENT_NOT_UP', absent, { next: 'Check the name and the hosts, or run `./regent deploy FILE`.' });
   throw new RegentError(
     'REGENT_NO_DAEMON',
     [`cannot read the deployment of ${name} from any host`, ...errors.map(errorMessageOf)].join('\n  '),

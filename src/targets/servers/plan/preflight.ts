@@ -35,15 +35,33 @@ interface Subject {
 /** @throws {MachineError} that lists all problems */
 export async function preflight(subject: Subject): Promise<readonly MissingInstallables[]> {
   const results = await inParallel([...subject.servers], ([index, surveyed]) => checkHost(subject, index, surveyed));
+  // Another cluster holds the ports, networks and floating address, and the advice to free them would destroy it.
+  const occupied = results.filter(
+    ({ supplies: { facts }, problems }) => problems.length > 0 && !facts.isInstalled && facts.otherClusters.length > 0,
+  );
   const problems = [
+    ...otherClusterProblems(
+      occupied.map(({ supplies }) => supplies),
+      subject.deployments[0]?.name,
+    ),
     ...clockProblems(subject.fleet.listed),
     ...subject.deployments.flatMap((deployment) => releaseProblems(subject.fleet, deployment)),
-    ...results.flatMap((result) => result.problems),
-    ...(await checkNeighbours(subject)),
+    ...results.flatMap((result) => (occupied.includes(result) ? [] : result.problems)),
+    ...(occupied.length > 0 ? [] : await checkNeighbours(subject)),
   ];
   const distinct = new Map(problems.map((each) => [each.message, each])).values();
   requireNone([...Map.groupBy(distinct, ({ fix }) => fix).values()].flat());
   return results.map(({ supplies }) => supplies);
+}
+
+function otherClusterProblems(hosts: readonly Surveyed[], name: string | undefined): readonly Problem[] {
+  return [...Map.groupBy(hosts, ({ facts }) => facts.otherClusters.join(' and '))].map(([other, group]) => {
+    const subject = group.length > 1 ? 'these hosts run' : 'this host runs';
+    return {
+      message: `${group.map(({ server }) => server.label).join(', ')}: ${subject} the cluster ${other}, not ${name}`,
+      fix: 'Correct name or hosts in the file. To reuse a host, first remove it from that cluster.',
+    };
+  });
 }
 
 function needsOf({ parts, paths }: Subject, deployments: readonly Deployment[], index: number | undefined): Required<Needs> {

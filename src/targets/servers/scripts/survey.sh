@@ -30,5 +30,9 @@ for path in "$install"/engines/*/.installed; do echo "engine $(dirname "$path")"
 [ ! -e "$install/installing" ] || echo 'installing yes'
 [ ! -e "$install/packages" ] || sed 's/^/package /' "$install/packages"
 [ ! -e "$config/ledger.json" ] || echo 'installed yes'
+for path in "${config%/*}"/regent-*/ledger.json; do
+  path=${path%/*}
+  [ "$path" = "$config" ] || echo "other-cluster ${path##*/regent-}"
+done
 [ ! -e "$record" ] || echo "record $(base64 --wrap=0 "$record")"
 [ ! -e "$secrets" ] || echo "secrets $(base64 --wrap=0 "$secrets")"
