@@ -26,7 +26,8 @@ export async function selectedOutput(output: Output, options: Options, environme
   if (flags.every((flag) => flag === 'name')) return namedOutput(output, options, environment);
   const selector = flags.map((flag) => `--${flag} ${shellQuote(String(options[flag]))}`).join(' ');
   const file = typeof options['config'] === 'string' ? shellQuote(options['config']) : 'FILE';
-  const select = (text: string): string => selectInHints(text, selector).replace(/(?<=`\.\/regent (?:un)?deploy )FILE/g, () => file);
+  const select = (text: string): string =>
+    selectInHints(text, selector).replace(/(?<=`\.\/regent (?:(?:un)?deploy|[a-z]+ --config) )FILE/g, () => file);
   const selected: Output = {
     ...output,
     out: (text) => output.out(output.json ? rewriteHintsInJson(text, select) : select(text)),

@@ -57,7 +57,7 @@ export function rewriteHintsInJson(json: string, rewrite: (message: string) => s
 
 function withName(command: string, name: string): string {
   const verb = (operatorCommand.exec(command) ?? namedCommand.exec(command))?.[0];
-  if (verb === undefined || / --name\b/.test(command)) return command;
+  if (verb === undefined || / --(name|config)\b/.test(command)) return command;
   return withSelector(verb, command.slice(verb.length).replace(/ NAME(?=-\d)/, ` ${name}`), `--name ${name}`);
 }
 

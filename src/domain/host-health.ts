@@ -56,7 +56,8 @@ export const holdersOf = ({ hosts }: DeploymentStatus): readonly string[] =>
 
 export function deploymentProblems(deployment: DeploymentStatus, containers: readonly Placed[]): readonly HostProblem[] {
   return [
-    ...deployment.hosts.flatMap(hostProblems),
+    ...quorumProblems(deployment),
+    ...deployment.hosts.flatMap((host) => hostProblems(host, deployment)),
     ...addressProblems(deployment),
     ...placementProblems(votersIn(containers)),
     ...versionProblems(deployment),
@@ -79,11 +80,25 @@ export function standInNotice({ mesos, calico }: Pick<DeploymentStatus, 'mesos' 
   return `the embedded ${embedded.join(' and ')} ${embedded.length === 1 ? 'stands' : 'stand'} in, for tests and evaluation only`;
 }
 
-export function hostProblems({ name, isControl, report, error }: HostStatus): readonly HostProblem[] {
+/** At most one problem. Without a majority of the control hosts, `deploy` cannot replace any host. */
+export function quorumProblems({ hosts }: DeploymentStatus): readonly HostProblem[] {
+  const control = hosts.filter(({ isControl }) => isControl);
+  const lost = control.filter(({ report }) => report === null).map(({ name }) => name);
+  if (lost.length * 2 <= control.length) return [];
+  const share = `${lost.length} of ${control.length}`;
+  const message = `${share} control hosts are unreachable (${lost.join(', ')}), and there is no quorum without them`;
+  const fix =
+    `Bring ${lost.length === control.length ? 'two' : 'one'} back, then run \`./regent recover\` if Jupyter stays down. ` +
+    'Saved files are kept. If two disks are lost, restore a backup onto empty servers with `./regent restore --config FILE`.';
+  return [{ message, fix, costsRedundancy: true }];
+}
+
+export function hostProblems({ name, isControl, report, error }: HostStatus, deployment: DeploymentStatus): readonly HostProblem[] {
   const problems: HostProblem[] = [];
   const add = (message: string, fix: string, costsRedundancy = isControl): void => void problems.push({ message, fix, costsRedundancy });
   if (report === null) {
-    add(`${name} is unreachable: ${error}`, 'Restore its power or network, or replace it in the host list and deploy again.');
+    const replace = quorumProblems(deployment).length === 0 ? ', or replace it in the host list and deploy again' : '';
+    add(`${name} is unreachable: ${error}`, `Restore its power or network${replace}.`);
     return problems;
   }
   for (const { name: service, state } of report.services)

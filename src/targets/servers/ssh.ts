@@ -99,7 +99,7 @@ export class SshHost {
       return failure('its SSH host key is unknown', `Run ${login} once, and check the fingerprint.`);
     if (/Permission denied \(|Too many authentication failures/.test(stderr))
       return failure(`SSH login failed (${lastLine})`, `Check ssh-user and \`ssh-add -l\`: ${login} must work without a prompt.`);
-    return failure(`unreachable over SSH (${lastLine})`, `Check that ${login} works. If the host is lost, list its replacement.`);
+    return failure(`unreachable over SSH (${lastLine})`, `Check that ${login} works. If only this host is lost, list its replacement.`);
   }
 
   /** Closes the connection, with every command that still uses it. */

@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { duplexPair, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, afterEach, test } from 'node:test';
+import { selectedOutput } from '../../../src/cli/named-output.ts';
+import { RegentError } from '../../../src/domain/errors.ts';
+import { readDeployedStatus } from '../../../src/targets/servers/access/status.ts';
 import { selectCluster } from '../../../src/targets/selection.ts';
 import type { Options } from '../../../src/config/options.ts';
 import { forgetDeployment, rememberDeployment, saveKnown } from '../../../src/targets/servers/access/cache.ts';
@@ -140,4 +145,35 @@ test('logs are merged by time, and a host that is down is only a warning', async
   ]);
   assert.equal(await logs('c/daemon'), 1);
   await assert.rejects(logs('d/daemon'), { message: 'unknown host "d"' });
+});
+
+test('with two of three hosts down, the first line of the status says what is lost and what to do', async () => {
+  const report = { version: '1', services: [], hasFloatingAddress: true, isDaemonActive: false, brick: null, freeMib: 9_000 };
+  const open: OpenHost = (host) => {
+    const [client, server] = duplexPair();
+    writeMessage(server, { reply: report });
+    return host.name === 'a' ? client : client.destroy(new Error('no route'));
+  };
+  await using gateway = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(gateway, 'listening');
+  const deployment = {
+    ...deploymentOn('one', 'a'),
+    hosts: ['a', 'b', 'c'].map((host, k) => ({ name: host, address: host, seat: k + 1 })),
+    floatingAddress: '127.0.0.1',
+    ports: { gateway: (gateway.address() as AddressInfo).port },
+    mesos: { kind: 'installed' },
+    calico: { kind: 'installed' },
+  } as unknown as Deployment;
+  const read = async (): Promise<Deployment> => deployment;
+  const api = { status: () => Promise.reject(new RegentError('REGENT_NO_DAEMON', 'no daemon is active')) } as unknown as ApiClient;
+  const status = await readDeployedStatus({ name, api, servers: { open, deployment: read, refresh: read } }, false);
+
+  const config = file('a,b,c');
+  let shown = '';
+  const output = createOutput({ json: false, quiet: false, redraw: false }, { write: (line) => (shown += line) }, process.stderr);
+  (await selectedOutput(output, { config }, {})).out('text' in status ? status.text : assert.fail());
+  const [first = ''] = shown.replaceAll(config, 'cluster.yaml').split('\n');
+  assert.match(first, /unavailable: 2 of 3 control hosts are unreachable \(b, c\).*quorum.*Bring one back/);
+  assert.deepEqual(first.match(/`.*?`/g), ['`./regent recover --config cluster.yaml`', '`./regent restore --config cluster.yaml`']);
+  assert.doesNotMatch(shown, /deploy again/);
 });

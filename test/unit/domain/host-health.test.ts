@@ -48,6 +48,16 @@ for (const [what, deployment, voters, expected, problems] of cases)
     );
   });
 
+test('replacing a host is advised only while most control hosts respond', () => {
+  const advice = (deployment: DeploymentStatus): readonly string[] => deploymentProblems(deployment, []).map(({ fix }) => fix);
+  for (const fix of advice(site({ c: null, d: null }))) assert.match(fix, /deploy again/);
+  const [first, ...others] = deploymentProblems(site({ b: null, c: null, d: null }), []);
+  assert.match(first?.message ?? '', /^2 of 3 control hosts are unreachable \(b, c\)/);
+  assert.match(first?.fix ?? '', /^Bring one back.*regent recover.*regent restore --config FILE/);
+  for (const { fix } of others) assert.doesNotMatch(fix, /deploy|replace/);
+  assert.match(advice(site({ a: null, b: null, c: null }))[0] ?? '', /Bring two back/);
+});
+
 test('only embedded engines are reported as stand-ins', () => {
   assert.equal(standInNotice({ mesos: 'installed', calico: 'external' }), null);
   assert.match(standInNotice({ mesos: 'installed', calico: 'embedded' }) ?? '', /^the embedded Calico stands in/);

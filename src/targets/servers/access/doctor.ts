@@ -1,7 +1,7 @@
 /** `doctor` for servers: the preflight of `deploy` if there is a file, and the services if the cluster is deployed. */
 import { hasCode } from '../../../api/errors.ts';
 import { surveyHosts } from '../host-service/survey.ts';
-import { addressProblems, hostProblems, standInNotice } from '../../../domain/host-health.ts';
+import { addressProblems, hostProblems, quorumProblems, standInNotice } from '../../../domain/host-health.ts';
 import type { Options } from '../../../config/options.ts';
 import { readClusterFile } from '../workstation/cluster-file.ts';
 import { converge } from '../workstation/converge.ts';
@@ -41,8 +41,9 @@ async function examineHosts(selection: DeployedSelection): Promise<readonly Find
   const [survey, { ready, message }] = await Promise.all([surveyHosts(deployment, servers.open), probeFromHere(deployment)]);
   const notice = standInNotice(survey);
   return [
+    ...quorumProblems(survey).map((problem) => ({ id: 'quorum', ...error(problem.message, problem.fix) })),
     ...survey.hosts.flatMap((host) => {
-      const results = hostProblems(host).map((problem) => error(problem.message, problem.fix));
+      const results = hostProblems(host, survey).map((problem) => error(problem.message, problem.fix));
       return (results.length > 0 ? results : [ok('all services run')]).map((result) => ({ id: host.name, ...result }));
     }),
     ...addressProblems(survey).map((problem) => ({ id: 'floating-address', ...error(problem.message, problem.fix) })),

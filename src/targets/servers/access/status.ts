@@ -2,7 +2,7 @@
 import { encodeError } from '../../../api/errors.ts';
 import { surveyHosts } from '../host-service/survey.ts';
 import { RegentError } from '../../../domain/errors.ts';
-import { deploymentProblems } from '../../../domain/host-health.ts';
+import { deploymentProblems, quorumProblems } from '../../../domain/host-health.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
 import { statusIfActive, type Connection } from './cluster.ts';
 import { deploymentLines, hostTable } from '../../status/hosts-text.ts';
@@ -21,11 +21,13 @@ export async function readDeployedStatus(cluster: Connection, verbose: boolean):
 
   const { name } = cluster;
   const url = jupyterUrl(recorded);
+  const [quorum] = quorumProblems(deployment);
   const fix = 'A daemon needs a quorum of the infra etcd. Check `./regent logs daemon`.';
-  const error = new RegentError('REGENT_NO_DAEMON', 'no daemon responds, so failures are not repaired', { next: fix });
+  const error = new RegentError('REGENT_NO_DAEMON', 'no daemon responds, so failures are not repaired', { next: quorum?.fix ?? fix });
   const problems = [{ message: error.message, fix }, ...deploymentProblems(deployment, [])];
+  const unavailable = quorum === undefined ? `unavailable (${readiness.message})` : `unavailable: ${quorum.message}. ${quorum.fix}`;
   const lines = [
-    `Cluster   ${name}: ${readiness.ready ? 'serving, without a daemon' : `unavailable (${readiness.message})`}`,
+    `Cluster   ${name}: ${readiness.ready ? 'serving, without a daemon' : unavailable}`,
     `Jupyter   ${url}`,
     ...deploymentLines(deployment, []),
     '\nProblems:',

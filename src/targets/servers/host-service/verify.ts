@@ -63,7 +63,7 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
       isOverSsh: true,
       extraProbes: { C8: await probeGateways(deployment, survey) },
       notChecked: notChecked(deployment, inventories),
-      warnings: survey.hosts.flatMap(hostProblems).map(({ message, fix }) => `${message}. ${fix}`),
+      warnings: survey.hosts.flatMap((host) => hostProblems(host, survey)).map(({ message, fix }) => `${message}. ${fix}`),
     });
   });
 }

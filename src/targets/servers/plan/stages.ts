@@ -38,7 +38,9 @@ export function planStages(current: Members, listed: readonly Host[], reachable:
     throw new RegentError(
       'REGENT_QUORUM_LOST',
       `the control hosts ${vacant.map(({ ssh }) => ssh).join(' and ')} are unreachable, empty or still joining, so there is no quorum`,
-      { next: 'No host was changed. Bring one back with its data, or restore a backup onto empty servers with `./regent restore`.' },
+      {
+        next: 'No host was changed. Bring one back with its data, or run `./regent restore --config FILE` with empty servers.',
+      },
     );
 
   const without = ({ hosts, departed, joining }: Members, leaving: readonly Host[]): Stage => {
