@@ -5,9 +5,9 @@
 
 /** The commands that take `--name`, `--config`, `--socket` or `--endpoint`. */
 const operatorCommand =
-  /^(?:down|status|verify|chaos|ssh|ssh-config|cp|apply|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover|token|credentials|backup)(?= |$)/;
+  /^(?:down|status|verify|chaos|ssh|ssh-config|cp|apply|logs|inspect|rotate|pause|resume|(?:un)?drain|scale|rebalance|snapshot|recover|token|credentials|backup|upgrade)(?= |$)/;
 /** The other commands that take `--name`, except `lab` and `run`, whose hints are not about a running cluster. */
-const namedCommand = /^(?:up|rig (?:up|down)|docker|doctor|gateway|upgrade|restore|service [a-z]+)(?= |$)/;
+const namedCommand = /^(?:up|rig (?:up|down)|docker|doctor|gateway|restore|service [a-z]+)(?= |$)/;
 const hintStart = '`./regent ';
 /** Messages put user input in double quotes, so a quoted span is matched first and left unchanged. */
 const quotationOrHint = /"[^"\n]*"|`\.\/regent ([^`\n]+)`/g;
@@ -18,15 +18,17 @@ export function hint(command: string, name: string): string {
 }
 
 /**
- * Adds `--name` to each hint in a message that has none.
+ * Adds `--name` to each hint in a message that has none, and puts the name into hostnames such as `NAME-0`.
  *
  * @param defaultName the cluster that a command without `--name` would act on
  */
 export function nameHints(message: string, name: string, defaultName = 'regent'): string {
-  if (name === defaultName || !message.includes(hintStart)) return message;
-  return message.replace(quotationOrHint, (match, command: string | undefined) =>
-    command === undefined ? match : `${hintStart}${withName(command, name)}\``,
-  );
+  if (!message.includes(hintStart)) return message;
+  return message.replace(quotationOrHint, (match, command: string | undefined) => {
+    if (command === undefined) return match;
+    const filled = command.replace(/ NAME(?=-\d)/, ` ${name}`);
+    return `${hintStart}${name === defaultName ? filled : withName(filled, name)}\``;
+  });
 }
 
 /**
@@ -58,7 +60,7 @@ export function rewriteHintsInJson(json: string, rewrite: (message: string) => s
 function withName(command: string, name: string): string {
   const verb = (operatorCommand.exec(command) ?? namedCommand.exec(command))?.[0];
   if (verb === undefined || / --(name|config)\b/.test(command)) return command;
-  return withSelector(verb, command.slice(verb.length).replace(/ NAME(?=-\d)/, ` ${name}`), `--name ${name}`);
+  return withSelector(verb, command.slice(verb.length), `--name ${name}`);
 }
 
 function withSelector(verb: string, rest: string, selector: string): string {

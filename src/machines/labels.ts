@@ -21,10 +21,10 @@ const noAction = 'Regent retries automatically.';
 const seeInfraEtcd = 'Check `./regent logs infra-etcd` for an outage, a full disk or denied writes.';
 const seeMaster = 'Check that a Mesos master leads: `./regent logs mesos-master`.';
 const seeAgent = 'Check the task in Mesos, and its agent with `./regent logs`.';
-const seeContainer = 'Check the container with `./regent ssh`, and the free CPU and memory of its agent.';
+const seeContainer = 'Check the container with `./regent ssh NAME-0` or its own hostname, and the free CPU and memory of its agent.';
 const seeEtcd = "Check etcd's log and `./regent ssh --root NAME-0 etcdctl member list`.";
 const shortenWait = 'To interrupt them sooner, repeat the command with a shorter `--timeout`.';
-const seeStorage = 'Check `./regent logs share-agent1`, and that the user regent can write to /shared/notebooks.';
+const seeStorage = 'Check `./regent logs share`, and that the user regent can write to /shared/notebooks.';
 
 export const clusterLabels = {
   takingCharge: waiting('acquiring the lease', "the previous daemon's lease to expire", seeInfraEtcd),

@@ -27,7 +27,7 @@ export interface DockerEngine extends ContainerEngine {
 
 const startOptions = { Detach: false, Tty: false };
 
-const next = 'Check `./regent logs dockerd`.';
+const next = 'Check `./regent logs docker`.';
 /** Container output is untrusted, so its size is bounded. */
 const maxOutputBytes = 16 * 1024 ** 2;
 

@@ -49,8 +49,10 @@ const isTlsAuthority = (secret: string): boolean => {
   }
 };
 
+const restart = 'run `./regent down` before and `./regent up` after it (on servers, `undeploy` and `deploy`); files in /shared stay';
+
 const kinds: Readonly<Record<string, SecretKind>> = {
-  'jupyter-token': { hasShape: isToken, deleted: 'Jupyter then gets a new token, which `./regent up` prints' },
+  'jupyter-token': { hasShape: isToken, deleted: 'Jupyter then gets a new token, which `./regent token` prints' },
   'jupyter-cookie': { hasShape: isToken, deleted: 'Jupyter users must then log in again' },
   'inspector-token': {
     hasShape: isToken,
@@ -60,12 +62,12 @@ const kinds: Readonly<Record<string, SecretKind>> = {
   'ssh-user-ca': { hasShape: isKeyRing, deleted: 'containers then get certificates from a new CA' },
   'ssh-daemon-key': {
     hasShape: isKeyRing,
-    deleted: 'this locks the daemon out of the containers, so run `./regent down` before and `./regent up` after it; files in /shared stay',
+    deleted: `this locks the daemon out of the containers, so ${restart}`,
   },
   'api-ca': { hasShape: isTlsAuthority, deleted: 'all API credentials become invalid' },
   'etcd-ca': {
     hasShape: isTlsAuthority,
-    deleted: 'this locks the daemon out of etcd, so run `./regent down` before and `./regent up` after it; files in /shared stay',
+    deleted: `this locks the daemon out of etcd, so ${restart}`,
   },
 };
 

@@ -132,7 +132,7 @@ function validated(change: Change): Change {
 function unapplied(expected: Readonly<Record<string, string>>, settings: Settings): readonly string[] {
   return settingSpecs
     .filter(({ flag, key, read }) => expected[flag] !== undefined && JSON.stringify(read(expected[flag])) !== JSON.stringify(settings[key]))
-    .map(({ flag }) => `${flag} is not applied: ${flag === 'nodes' ? 'run `./regent scale`' : 'restart the daemon to change it'}`);
+    .map(({ flag }) => `${flag} is not applied: ${flag === 'nodes' ? 'run `./regent scale N`' : 'restart the daemon to change it'}`);
 }
 
 /** Gives a daemon that has just started time to find the leader, which the plan names. */

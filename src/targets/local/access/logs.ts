@@ -17,9 +17,9 @@ export async function printLocalLogs(
   // Logs outlive `down`. If there are none, `readClusterFiles` reports the missing cluster.
   const logDir = existsSync(clusterPaths(cluster).log) ? clusterPaths(cluster).log : readClusterFiles(cluster).cluster.logDir;
   const parts = readdirSync(logDir).sort();
-  if (part !== undefined && !parts.includes(part))
+  const folders = (part === undefined ? parts : servicesNamed(part, parts)).map((name) => join(logDir, name));
+  if (part !== undefined && folders.length === 0)
     throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });
-  const folders = (part === undefined ? parts : [part]).map((name) => join(logDir, name));
   if (follow)
     return runInteractively(
       'tail',
@@ -28,7 +28,7 @@ export async function printLocalLogs(
     );
   for (const folder of folders) {
     const files = logFiles(folder);
-    if (part === undefined && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
+    if (!parts.includes(part ?? '') && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
     const text = files.map((file) => readFileSync(file, 'utf8')).join('');
     if (lines !== 0)
       output.out(
@@ -41,6 +41,11 @@ export async function printLocalLogs(
       );
   }
   return 0;
+}
+
+/** A service's name on servers is a prefix of its names here, such as `share` of `share-agent1`, and `docker` of `dockerd`. */
+export function servicesNamed(part: string, services: readonly string[]): readonly string[] {
+  return services.includes(part) ? [part] : services.filter((service) => service.startsWith(part));
 }
 
 /**
