@@ -2,7 +2,7 @@
  * An incident lasts from when a healthy cluster becomes unhealthy until it is healthy again. Incidents are derived incrementally from the
  * feed's facts and event log.
  */
-import type { ClusterFacts } from '../facts.ts';
+import type { ClusterFacts, ContainerFacts } from '../facts.ts';
 import type { Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
 import { headlineOf, refusingIn } from './headline.ts';
@@ -20,11 +20,11 @@ export interface Incident {
   readonly startMs: number;
   /** `null` while the incident is ongoing. */
   readonly endMs: number | null;
-  /** The injected fault, or else the first event that was logged during the incident. */
+  /** The injected fault, or else the incident's first event about a container that it lost, or else its first event. */
   readonly cause: string;
   /** The first occurrence of each kind of step, in chronological order. */
   readonly steps: readonly Step[];
-  /** The downtime: the total time for which any gateway did not respond. */
+  /** The downtime: the total time for which any gateway did not respond, or Jupyter was failing over. */
   readonly silentMs: number;
   /** The number of failures during the incident, including retries. */
   readonly failures: number;
@@ -40,17 +40,24 @@ export interface Fault {
   readonly endMs: number;
 }
 
-/** An incident that starts within this time after an injected fault is attributed to that fault. */
+/** An incident is attributed only to an injected fault or a lost container within this time of its start. */
 const attributionWindowMs = 15_000;
 
 interface OpenIncident {
   readonly seq: Seq;
   readonly startMs: number;
   readonly before: ClusterFacts;
-  cause: string | null;
+  readonly fault: string | null;
+  /** The first event, and the others within the attribution window. */
+  readonly sentences: string[];
+  /** The containers of `before` that are gone. */
+  lost: readonly ContainerFacts[];
   readonly steps: Step[];
   silentMs: number;
   silentSinceMs: number | null;
+  /** Since when Jupyter's container has been unresponsive. That counts as downtime only if the route then changes. */
+  suspectSinceMs: number | null;
+  epoch: number;
   failures: number;
   lag: number;
 }
@@ -79,7 +86,8 @@ class IncidentReader {
         const { seq, sentence, atMs, isFault, forMs } = entry;
         if (forMs !== undefined) this.faults.push({ seq, sentence, startMs: atMs, endMs: atMs + forMs });
         if (isFault === true) this.#fault = { ...entry };
-        else if (this.#open !== null) this.#open.cause ??= sentence;
+        else if (this.#open !== null && (this.#open.sentences.length === 0 || atMs - this.#open.startMs <= attributionWindowMs))
+          this.#open.sentences.push(sentence);
       } else if (entry?.type === '@inspector.facts' || entry?.type === 'gap') {
         const facts = clusterAt(this.#store, position);
         if (facts !== null) this.#take(facts, entry.atMs, entry.seq);
@@ -121,10 +129,14 @@ class IncidentReader {
       seq: fault?.seq ?? seq,
       startMs: fault?.atMs ?? atMs,
       before,
-      cause: fault === null ? null : fault.sentence.replace(/^fault: /, ''),
+      fault: fault === null ? null : fault.sentence.replace(/^fault: /, ''),
+      sentences: [],
+      lost: [],
       steps: fault === null ? [] : [{ what: 'fault', atMs: fault.atMs, seq: fault.seq }],
       silentMs: 0,
       silentSinceMs: null,
+      suspectSinceMs: null,
+      epoch: before.exposure.epoch,
       failures: 0,
       lag: 0,
     };
@@ -136,26 +148,43 @@ class IncidentReader {
       if (hasHappened && !steps.some((step) => step.what === what)) steps.push({ what, atMs, seq });
     };
     const tasks = new Set(Object.values(facts.containers).map(({ taskId }) => taskId));
-    once(
-      'lost',
-      Object.values(before.containers).some(({ taskId, slot }) => !tasks.has(taskId) || facts.containers[slot]?.phase === 'lost'),
+    open.lost = Object.values(before.containers).filter(
+      ({ taskId, slot }) => !tasks.has(taskId) || facts.containers[slot]?.phase === 'lost',
     );
+    once('lost', open.lost.length > 0);
     once('elected', facts.leader !== null && facts.leader.raftTerm !== before.leader?.raftTerm);
     once('exposed', facts.exposure.container !== null && facts.exposure.epoch > before.exposure.epoch);
     open.lag = Math.max(open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
-    const isDown = refusingIn(facts).length > 0;
-    if (isDown) open.silentSinceMs ??= atMs;
-    else if (open.silentSinceMs !== null) {
-      open.silentMs += atMs - open.silentSinceMs;
-      open.silentSinceMs = null;
-    }
+    noteDowntime(open, facts, atMs);
   }
 }
 
+/** The probes alone miss a short failover, because the gateway queues them. A daemon that has not loaded the route yet reports epoch 0. */
+function noteDowntime(open: OpenIncident, facts: ClusterFacts, atMs: number): void {
+  const { epoch, container } = facts.exposure;
+  if (epoch > open.epoch) {
+    open.silentSinceMs = Math.min(open.silentSinceMs ?? atMs, open.suspectSinceMs ?? atMs);
+    open.epoch = epoch;
+  }
+  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === container && etcd.healthy);
+  open.suspectSinceMs = isServed ? null : (open.suspectSinceMs ?? atMs);
+  if (refusingIn(facts).length > 0 || (epoch > 0 && container === null)) open.silentSinceMs ??= atMs;
+  else if (open.silentSinceMs !== null) {
+    open.silentMs += atMs - open.silentSinceMs;
+    open.silentSinceMs = open.suspectSinceMs = null;
+  }
+}
+
+function causeOf({ fault, sentences, lost }: OpenIncident): string {
+  const sentence = fault ?? sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId))) ?? sentences[0] ?? 'unknown';
+  const subject = lost.find(({ taskId }) => sentence.startsWith(`${taskId} `));
+  return subject === undefined ? sentence : `the ${subject.etcd.role} ${sentence}`;
+}
+
 function toIncident(open: OpenIncident, endMs: number | null, nowMs: number): Incident {
-  const { seq, startMs, cause, steps, silentMs, silentSinceMs, failures, lag } = open;
+  const { seq, startMs, steps, silentMs, silentSinceMs, failures, lag } = open;
   const downtimeMs = silentMs + (silentSinceMs === null ? 0 : nowMs - silentSinceMs);
-  return { seq, startMs, endMs, cause: cause ?? 'unknown', steps: [...steps], silentMs: downtimeMs, failures, lag };
+  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs: downtimeMs, failures, lag };
 }
 
 const readers = new WeakMap<Store, IncidentReader>();

@@ -28,13 +28,19 @@ const sentences = new WeakMap<object, string>();
 /** The most versions of the facts that are searched for a task's hostname. */
 const lookBack = 400;
 
-/** Labels a task with its hostname at a feed position. A task that no longer exists keeps the hostname that it had as a member. */
+/**
+ * Labels a task with its hostname at a feed position. A task that has failed keeps the hostname that it had as a healthy member, although
+ * a new leader has swapped names with it.
+ */
 export function labelOfTask(store: Store, taskId: string, position: number): string {
   let looked = 0;
+  let exists = false;
   let name: string | null = null;
   for (const facts of clustersBefore(store, position)) {
     const container = Object.values(facts.containers).find((candidate) => candidate.taskId === taskId);
-    if (container !== undefined && (looked === 0 || container.phase === 'member')) return labelOf(container);
+    if (container?.phase === 'member' && container.etcd.healthy) return labelOf(container);
+    if (container === undefined && exists) break;
+    exists = container !== undefined;
     name ??= container?.name ?? null;
     if (++looked > lookBack) break;
   }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveWorld } from '../../../../src/cli/demo/live-world.ts';
 import { find } from '#inspector/web/model/find.ts';
+import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { incidentsOf } from '../../../../src/inspector/web/incidents.ts';
 import { sayActorAt, sayNamed } from '../../../../src/inspector/web/names.ts';
 import { sayTime } from '#inspector/web/model/say.ts';
@@ -48,4 +49,75 @@ test('a killed leader is one incident: fault, loss, election, exposure, whole, w
   } finally {
     world.end();
   }
+});
+
+/** Three containers in slots 0 to 2. Each is `NAME-INDEX`, followed by `!` if its etcd is unresponsive. */
+function factsOf(containers: string, leader: number | null, epoch: number, host: number | null): ClusterFacts {
+  const taskOf = (slot: number): string => `lab-s${slot}-g1-i1`;
+  const entries = containers.split(' ').map((word, slot) => ({
+    slot,
+    taskId: word === 'new' ? `lab-s${slot}-g1-i2` : taskOf(slot),
+    name: word === 'new' ? 'lab-2' : word.replace('!', ''),
+    phase: 'member',
+    state: '',
+    etcd: { role: slot === leader ? 'leader' : 'follower', healthy: !word.endsWith('!') },
+  }));
+  return {
+    size: 3,
+    whole: leader === host && !containers.includes('!'),
+    names: [],
+    leader: leader === null ? null : { taskId: taskOf(leader), raftTerm: String(leader) },
+    exposure: { epoch, container: host === null ? null : taskOf(host) },
+    containers: Object.fromEntries(entries.entries()),
+    masters: { state: 'subscribed' },
+    daemons: [{ leads: true }],
+    // The gateway queues the probes during a short failover, so none fails.
+    gateways: [{ answers: true }],
+    waitingFor: [],
+  } as unknown as ClusterFacts;
+}
+
+/** @param timeline facts and logged sentences, by time */
+function storeOf(timeline: Readonly<Record<number, ClusterFacts | string>>): Store {
+  const store = new Store();
+  store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
+  for (const [index, [atMs, entry]] of Object.entries(timeline).entries()) {
+    const event =
+      typeof entry === 'string' ? { type: '@inspector.decision', sentence: entry } : { type: '@inspector.facts', changes: [[[], entry]] };
+    store.add({ ...event, seq: index + 1, atMs: Number(atMs) } as unknown as Parameters<Store['add']>[0]);
+  }
+  return store;
+}
+
+test('a leader whose loss is reported after the election keeps its name and role, and the failover counts as downtime', () => {
+  const store = storeOf({
+    1_000: factsOf('lab-0 lab-1 lab-2', 0, 1, 0),
+    5_000: factsOf('lab-2! lab-1 lab-0', 2, 1, 0),
+    5_100: 'lab-s2-g1-i1 leads etcd in term 2',
+    5_200: factsOf('lab-2! lab-1 lab-0', 2, 2, null),
+    5_300: 'lab-s0-g1-i1 is lost: TASK_FAILED',
+    5_600: factsOf('lab-2! lab-1 lab-0', 2, 3, 2),
+    9_000: factsOf('new lab-1 lab-0', 2, 3, 2),
+  });
+  const [{ seq, cause, silentMs } = assert.fail()] = incidentsOf(store);
+  assert.deepEqual([sayNamed(store, { seq, sentence: cause }), silentMs], ['the leader lab-0 (s0-i1) is lost: TASK_FAILED', 600]);
+  assert.equal(sayNamed(store, { seq: 5, sentence: 'lab-s0-g1-i1, lab-s2-g1-i1' }), 'lab-0 (s0-i1), lab-0 (s2-i1)');
+});
+
+test('a lost follower, or a leader that misses a poll, causes no downtime', () => {
+  const store = storeOf({
+    1_000: factsOf('lab-0 lab-1 lab-2', 0, 1, 0),
+    2_000: factsOf('lab-0! lab-1 lab-2', 0, 1, 0),
+    3_000: factsOf('lab-0 lab-1 lab-2', 0, 1, 0),
+    5_000: factsOf('lab-0 lab-1 lab-2!', 0, 1, 0),
+    5_300: 'lab-s2-g1-i1 is lost: TASK_FAILED',
+    9_000: factsOf('lab-0 lab-1 new', 0, 1, 0),
+  });
+  assert.deepEqual(
+    incidentsOf(store).map(({ cause, silentMs }) => [cause, silentMs]),
+    [
+      ['unknown', 0],
+      ['the follower lab-s2-g1-i1 is lost: TASK_FAILED', 0],
+    ],
+  );
 });
