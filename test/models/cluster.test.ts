@@ -740,7 +740,9 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
           return;
         // If the majority is known to be dead, the timeout does not apply.
         if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
-        assert.ok(isFormed(contextOf(step)) && sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
+        const isRetrying = step.from.matches({ serving: { membership: { rebuilding: 'askingAgain' } } });
+        assert.ok(isRetrying ? hasDeadMajority(contextOf(step)) : sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
+        assert.ok(isFormed(contextOf(step)));
         assert.ok(aliveIn(contextOf(step)).length < 2, 'a majority answers');
       };
     },

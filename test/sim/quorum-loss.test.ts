@@ -1,6 +1,8 @@
 /** Recovery after most etcd members have died. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { quorumLossPolicies, type OnQuorumLoss } from '../../src/domain/quorum-recovery.ts';
+import type { SimContainer } from '../../src/sim/containers.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
 for (const onQuorumLoss of ['ask', 'auto'] as const)
@@ -69,3 +71,55 @@ test('after a quorum loss, the cluster is healthy again without waiting for the 
     world.end();
   }
 });
+
+async function healthyWorld(onQuorumLoss: OnQuorumLoss): Promise<SimWorld> {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 6, onQuorumLoss });
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.isHealthy()));
+  await world.run(5_000);
+  return world;
+}
+
+function cutOff(world: SimWorld, containers: readonly SimContainer[]): void {
+  for (const { agentId } of containers) world.network.cut(agentId);
+  world.reconsider();
+}
+
+/** Waits until the daemon asks for a recovery, retires the containers' hosts, and confirms it. */
+async function recoverWithout(world: SimWorld, containers: readonly SimContainer[]): Promise<void> {
+  const isAsking = (): boolean => world.daemons.actorOf('daemon-1')?.getSnapshot().hasTag('awaitingRecovery') === true;
+  assert.ok(await world.run(60_000, isAsking), 'the daemon must report the lost quorum');
+  for (const { agentId, taskId } of containers) {
+    world.mesos.markGone(agentId);
+    world.containers.kill(taskId);
+  }
+  world.network.healAll();
+  world.reconsider();
+  await world.run(1_000);
+  world.recover();
+  assert.ok(await world.run(120_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.deepEqual(world.daemons.places, ['daemon-1']);
+  world.end();
+}
+
+for (const onQuorumLoss of quorumLossPolicies) {
+  test(`with on-quorum-loss "${onQuorumLoss}", recover works if the only survivor is cut off and then marked gone`, async () => {
+    const world = await healthyWorld(onQuorumLoss);
+    const survivor = world.containers.living.slice(0, 1);
+    cutOff(world, survivor);
+    for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
+    await recoverWithout(world, survivor);
+  });
+
+  test(`with on-quorum-loss "${onQuorumLoss}", recover works again if the survivor is cut off just after a recovery`, async () => {
+    const world = await healthyWorld(onQuorumLoss);
+    const containers = [...world.containers.living];
+    cutOff(world, containers.slice(1));
+    await world.run(30_000);
+    for (const { taskId } of containers.slice(1)) world.containers.kill(taskId);
+    world.recover();
+    assert.ok(await world.run(30_000, () => world.eventsOf('quorum.recovered').length > 0));
+    cutOff(world, containers);
+    await recoverWithout(world, containers);
+  });
+}

@@ -35,7 +35,8 @@ export const chart = cluster.extend({
     isFailingOver: ({ context }) => isFailingOver(context),
     hasContainerToLaunch: ({ context }) => Object.values(context.reports).some(({ phase }) => phase === 'wanted'),
     hasNamesToAudit: ({ context }) => nodesToAudit(context).length > 0,
-    hasLostQuorum: ({ context }) => isFormed(context) && stillHealthy(context.reports, context.healthy).length < quorum(context.size),
+    hasLostQuorum: ({ context }) =>
+      isFormed(context) && context.leader === null && stillHealthy(context.reports, context.healthy).length < quorum(context.size),
     hasQuorumWithout: ({ context }, { taskId }: On<'container.silent'>) =>
       canLose(context.listed, stillHealthy(context.reports, context.healthy), [taskId]),
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.
@@ -43,6 +44,7 @@ export const chart = cluster.extend({
     mayAskSurvivor: ({ context }) =>
       context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
     mayHaveMajority: ({ context }) => !hasDeadMajority(context),
+    isRecovered: ({ context }) => context.leader !== null && !hasDeadMajority(context),
     mustForceNewCluster: ({ context }) => context.onQuorumLoss !== 'ask' && hasDeadMajority(context),
     isForming: ({ context }) => Object.keys(context.published).length === 0,
     shouldRebalance: ({ context }) => shouldRebalance(context),

@@ -48,6 +48,8 @@ export const etcdActions = {
 
   forgetLeader: cluster.assign({ leader: null }),
 
+  raiseQuorumLost: cluster.raise({ type: 'quorum.lost' }),
+
   noteSnapshots: assignWith((_, event: On<'snapshots.kept'>) => ({ snapshots: event.kept })),
 
   /** The id is empty if the leader's status did not include one. */

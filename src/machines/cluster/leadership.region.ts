@@ -1,9 +1,20 @@
 /** Tracks the etcd leader, and detects a lost quorum. */
-import { raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { clusterLabels as labels } from '../labels.ts';
 import { withEvent } from '../params.ts';
 import { chart, leadershipActions } from './chart.ts';
+
+/**
+ * The quorum counts as lost after `quorumLossMs` without a leader, if too few members are healthy. The report is repeated, because the
+ * membership region ignores it during a recovery, which may fail.
+ */
+const detectQuorumLoss = (target: 'unknown' | 'electing') =>
+  ({
+    quorumLossMs: [
+      { guard: 'hasLostQuorum', target, reenter: true, actions: 'raiseQuorumLost' },
+      { target, reenter: true },
+    ],
+  }) as const;
 
 export const leadership = chart.createStateConfig({
   initial: 'unknown',
@@ -23,25 +34,8 @@ export const leadership = chart.createStateConfig({
     },
   },
   states: {
-    // The quorum counts as lost after `quorumLossMs` without a leader, if too few members are healthy.
-    unknown: {
-      meta: labels.leaderUnknown,
-      after: {
-        quorumLossMs: [
-          { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
-          { target: 'unknown', reenter: true },
-        ],
-      },
-    },
-    electing: {
-      meta: labels.electing,
-      after: {
-        quorumLossMs: [
-          { guard: 'hasLostQuorum', actions: raise({ type: 'quorum.lost' }) },
-          { target: 'electing', reenter: true },
-        ],
-      },
-    },
+    unknown: { meta: labels.leaderUnknown, after: detectQuorumLoss('unknown') },
+    electing: { meta: labels.electing, after: detectQuorumLoss('electing') },
     settled: { meta: labels.settled, on: { 'leader.vanished': { target: 'electing', actions: 'forgetLeader' } } },
   },
 });

@@ -63,13 +63,14 @@ export const membership = chart.createStateConfig({
           after: { rebuildMs: { target: 'askingAgain', actions: reportTimeout('quorum.force_failed') } },
         },
         askingAgain: {
-          ...retryState('asking'),
+          description: 'If no survivor leads, only an operator may be able to help. `quorumLost` accepts a recovery, and keeps asking.',
+          ...retryState([{ guard: 'hasLostQuorum', target: '#cluster.serving.membership.quorumLost' }, { target: 'asking' }]),
           always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
         },
         rebuilt: {
-          description: 'The next member list confirms the recovery.',
-          always: { guard: 'mayHaveMajority', target: '#cluster.serving.membership.repairing' },
-          after: { rebuildMs: 'asking' },
+          description: 'The next member list and a leader confirm the recovery. Without them, `repairing` detects the loss again.',
+          always: { guard: 'isRecovered', target: '#cluster.serving.membership.repairing' },
+          after: { rebuildMs: '#cluster.serving.membership.repairing' },
         },
       },
     },
