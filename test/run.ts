@@ -35,7 +35,7 @@ const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mod
 const installing = { concurrency: availableParallelism() + 1, timeoutMs: 30 * 60_000, mode: 'alone', pool: 'installations' } as const;
 /** A background test may get no CPU time for as long as the clusters run. */
 const cpuBound = { concurrency: availableParallelism(), timeoutMs: 3 * 3_600_000, mode: 'background', pool: 'computation' } as const;
-/** One cluster can keep two CPUs busy. Beside a second one, Jupyter stalls for long enough that a planned move drops requests. */
+/** One cluster can keep two CPUs busy. Beside a second one, tests that allow no failed request become unreliable. */
 const withClusters = { concurrency: 1, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
 
 /** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
