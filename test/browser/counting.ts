@@ -28,7 +28,7 @@ const sources = (gate: string): readonly string[] => [
  * @param url of JupyterLab, with its token
  */
 export async function countThrough(page: Page, url: string, name: string, faults: readonly Fault[]): Promise<void> {
-  const { origin, searchParams } = new URL(url);
+  const { origin, search, searchParams } = new URL(url);
   const api = async (method: string, path: string, body?: object): Promise<unknown> => {
     const headers = { authorization: `token ${searchParams.get('token')}` };
     const response = await fetch(`${origin}/api/${path}`, { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) });
@@ -43,8 +43,8 @@ export async function countThrough(page: Page, url: string, name: string, faults
   const session = (await api('POST', 'sessions', { path: `${name}.ipynb`, name: `${name}.ipynb`, type: 'notebook' })) as { id: string };
 
   page.setDefaultTimeout(timeoutMs);
-  await page.goto(url, { waitUntil: 'commit' });
-  await page.goto(`${origin}/lab/workspaces/${name}/tree/${name}.ipynb`, { waitUntil: 'commit' });
+  // Navigate only once: a loading JupyterLab rewrites its URL, which cancels a second navigation.
+  await page.goto(`${origin}/lab/workspaces/${name}/tree/${name}.ipynb${search}`, { waitUntil: 'commit' });
   // JupyterLab asks for a kernel if a cell runs before it is connected.
   await page.getByText('Python 3 (ipykernel) | Idle').waitFor();
   await page.locator('#jupyterlab-splash').waitFor({ state: 'detached' });
