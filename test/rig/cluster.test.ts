@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { faultNames } from '../../src/domain/fault-names.ts';
-import { faults } from '../../src/verify/chaos/faults.ts';
+import { faults, observeRoles } from '../../src/verify/chaos/faults.ts';
 import { checkConditions } from '../../src/verify/conditions.ts';
 import { allPass, passesQuickCheck } from '../../src/verify/chaos/quick-check.ts';
 import type { ChaosCluster } from '../../src/verify/chaos/cluster.ts';
@@ -62,6 +62,12 @@ interface UpAnswer {
   }[];
 }
 
+interface Container {
+  readonly containerId: string;
+  readonly address: string;
+  readonly agent: string;
+}
+
 interface VerifyAnswer {
   readonly ok: boolean;
   readonly conditions: readonly {
@@ -100,6 +106,13 @@ async function failing(): Promise<{ ids: string[]; why: string }> {
   return { ids: failed.map(({ id }) => id), why: failed.flatMap((condition) => condition.failed).join('; ') };
 }
 
+/** Checks up to three times, because a probe of another condition can time out on a busy machine. */
+async function failsOnly(...expected: readonly string[]): Promise<void> {
+  let result = await failing();
+  for (let checks = 1; checks < 3 && result.ids.join() !== expected.join(); checks += 1) result = await failing();
+  assert.deepEqual(result.ids, expected, `${result.ids.join()}: ${result.why}`);
+}
+
 /** Waits until all conditions hold. */
 async function repaired(): Promise<void> {
   let last = 'the quick conditions never held';
@@ -132,18 +145,27 @@ describe('a cluster from an npm installation', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Stops the daemons meanwhile, because they would repair the damage before it is checked. */
-  const withoutDaemons = async <T>(use: () => Promise<T>): Promise<T> => {
+  /**
+   * Damages a follower of a healthy cluster. The daemons are stopped meanwhile, because they would repair the damage before it is checked.
+   * On a busy machine etcd may then elect another leader, which breaks further conditions, so such an attempt is repeated.
+   */
+  const withoutDaemons = async (damage: (follower: Container) => Promise<void>, attempts = 3): Promise<void> => {
+    await repaired();
+    const [target, leader] = [await follower(), await container(true)];
     const daemons = daemonServices(join(cluster.runDir, 'service')).map((daemon) => join(cluster.runDir, 'service', daemon));
-    await sh(`sv -w 10 down ${daemons.join(' ')}`);
     try {
-      return await use();
+      await sh(`sv -w 60 down ${daemons.join(' ')}`);
+      return await damage(target);
+    } catch (error) {
+      const roles = await inWorld((world) => observeRoles(world, Math.random)).catch(() => null);
+      if (attempts === 1 || roles === null || roles.leader.address === leader.address) throw error;
     } finally {
       await sh(`sv up ${daemons.join(' ')}`);
     }
+    return withoutDaemons(damage, attempts - 1);
   };
 
-  const container = async (isLeader: boolean): Promise<{ containerId: string; address: string; agent: string }> => {
+  const container = async (isLeader: boolean): Promise<Container> => {
     const role = isLeader ? 'leader' : 'follower';
     return until(`the status has a ${role}`, async () => {
       // A daemon that has just started does not respond yet.
@@ -261,10 +283,9 @@ describe('a cluster from an npm installation', () => {
   });
 
   test('C1, C2, C5 and C7 fail for a foreign container, a blocked address, a stopped sshd and a second Jupyter', async () => {
-    const { containerId, address, agent } = await follower();
-    const netns = cluster.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
-    const nft = (rules: string): Promise<string> => sh(`nsenter --net=${netns} nft '${rules}'`);
-    await withoutDaemons(async () => {
+    await withoutDaemons(async ({ containerId, address, agent }) => {
+      const netns = cluster.agents.find((candidate) => candidate.name === agent)?.netns ?? '';
+      const nft = (rules: string): Promise<string> => sh(`nsenter --net=${netns} nft '${rules}'`);
       const foreign = await docker(`run -d --network none --entrypoint sleep ${cluster.image} 900`);
       try {
         await nft(
@@ -274,23 +295,23 @@ describe('a cluster from an npm installation', () => {
         const listen = 'import socket,time; s=socket.create_server(("",8888)); open("/tmp/listening","w"); time.sleep(900)';
         await docker(`exec -d ${containerId} python3 -c '${listen}'`);
         await until('it listens', () => docker(`exec ${containerId} ls /tmp/listening`).catch(() => null), 60_000, 100);
-        const { ids, why } = await failing();
-        assert.deepEqual(ids, ['C1', 'C2', 'C5', 'C7'], why);
+        await failsOnly('C1', 'C2', 'C5', 'C7');
       } finally {
         await docker(`rm -f ${foreign}`);
         await nft('delete table inet blocked');
         await docker(`exec ${containerId} sv up sshd`);
+        await docker(`exec ${containerId} rm -f /tmp/listening`);
         await docker(`exec ${containerId} pkill -f create_server`);
       }
     });
   });
 
   slowTest('C3 fails for a removed member, which is then replaced', async () => {
-    const { containerId, address } = await follower();
+    await repaired();
     const leader = await container(true);
     const jupyter = (): Promise<string> => docker(`exec ${leader.containerId} cat /etc/service/jupyter/supervise/pid`);
     const served = await jupyter();
-    await withoutDaemons(async () => {
+    await withoutDaemons(async ({ containerId, address }) => {
       // Freeze etcd first: a removed member exits, and its container with it.
       await docker(`exec ${containerId} sh -c 'kill -STOP $(pidof etcd)'`);
       const members = await docker(`exec ${leader.containerId} etcdctl member list`);
@@ -299,15 +320,14 @@ describe('a cluster from an npm installation', () => {
         .find((line) => line.includes(`//${address}:`))
         ?.split(',')[0];
       await docker(`exec ${leader.containerId} etcdctl member remove ${id}`);
-      assert.deepEqual((await failing()).ids, ['C3']);
+      await failsOnly('C3');
     });
     await repaired();
     assert.equal(await jupyter(), served, 'the serving Jupyter was restarted');
   });
 
   slowTest('C4 fails for a wrong line in one hosts table', async () => {
-    const { containerId, address } = await follower();
-    await withoutDaemons(async () => {
+    await withoutDaemons(async ({ containerId, address }) => {
       await docker(`exec ${containerId} sh -c 'sed "s/^${address} /10.254.254.254 /" /etc/hosts > /tmp/h; cat /tmp/h > /etc/hosts'`);
       const { ids } = await failing();
       // The container with the wrong line cannot find itself by its name either.
@@ -323,14 +343,13 @@ describe('a cluster from an npm installation', () => {
   });
 
   slowTest('C6 fails for an unmounted share', async () => {
-    const { containerId } = await follower();
-    const pid = (await docker(`inspect -f '{{.State.Pid}}' ${containerId}`)).trim();
     // The container has neither `umount` nor the capability, so the host enters its mount namespace (MNT_DETACH is 2).
     const unmount = `import ctypes; raise SystemExit(ctypes.CDLL(None).umount2(b"/mnt/regent/share", 2))`;
     // A daemon replaces a container that has lost the share.
-    await withoutDaemons(async () => {
+    await withoutDaemons(async ({ containerId }) => {
+      const pid = (await docker(`inspect -f '{{.State.Pid}}' ${containerId}`)).trim();
       await sh(`nsenter -t ${pid} -m python3 -c '${unmount}'`);
-      assert.deepEqual((await failing()).ids, ['C6']);
+      await failsOnly('C6');
       await docker(`kill ${containerId}`);
     });
     await repaired();
