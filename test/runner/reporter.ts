@@ -5,7 +5,7 @@ import type { TestEvent } from 'node:test/reporters';
 /** Paths are relative to the working directory. */
 export type TestRecord =
   | { readonly kind: 'file'; readonly file: string; readonly tookMs: number }
-  | { readonly kind: 'failure'; readonly file: string; readonly line: number; readonly name: string };
+  | { readonly kind: 'failure'; readonly file: string; readonly line: number; readonly name: string; readonly reason: string };
 
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
@@ -21,5 +21,5 @@ function recordOf({ type, data }: TestEvent): TestRecord | null {
   if (type === 'test:complete') return resolve(data.name) === data.file ? { kind: 'file', file, tookMs: data.details.duration_ms } : null;
   const { failureType } = data.details.error as { readonly failureType?: string };
   if (failureType === 'subtestsFailed' || data.todo !== undefined) return null;
-  return { kind: 'failure', file, line: data.line ?? 1, name: data.name };
+  return { kind: 'failure', file, line: data.line ?? 1, name: data.name, reason: data.details.error.message };
 }

@@ -2,6 +2,7 @@
 import type { Outcome } from './steps.ts';
 
 const slowestFiles = 15;
+const maxReasonLength = 600;
 
 /** @param totalMs the wall time, which is less than the sum if steps overlap */
 export function formatSummary(results: readonly Outcome[], totalMs: number): string {
@@ -29,7 +30,11 @@ export function formatSummary(results: readonly Outcome[], totalMs: number): str
 function describeFailures({ name, records }: Outcome): readonly string[] {
   const failures = records.filter((record) => record.kind === 'failure');
   if (failures.length === 0) return [`${name}: see its output above`];
-  return failures.map((failure) => `${failure.file}:${failure.line}  ${failure.name}`);
+  // CI may keep only the end of the output, so the reason is repeated here.
+  return failures.flatMap((failure) => [
+    `${failure.file}:${failure.line}  ${failure.name}`,
+    `    ${failure.reason.replaceAll(/\s+/g, ' ').trim().slice(0, maxReasonLength)}`,
+  ]);
 }
 
 function formatTime(ms: number): string {

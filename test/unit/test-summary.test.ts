@@ -29,15 +29,15 @@ test('the reporter records the time of each file, each failed test, and a file t
   const records = readReport(report);
   const timed = records.flatMap((record) => (record.kind === 'file' && record.tookMs > 0 ? record.file : []));
   assert.deepEqual(timed.sort(), Object.keys(sources));
-  const failed = records.flatMap((record) => (record.kind === 'failure' ? `${record.file}:${record.line} ${record.name}` : []));
-  assert.deepEqual(failed, ['crashes.test.mjs:1 crashes.test.mjs', 'fails.test.mjs:4 fails']);
+  const failed = records.flatMap((record) => (record.kind === 'failure' ? `${record.file}:${record.line} ${record.name}: ${record.reason}` : []));
+  assert.deepEqual(failed, ['crashes.test.mjs:1 crashes.test.mjs: test failed', 'fails.test.mjs:4 fails: expected']);
 });
 
 test('the summary lists the slowest files, the suites with their times, and the failures last', () => {
   const records = [
     { kind: 'file', file: 'test/rig/a.test.ts', tookMs: 4_200 },
     { kind: 'file', file: 'test/rig/b.test.ts', tookMs: 600_000 },
-    { kind: 'failure', file: 'test/rig/b.test.ts', line: 7, name: 'a cell runs' },
+    { kind: 'failure', file: 'test/rig/b.test.ts', line: 7, name: 'a cell runs', reason: 'Expected:\n  42\n' },
   ] as const;
   const outcomes = [
     { name: 'launcher', ok: true, tookMs: 59_700, records: [] },
@@ -60,6 +60,7 @@ total     FAILED   11:05
 
 == Failed
 test/rig/b.test.ts:7  a cell runs
+    Expected: 42
 lint: see its output above
 `,
   );
