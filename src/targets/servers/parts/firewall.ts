@@ -19,6 +19,19 @@ const vrrpProtocol = 112;
 const vxlan = { device: '"vxlan.calico"', port: 4789, id: 4096 };
 const containerLinks = '"cali*"';
 
+/**
+ * Keeps a host on which Regent enabled forwarding from routing between its networks. The rules run after source NAT, because a NAT rule
+ * shows that the site wants the traffic, as with a container engine or a VPN.
+ */
+const noRouting: readonly string[] = [
+  'ct state established,related accept',
+  'ct status snat,dnat accept',
+  // The links of every cluster on this host. Each has filtered them in its own table.
+  ...['"regent-wg*"', vxlan.device, containerLinks].map((links) => `iifname ${links} accept`),
+  // In this hook, a bridged packet has no input link. A packet that the host's own tunnel sends has one.
+  'meta nfproto ipv4 meta iif != 0 fib saddr type != local drop',
+];
+
 const tableOf = (cluster: string): string => `regent-${cluster}`;
 const addressesOf = (hosts: readonly Host[]): string => `{ ${hosts.map(({ address }) => address).join(', ')} }`;
 
@@ -61,12 +74,6 @@ function firewallRules({ deployment, host }: Placement, enablesForwarding: boole
       // The second byte is the router id. Other VRRP instances are left alone.
       floatingAddress !== null && `${foreignVrrp} @th,8,8 ${routerId(floatingAddress)} drop`,
     ]),
-    // Ports that a container engine publishes stay reachable.
-    chain('forward', 'filter', [
-      'ct state established,related accept',
-      'ct status dnat accept',
-      enablesForwarding && `iifname "${host.device}" oifname != "${host.device}" drop`,
-    ]),
     chain('output', 'filter', [
       'ct state established,related accept',
       `${gateway} ip daddr ${meshNetwork} tcp dport 2379 accept`,
@@ -74,8 +81,11 @@ function firewallRules({ deployment, host }: Placement, enablesForwarding: boole
       hasVxlan && `${gateway} ip daddr ${meshNetwork} udp dport ${vxlan.port} accept`,
       `ip daddr ${networks} meta skuid != 0 reject`,
     ]),
-    // Without the mesh device, these packets would follow the default route unencrypted.
-    chain('postrouting', 'filter', [`ip daddr ${networks} oifname != { "lo", ${tunnels} } oifname != ${containerLinks} drop`]),
+    chain('postrouting', 'srcnat + 1', [
+      // Without the mesh device, these packets would follow the default route unencrypted.
+      `ip daddr ${networks} oifname != { "lo", ${tunnels} } oifname != ${containerLinks} drop`,
+      ...(enablesForwarding ? noRouting : []),
+    ]),
   ];
   const table = `table inet ${tableOf(name)}`;
   return `add ${table}\ndelete ${table}\n${table} {\n${chains.join('')}}\n`;

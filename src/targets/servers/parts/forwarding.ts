@@ -1,14 +1,16 @@
 /** Containers need IP forwarding. A host that had it off must not become a router for the site's network. */
 import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { HostPaths } from '../paths.ts';
 
 const sysctl = '/proc/sys/net/ipv4/ip_forward';
+const markerName = 'forwarding-was-off';
 
-export const forwardingMarker = (paths: HostPaths): string => join(paths.config, 'forwarding-was-off');
+export const forwardingMarker = (paths: HostPaths): string => join(paths.config, markerName);
 
+/** Another cluster on this host may be why it is on now, and may be removed first. */
 export const wasForwardingOff = (paths: HostPaths): boolean =>
-  existsSync(forwardingMarker(paths)) || readFileSync(sysctl, 'utf8') === '0\n';
+  globSync(join('regent-*', markerName), { cwd: dirname(paths.config) }).length > 0 || readFileSync(sysctl, 'utf8') === '0\n';
 
 /** Turns forwarding off if it was off originally, unless a container engine or another cluster now needs it. */
 export function restoreForwarding(paths: HostPaths): void {
