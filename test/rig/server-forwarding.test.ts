@@ -10,7 +10,9 @@ import { gatewayAccount } from '../../src/targets/servers/parts/gateway-account.
 import { meshDevice } from '../../src/targets/servers/parts/mesh.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { installFile } from '../../src/util/files.ts';
-import { Namespace } from '../hosts/site/namespace.ts';
+import { installationRoot } from '../../src/util/installation.ts';
+import { closeInput, Namespace } from '../hosts/site/namespace.ts';
+import { until } from '../patience.ts';
 import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
 
 /** Each peer has the address `NETWORK.2`, and routes through the server at `NETWORK.1`. */
@@ -105,5 +107,18 @@ describe('a server that did not forward before', { skip: process.getuid?.() === 
     await server.sh(tunnel(1, '198.51.100.2'));
     await connected.get('office')?.namespace.sh(tunnel(2, '198.51.100.1'));
     assert.ok(await reaches(server, '10.9.0.2/9', 20));
+  });
+
+  test("forwards on the cluster's links again after the site's sysctl files have disabled it", async () => {
+    const text = resources().units?.find(({ name }) => name.includes('forwarding'))?.text ?? '';
+    const command = /^ExecStart=(.*)/m.exec(text)?.[1]?.replace(paths.runtime.sourceDir, installationRoot) ?? assert.fail('no unit');
+    const service = server.spawn(['sh', '-c', `${command} & cat >/dev/null; kill 0`]);
+    cleanup.defer(() => closeInput(service));
+    const enabled = (): Promise<string> => server.sh('cd /proc/sys/net/ipv4/conf; grep -l 1 */forwarding | cut -d / -f 1 | xargs');
+    for (const settings of ['ip_forward=0', 'conf.cali1.forwarding=0', 'ip_forward=1 net.ipv4.conf.all.forwarding=0']) {
+      await server.sh(`sysctl --write net.ipv4.${settings}`);
+      await until(`forwarding is back after ${settings}`, async () => (await enabled()) === `cali1 ${meshDevice('lab')}\n`, 20_000);
+      assert.deepEqual(await passing(['member > container'], 20), ['member > container']);
+    }
   });
 });

@@ -9,7 +9,7 @@ import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
 import { routerId } from './floating-address/keepalived.ts';
-import { forwardingMarker, restoreForwarding, wasForwardingOff } from './forwarding.ts';
+import { forwardingMarker, forwardingUnit, restoreForwarding, wasForwardingOff } from './forwarding.ts';
 import { createGatewayAccount, gatewayAccount, removeGatewayAccount } from './gateway-account.ts';
 import { meshDevice, routesPool } from './mesh.ts';
 import { script } from './support.ts';
@@ -112,7 +112,10 @@ export const firewall: Part = {
         { path: rules, content: firewallRules(context, enablesForwarding) },
         ...(enablesForwarding ? [{ path: forwardingMarker(context.paths), content: '' }] : []),
       ],
-      units: [{ name: unitName(name, 'firewall'), text, reloadOn: [rules] }],
+      units: [
+        { name: unitName(name, 'firewall'), text, reloadOn: [rules] },
+        ...(routesPool(context.deployment) ? [forwardingUnit(context)] : []),
+      ],
     };
   },
 

@@ -1,7 +1,10 @@
 /** Containers need IP forwarding. A host that had it off must not become a router for the site's network. */
 import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { HostPaths } from '../paths.ts';
+import type { Placement, Unit } from '../part.ts';
+import { unitName, type HostPaths } from '../paths.ts';
+import { serviceFile } from '../unit-file.ts';
+import { meshDevice } from './mesh.ts';
 
 const sysctl = '/proc/sys/net/ipv4/ip_forward';
 const markerName = 'forwarding-was-off';
@@ -16,4 +19,15 @@ export const wasForwardingOff = (paths: HostPaths): boolean =>
 export function restoreForwarding(paths: HostPaths): void {
   const isNeeded = globSync(['*/bridge', 'regent-wg*', 'cali*'], { cwd: '/sys/class/net' }).length > 0;
   if (existsSync(forwardingMarker(paths)) && !isNeeded) writeFileSync(sysctl, '0');
+}
+
+/** Restores forwarding on the cluster's links after the site's sysctl files have disabled it. The real Felix sets it only at its start. */
+export function forwardingUnit({ deployment: { name }, paths }: Placement): Unit {
+  const script = join(paths.runtime.sourceDir, 'src/targets/servers/parts/scripts/keep-forwarding.sh');
+  const text = serviceFile({
+    description: `IP forwarding of ${name}`,
+    program: { command: ['/bin/bash', script, meshDevice(name)] },
+    after: [unitName(name, 'firewall')],
+  });
+  return { name: unitName(name, 'forwarding'), text };
 }
