@@ -61,13 +61,6 @@ export type Secrets = Readonly<Record<string, string>>;
 
 export const isControlHost = (host: Host): boolean => host.seat !== null;
 
-const controlOnly = /^(key-file$|file\/(tls|backup)-|gateway-certificate\/)/;
-
-/** A host that only runs containers gets neither the key file nor the secrets of gateways and backups. */
-export function secretsFor(host: Host, secrets: Secrets): Secrets {
-  return Object.fromEntries(Object.entries(secrets).filter(([name]) => isControlHost(host) || !controlOnly.test(name)));
-}
-
 /** Sorted by seat. */
 export function controlHosts({ hosts }: Pick<Deployment, 'hosts'>): readonly Host[] {
   return hosts.filter(isControlHost).sort((one, other) => Number(one.seat) - Number(other.seat));

@@ -90,6 +90,8 @@ export interface Part {
   readonly needs?: (placement: Placement) => Needs;
   /** Runs on the workstation. Returns secrets to add; an existing one is never replaced. */
   readonly createSecrets?: (deployment: Deployment, existing: Secrets) => Secrets | Promise<Secrets>;
+  /** Runs on the workstation. Returns what the part needs on a host that only runs containers. Such a host gets no other secret. */
+  readonly workerSecrets?: (host: Host, secrets: Secrets) => Secrets;
   /** The part's files and units. Must have no side effects, and return the same result for the same deployment. */
   readonly resources: (context: PartContext) => Resources;
   /** Runs on one established host before the part is applied anywhere, and only while a running cluster changes its hosts. */

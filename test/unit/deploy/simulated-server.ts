@@ -32,6 +32,8 @@ export class SimulatedServer {
   readonly enabled = new Set<string>();
   readonly commands = new Set(['mesos']);
   readonly artifacts = new Set<string>();
+  /** The names of all secrets that a workstation has sent. */
+  readonly receivedSecrets = new Set<string>();
   overrides: Partial<Facts> = {};
   isOn = true;
   readonly #definitions = new Map<string, string>();
@@ -91,6 +93,11 @@ export class SimulatedServer {
       if (program !== 'systemctl' || verb === 'reset-failed') return reach(() => '');
       return reach(() => this.#systemctl(verb, units), verb === 'show' ? undefined : [verb, ...units].join(' '));
     });
+    const open = agent.open.bind(agent);
+    agent.open = (record, secrets) => {
+      for (const name of Object.keys(secrets)) this.receivedSecrets.add(name);
+      open(record, secrets);
+    };
     agent.build = () => reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
     return {
       label: this.address,

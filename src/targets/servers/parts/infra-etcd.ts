@@ -16,7 +16,7 @@ import { infraEtcdAccess, loginFile, usesSiteEtcd } from './etcd-access.ts';
 import { etcdDataFolder, joinCluster, memberName, removeDeparted } from './etcd-members.ts';
 import { gatewayFileMode } from './gateway-account.ts';
 import { meshDevice } from './mesh.ts';
-import { highPriority, sandbox, secretOf, seeLog, writeIfChanged } from './support.ts';
+import { highPriority, sandbox, pickSecrets, secretOf, seeLog, writeIfChanged } from './support.ts';
 
 /** A digest of the configured users. Granting a role again would make every client log in again. */
 const usersKey = '/regent-deployment/users';
@@ -81,6 +81,8 @@ export const infraEtcd: Part = {
     ports: hasMember(placement) ? [2379, 2380].map((port) => ({ port, protocol: 'tcp', address: placement.host.meshAddress })) : [],
   }),
   createSecrets: () => Object.fromEntries(infraUsers.map((user) => [passwordName(user), randomBytes(24).toString('hex')])),
+  workerSecrets: (_, secrets) =>
+    pickSecrets(secrets, passwordName('calico'), ...['ca', 'cert', 'key', 'login'].map((kind) => `file/infra-etcd-${kind}`)),
 
   resources(context) {
     if (usesSiteEtcd(context.deployment)) return {};

@@ -1,5 +1,5 @@
 /** A WireGuard tunnel between each pair of hosts. It carries all cluster traffic, including that of the containers. */
-import { createHash, createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import { isHostUp } from '../../../adapters/host-probe.ts';
 import type { Deployment, Host } from '../deployment.ts';
@@ -24,11 +24,13 @@ export const routesPool = ({ calico }: Deployment): boolean => calico.kind !== '
 const secretName = ({ index }: Host): string => `mesh/${index}`;
 const createKey = (): string => generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 
+const publicHalf = (pem: string): string => createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString();
+
 function wireguardConfig({ deployment, host, secrets }: PartContext): string {
-  const keyOf = (owner: Host, half: 'd' | 'x'): string =>
-    Buffer.from(createPrivateKey(secretOf(secrets, secretName(owner))).export({ format: 'jwk' })[half] ?? '', 'base64url').toString(
-      'base64',
-    );
+  const keyOf = (owner: Host, half: 'd' | 'x'): string => {
+    const key = (half === 'd' ? createPrivateKey : createPublicKey)(secretOf(secrets, secretName(owner)));
+    return Buffer.from(key.export({ format: 'jwk' })[half] ?? '', 'base64url').toString('base64');
+  };
   const peers = deployment.hosts.filter(({ index }) => index !== host.index);
   return [
     '[Interface]',
@@ -64,6 +66,12 @@ export const mesh: Part = {
       : [{ anyOf: ['/dev/net/tun'], message: 'the kernel has neither WireGuard nor TUN devices', fix: "Boot Debian's standard kernel." }],
   }),
   createSecrets: ({ hosts }) => Object.fromEntries(hosts.map((host) => [secretName(host), createKey()])),
+  workerSecrets: (host, secrets) =>
+    Object.fromEntries(
+      Object.entries(secrets)
+        .filter(([name]) => name.startsWith('mesh/'))
+        .map(([name, pem]) => [name, name === secretName(host) ? pem : publicHalf(pem)]),
+    ),
 
   resources(context) {
     const { deployment, host, paths } = context;

@@ -21,6 +21,7 @@ import {
   zooKeeperUrl,
 } from './engines/mesos-access.ts';
 import { unmountBelow } from './engines/mounts.ts';
+import { pickSecrets } from './support.ts';
 
 interface Capacity {
   readonly cpus: number;
@@ -131,6 +132,7 @@ export const mesosAgent: Part = {
   name: 'mesos-agent',
   runsOn: ({ deployment }) => deployment.mesos.kind !== 'external',
   needs: (placement) => mesosNeeds(placement, 'mesos-agent', mesosAgentPort),
+  workerSecrets: (_, secrets) => pickSecrets(secrets, 'mesos/agent', `mesos/${frameworkPrincipal}`, 'zookeeper/client'),
 
   resources(context) {
     const { deployment, paths } = context;

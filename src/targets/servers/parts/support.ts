@@ -19,6 +19,10 @@ export function secretOf(secrets: Secrets, name: string): string {
   return secret;
 }
 
+/** Those of the named secrets that exist. */
+export const pickSecrets = (secrets: Secrets, ...names: readonly string[]): Secrets =>
+  Object.fromEntries(Object.entries(secrets).filter(([name]) => names.includes(name)));
+
 /** The command line of a file in `scripts`. */
 export function script({ runtime }: HostPaths, name: string, ...args: readonly string[]): readonly string[] {
   return ['/bin/bash', join(runtime.sourceDir, 'src/deploy/parts/scripts', `${name}.sh`), ...args];

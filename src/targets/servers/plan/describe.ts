@@ -1,5 +1,5 @@
 /** The plan as the operator reads it. */
-import { isControlHost, secretsFor, type Host } from '../deployment.ts';
+import { isControlHost, type Host } from '../deployment.ts';
 import { inParallel } from '../server.ts';
 import { deploymentAt, type Plan } from './plan.ts';
 
@@ -67,7 +67,7 @@ async function previews(plan: Plan): Promise<readonly HostLine[]> {
     const self = facts.record?.self ?? 0;
     const host = stage.hosts.find(({ index }) => index === self);
     if ([program, artifacts, packages, engines].flat().length > 0 || host === undefined) return [];
-    await server.call('open', { ...record, deployment: deploymentAt(plan, stage), self }, secretsFor(host, plan.secrets));
+    await server.call('open', { ...record, deployment: deploymentAt(plan, stage), self }, plan.secretsFor(host));
     return (await server.call('preview')).map((text) => ({ label: server.label, text }));
   });
   return lines.flat();

@@ -1,7 +1,7 @@
 /** Turns the surveyed servers and the target into a plan. Changes no host. */
 import { RegentError, UsageError } from '../../../domain/errors.ts';
 import { imageArtifactPath } from '../artifact-paths.ts';
-import type { Deployment, Secrets } from '../deployment.ts';
+import type { Deployment, Host, Secrets } from '../deployment.ts';
 import type { Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
 import type { HostRecord } from '../record.ts';
@@ -11,6 +11,7 @@ import type { Fleet } from './fleet.ts';
 import { identify, installedRecord } from './identify.ts';
 import { preflight, type MissingInstallables } from './preflight.ts';
 import { requireNone } from './problems.ts';
+import { divideSecrets } from './secrets.ts';
 import { firstStage, planStages, type Stage } from './stages.ts';
 import { requireChangeable, type Target } from './target.ts';
 
@@ -24,6 +25,8 @@ export interface Plan {
   readonly stale: readonly { readonly server: Server; readonly record: HostRecord }[];
   readonly supplies: readonly MissingInstallables[];
   readonly secrets: Secrets;
+  /** What may be sent to a host. */
+  readonly secretsFor: (host: Host) => Secrets;
   readonly lastIndex: number;
 }
 
@@ -65,6 +68,8 @@ export async function makePlan(fleet: Fleet, target: Target, parts: readonly Par
   const stages = keepsOldImage ? [...changes, { hosts: changes.at(-1)?.hosts ?? [], departed: [], joining: [], leaving: [] }] : changes;
   const deployments = stages.map((stage) => deploymentAt({ fleet, target, stages }, stage));
   const artifacts = [...target.artifacts, ...(keepsOldImage ? [oldImage] : [])];
+  const supplies = await preflight({ fleet, servers, deployments, program: target.program, artifacts, parts, paths });
+  const secrets = await completeSecrets(fleet, target, deployments, parts);
 
   return {
     fleet,
@@ -72,8 +77,9 @@ export async function makePlan(fleet: Fleet, target: Target, parts: readonly Par
     stages,
     servers,
     stale: added.flatMap((each) => [installedRecord(fleet, each) ?? []].flat().map((own) => ({ server: each.server, record: own }))),
-    supplies: await preflight({ fleet, servers, deployments, program: target.program, artifacts, parts, paths }),
-    secrets: await completeSecrets(fleet, target, deployments, parts),
+    supplies,
+    secrets,
+    secretsFor: divideSecrets(secrets, parts),
     lastIndex: added.at(-1)?.host.index ?? record?.lastIndex ?? 0,
   };
 }

@@ -1,6 +1,6 @@
 /** The state that the steps of one deploy share. */
 import { RegentError } from '../../../domain/errors.ts';
-import { secretsFor, type Deployment, type Host } from '../deployment.ts';
+import type { Deployment, Host } from '../deployment.ts';
 import { detailsOf, reportedBy, type Obstacle } from '../obstacle.ts';
 import type { Part } from '../part.ts';
 import type { HostPaths } from '../paths.ts';
@@ -103,7 +103,7 @@ export class Session {
     const { established } = this;
     for (const group of [this.hosts.filter((host) => !established.includes(host)), established])
       await inParallel(group, (host) =>
-        this.serverOf(host).call('store', { ...this.record, self: host.index }, secretsFor(host, this.plan.secrets)),
+        this.serverOf(host).call('store', { ...this.record, self: host.index }, this.plan.secretsFor(host)),
       );
   }
 

@@ -1,5 +1,5 @@
 /** The steps before and after the parts of a stage are applied. */
-import { controlHosts, secretsFor, type Deployment } from '../deployment.ts';
+import { controlHosts, type Deployment } from '../deployment.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import { inParallel } from '../server.ts';
 import type { Session } from './session.ts';
@@ -9,9 +9,7 @@ export async function vacate(session: Session, position: number): Promise<void> 
   const { leaving } = session.stage(position);
   const { record, plan } = session;
   if (record.state !== 'running' || leaving.length === 0) return;
-  await inParallel(session.hosts, (host) =>
-    session.serverOf(host).call('open', { ...record, self: host.index }, secretsFor(host, plan.secrets)),
-  );
+  await inParallel(session.hosts, (host) => session.serverOf(host).call('open', { ...record, self: host.index }, plan.secretsFor(host)));
   const staying = session.established.filter((host) => !leaving.some(({ index }) => index === host.index));
   for (const host of leaving) {
     const untilRedundant = (): Promise<void> =>

@@ -10,6 +10,7 @@ import { installCurrentCertificates, seriesFile } from '../../../../src/targets/
 import { certificates, tlsFiles } from '../../../../src/targets/servers/parts/certificates.ts';
 import { browserAuthority, createGatewaySecrets, gatewayPem } from '../../../../src/targets/servers/parts/gateway-certificate.ts';
 import { hostPaths, type HostPaths } from '../../../../src/targets/servers/paths.ts';
+import { divideSecrets } from '../../../../src/targets/servers/plan/secrets.ts';
 import { installFile } from '../../../../src/util/files.ts';
 import { deploymentOf, hostOf } from '../engine-fixtures.ts';
 
@@ -28,7 +29,7 @@ async function apply(
   secrets: Secrets = created,
 ): Promise<readonly string[]> {
   const changes: string[] = [];
-  const context = { deployment, host, paths, secrets };
+  const context = { deployment, host, paths, secrets: divideSecrets(secrets, [certificates])(host) };
   for (const { path, content, mode } of certificates.resources(context).files ?? []) installFile(path, content, mode);
   await certificates.prepare?.({
     ...context,
