@@ -25,7 +25,7 @@ async function localMode(settings: GivenSettings): Promise<DaemonMode> {
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
   const { deployedHosts, deployedNetworks } = await import('./servers/hosts-feature.ts');
   const { awaitInfraEtcd } = await import('../daemon/features/await-infra-etcd.ts');
-  const features = [reportsLocal(false), deployedHosts, egressProxy(deployedNetworks), ...(await upkeepFeatures())];
+  const features = [reportsLocal(false), deployedHosts, egressProxy(deployedNetworks(settings.name)), ...(await upkeepFeatures())];
   await awaitInfraEtcd(settings.infraEtcd);
   return { settings: { ...settings, isInspectorTunnelled: settings.inspect.startsWith('127.') }, features };
 }
@@ -39,10 +39,8 @@ async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Pr
   };
 }
 
-const egressProxy = (readDeployed?: (name: string) => readonly string[]): Feature =>
-  egress(async (settings) =>
-    (await import('../daemon/features/closed-networks.ts')).closedNetworks(settings, readDeployed?.(settings.name)),
-  );
+const egressProxy = (readDeployed?: () => Promise<readonly string[]>): Feature =>
+  egress(async (settings) => (await import('../daemon/features/closed-networks.ts')).closedNetworks(settings, await readDeployed?.()));
 
 const reportsLocal =
   (isLocal: boolean): Feature =>

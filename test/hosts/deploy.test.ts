@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
-import { checkSysctlReload } from './network-checks.ts';
+import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { checkOperatorCommands, checkWithHostDown } from './operator-checks.ts';
 import { checkSecurity } from './security-checks.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';
@@ -109,6 +109,8 @@ deployedTest('operator commands work from the workstation', () => checkOperatorC
 deployedTest('only members reach the services, and nothing crosses the network in clear text', () => checkSecurity(cluster));
 
 deployedTest('containers stay reachable when sysctl files disable forwarding', () => checkSysctlReload(cluster, client));
+
+deployedTest('egress: internet reaches no address of any host', () => checkOtherAddressesAreClosed(cluster, client));
 
 deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', async (t) => {
   const worst = await arrangeWorstHost(cluster);

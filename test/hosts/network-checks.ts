@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { until } from '../patience.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
+import { routerAddress, siteAddress } from './site/network.ts';
+import type { Server } from './site/site.ts';
 
 /** Applies a hardened image's setting, as an update of procps or systemd does. */
 export async function checkSysctlReload(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
@@ -20,5 +22,33 @@ export async function checkSysctlReload(cluster: DeployedCluster, client: Jupyte
     assert.deepEqual(taskIds((await cluster.healthy()).containers), taskIds(containers));
   } finally {
     await Promise.all(servers.map(({ host }) => host.sh('sysctl --write net.ipv4.ip_forward=1')));
+  }
+}
+
+/** The addresses are added after the deploy, so only the hosts themselves know them. */
+export async function checkOtherAddressesAreClosed(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+  const { servers } = cluster.site;
+  const addressesOf = ({ number }: Server): readonly string[] => [siteAddress(20 + number), `2001:db8::${number}`];
+  const change = (verb: string): Promise<unknown> =>
+    Promise.all(
+      servers.map((server) => server.host.sh(`for a in ${addressesOf(server).join(' ')}; do ip address ${verb} $a dev eth0; done`)),
+    );
+  const notBlocked = async (addresses: readonly string[]): Promise<string> =>
+    client.runCell(`import urllib.request
+for address in ${JSON.stringify(addresses)}:
+    try: urllib.request.urlopen(f"http://[{address}]:9" if ":" in address else f"http://{address}:9", timeout=30)
+    except OSError as error:
+        if "host or cluster address" not in str(error): print(address, "ECONNREFUSED" in str(error), end=";")`);
+  await change('add');
+  try {
+    await cluster.run('apply', '--egress', 'internet');
+    // The router is no host, so the proxy connects to it. A reply of a slow host counts a minute later.
+    const addresses = [...servers.flatMap(addressesOf), routerAddress];
+    let open = '';
+    const isClosed = async (): Promise<boolean> => (open = await notBlocked(addresses)) === `${routerAddress} True;`;
+    await until("the hosts' addresses are closed", isClosed, 90_000, 2_000).catch(() => assert.fail(`not blocked: ${open}`));
+  } finally {
+    await change('delete');
+    await cluster.run('apply', '--egress', 'none');
   }
 }

@@ -1,6 +1,6 @@
 /** The networks that the egress proxy blocks. */
-import { readFileSync } from 'node:fs';
 import { readPools } from '../../adapters/calico/inventory.ts';
+import { localAddresses } from '../../adapters/local-addresses.ts';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonSettings } from '../settings.ts';
 import { MachineError } from '../../domain/errors.ts';
@@ -20,9 +20,4 @@ export async function closedNetworks(settings: DaemonSettings, deployed?: readon
     ...(settings.pool === undefined ? [] : [settings.pool]),
     ...(deployed ?? []),
   ];
-}
-
-/** The proxy also checks `os.networkInterfaces()`, but that omits links without a carrier, such as an unused docker0. */
-function localAddresses(): readonly string[] {
-  return readFileSync('/proc/net/fib_trie', 'utf8').match(/[\d.]+(?=\s+\/32 host LOCAL)/g) ?? [];
 }

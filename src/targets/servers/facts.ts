@@ -20,6 +20,7 @@ export interface Facts {
   readonly hasSystemd: boolean;
   readonly hasKernelWireguard: boolean;
   readonly addresses: readonly { readonly address: string; readonly prefixLength: number; readonly device: string; readonly mtu: number }[];
+  readonly ipv6Addresses: readonly string[];
   readonly routes: readonly string[];
   readonly listeners: readonly (Port & { readonly program: string })[];
   readonly freeMib: { readonly install: number; readonly data: number };
@@ -68,9 +69,8 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
     defaultDevice: routes.find(({ dst }) => dst === 'default')?.dev,
     hasSystemd: one('systemd') === 'yes',
     hasKernelWireguard: one('wireguard') === 'yes',
-    addresses: (JSON.parse(one('links') || '[]') as readonly Link[]).flatMap(({ ifname, mtu, addr_info = [] }) =>
-      addr_info.map(({ local, prefixlen }) => ({ address: local, prefixLength: prefixlen, device: ifname, mtu })),
-    ),
+    addresses: parseAddresses(one('links')),
+    ipv6Addresses: parseAddresses(one('ipv6-links')).map(({ address }) => address),
     routes: routes.map(({ dst }) => dst),
     listeners: all('listener').map(parseListener),
     freeMib: { install: Number(install[0]), data: Number(data[0]) },
@@ -84,6 +84,12 @@ export function parseFacts(output: string, recordName: string): Omit<Facts, 'clo
     record: all('record').length === 0 ? null : parseRecord(fromBase64(one('record')), recordName),
     secrets: parseSecrets(fromBase64(one('secrets'))),
   };
+}
+
+function parseAddresses(links: string): Facts['addresses'] {
+  return (JSON.parse(links || '[]') as readonly Link[]).flatMap(({ ifname, mtu, addr_info = [] }) =>
+    addr_info.map(({ local, prefixlen }) => ({ address: local, prefixLength: prefixlen, device: ifname, mtu })),
+  );
 }
 
 function parseListener(line: string): Facts['listeners'][number] {

@@ -1,7 +1,9 @@
-/** What a daemon that `deploy` installed reports about the hosts. It contacts them only on request. */
+/** What a daemon that `deploy` installed reports about the hosts. It contacts them only on request, or for the egress proxy. */
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
+import { deployedNetworksReader } from './deployed-networks.ts';
+import { hostPaths } from './paths.ts';
 import { overMesh } from './host-service/mesh-channel.ts';
 import { askHost } from './host-service/protocol.ts';
 import { surveyHosts } from './host-service/survey.ts';
@@ -51,8 +53,5 @@ export const deployedHosts: Feature = ({ settings: { name }, api, status, extend
   });
 };
 
-/** The networks and addresses of a deployment, which its containers must not reach. */
-export function deployedNetworks(name: string): readonly string[] {
-  const { hosts, floatingAddress, meshNetwork, pool } = readPlacement(name).deployment;
-  return [meshNetwork, pool, ...hosts.map(({ address }) => address), ...(floatingAddress === null ? [] : [floatingAddress])];
-}
+export const deployedNetworks = (name: string): (() => Promise<readonly string[]>) =>
+  deployedNetworksReader(() => readPlacement(name).deployment, overMesh(hostPaths(name)));

@@ -62,6 +62,7 @@ export class SimulatedServer {
       hasSystemd: true,
       hasKernelWireguard: true,
       addresses: [{ address, prefixLength: 24, device: 'eth0', mtu: 1500 }],
+      ipv6Addresses: [],
       routes: ['default'],
       listeners: this.active.has('store.service') ? [{ port: 2379, protocol: 'tcp', program: 'store' }] : [],
       freeMib: { install: 10_000, data: 10_000 },

@@ -24,6 +24,7 @@ const daemonPollMs = 200;
 
 const handlers: { readonly [K in Operation]: (placement: Placement, request: Request<Operations[K]['input']>) => Promise<Reply<K>> } = {
   report: async (placement) => (await import('./report.ts')).reportHost(placement),
+  addresses: async () => (await import('../../../adapters/local-addresses.ts')).localAddresses(),
   inventory: async (placement, { signal }) => (await import('./inventory.ts')).takeInventory(placement, signal),
   verify: async (placement) => (await import('./verify.ts')).verifyDeployment(placement),
   token: async (placement) => (await import('./stored.ts')).storedToken(placement),

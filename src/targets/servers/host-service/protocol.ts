@@ -33,6 +33,7 @@ export interface Inventory {
 
 export interface Operations {
   readonly report: { readonly input: null; readonly reply: HostReport };
+  readonly addresses: { readonly input: null; readonly reply: readonly string[] };
   readonly inventory: { readonly input: null; readonly reply: Inventory };
   /** Replies in batches, and with `null` at the end. An empty batch shows that the host is still alive. */
   readonly logs: {

@@ -1,4 +1,5 @@
 /** Matches the listed servers to the hosts of the record. A server is known by the record that it stores, not by its address. */
+import { isAddress, isAlwaysBlocked, isInAny } from '../../../domain/egress/addresses.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { formatAddress, parseNetwork } from '../../../util/ipv4.ts';
 import type { Deployment, Host } from '../deployment.ts';
@@ -67,7 +68,17 @@ export function identify(fleet: Fleet, networks: Pick<Deployment, 'meshNetwork' 
     const site = siteAddressOf(fleet, listed);
     if (site === undefined) throw new Error(`${entry.ssh} has no site address`);
     const known = knownHost(fleet, listed);
-    const observed = { ssh: entry.ssh, ...site, debian: Number(facts.release), hasKernelWireguard: facts.hasKernelWireguard };
+    const clusterAddresses = [site.address, networks.meshNetwork, networks.pool, fleet.record?.deployment.floatingAddress ?? []].flat();
+    const otherAddresses = [...facts.addresses.map(({ address }) => address), ...facts.ipv6Addresses].filter(
+      (address) => isAddress(address) && !isAlwaysBlocked(address) && !isInAny(address, clusterAddresses),
+    );
+    const observed = {
+      ssh: entry.ssh,
+      ...site,
+      otherAddresses,
+      debian: Number(facts.release),
+      hasKernelWireguard: facts.hasKernelWireguard,
+    };
     return { ...listed, host: { ...(known ?? newIdentity(facts)), ...observed }, isNew: known === undefined };
   });
 }

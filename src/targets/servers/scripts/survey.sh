@@ -20,6 +20,7 @@ echo "connection ${SSH_CONNECTION:-}"
 [ ! -d /run/systemd/system ] || echo 'systemd yes'
 if [ -d /sys/module/wireguard ] || modprobe --dry-run --quiet wireguard 2>/dev/null; then echo 'wireguard yes'; fi
 echo "links $(ip -json -4 address)"
+echo "ipv6-links $(ip -json -6 address)"
 echo "routes $(ip -json -4 route)"
 sed -n 's/^nameserver\s\+/nameserver /p' /etc/resolv.conf /run/systemd/resolve/resolv.conf 2>/dev/null
 ss --no-header --listening --numeric --tcp --udp --processes | sed 's/^/listener /'
