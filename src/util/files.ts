@@ -7,6 +7,7 @@ import {
   mkdirSync,
   openSync,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   rmdirSync,
@@ -100,3 +101,13 @@ export function freeMibAt(path: string): number {
 
 /** @param mode as in access(2), such as `constants.W_OK` */
 export const canAccess = (path: string, mode: number): boolean => attempt(() => accessSync(path, mode)) !== null;
+
+/** The first bytes of a file; fewer if it is shorter. */
+export function readStart(path: string, length: number): Buffer {
+  const [file, buffer] = [openSync(path, 'r'), Buffer.alloc(length)];
+  try {
+    return buffer.subarray(0, readSync(file, buffer));
+  } finally {
+    closeSync(file);
+  }
+}

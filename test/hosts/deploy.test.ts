@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
+import { packBuild } from './calico-release.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { checkOperatorCommands, checkWithHostDown } from './operator-checks.ts';
 import { checkSecurity } from './security-checks.ts';
@@ -29,6 +30,9 @@ const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; 
 before(async () => {
   site = cleanup.adopt(await Site.start(), (started) => started.destroy());
   cluster = new DeployedCluster(site);
+  const calico = process.env['REGENT_TEST_CALICO'];
+  const release = calico === undefined ? null : packBuild(calico, site.workstation.software);
+  if (release !== null) cluster.configure({ 'calico-package': release });
   bare = await onAll(configuration);
 });
 after(() => cleanup.disposeAsync());

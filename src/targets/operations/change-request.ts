@@ -73,8 +73,8 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
   return { change, execute: (rollOut) => rollOut(change) };
 }
 
-/** The deployed values lack the SSH settings, and their paths are those of the uploaded copies. */
+/** The deployed values lack the SSH settings and the checksums, and their paths are those of the uploaded copies. */
 function needsDeploy(flag: string): boolean {
   const isPath = flag === 'image' || settingSpecs.some((spec) => spec.flag === flag && spec.isPath !== undefined);
-  return !applicable.includes(flag) && !['hosts', 'ssh-user', 'endpoint'].includes(flag) && !isPath;
+  return !applicable.includes(flag) && !['hosts', 'ssh-user', 'endpoint'].includes(flag) && !isPath && !flag.endsWith('-package-checksum');
 }

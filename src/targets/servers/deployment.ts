@@ -33,6 +33,8 @@ export interface Engine {
   readonly kind: 'installed' | 'embedded' | 'external';
   /** A folder on every host with the uploaded files; `null` if the programs come from the hosts' own packages. */
   readonly folder: string | null;
+  /** Set if the programs come from Calico's release archive. */
+  readonly isRelease?: true;
 }
 
 export interface Deployment {

@@ -97,6 +97,8 @@ const good: Readonly<Record<string, readonly string[]>> = {
   'mesos-engine': ['installed', 'embedded', 'installed', 'embedded'],
   'calico-engine': ['installed', 'embedded', 'installed', 'embedded'],
   'calico-encapsulation': ['none', 'vxlan', 'none', 'vxlan'],
+  'mesos-package-checksum': ['0', '9', 'a', 'f'].map((digit) => digit.repeat(64)),
+  'calico-package-checksum': ['0', '9', 'a', 'f'].map((digit) => digit.repeat(64)),
   zookeeper: ['zk://a:2181/mesos', 'zk://a:1,b:2/mesos', 'zk://10.0.0.1:2181/a', 'zk://b:2181/a/b'],
   nodes: ['3', '4', '5', '9'],
   agents: ['1', '2', '4', '9'],

@@ -1,7 +1,7 @@
 import { formatAddress, isIpv4, isWithin, parseNetwork } from '../../../util/ipv4.ts';
 import { parseMasters } from '../../masters.ts';
 import { hostList, sshUserPattern } from '../host-list.ts';
-import { setting, topic } from '../spec.ts';
+import { setting, topic, type ValueKind } from '../spec.ts';
 import { matching, oneOf, path, wholeNumber } from '../values.ts';
 
 const isUnicast = (address: string): boolean =>
@@ -11,6 +11,24 @@ function isMeshNetwork(text: string): boolean {
   const address = formatAddress(parseNetwork(text)?.base ?? 0);
   return text === `${address}/24` && isUnicast(address);
 }
+
+/** A path may contain a colon, so only `SCHEME://` makes a URL. */
+export const isUrl = (text: string): boolean => /^[a-z][a-z\d+.-]*:\/\//i.test(text);
+
+const packageSource: ValueKind<string> = {
+  ...path('PATH'),
+  allowed: 'a path, or an http or https URL',
+  isPath: (text) => !isUrl(text),
+  read: (text) => (text !== '' && (!isUrl(text) || /^https?:$/.test(URL.parse(text)?.protocol ?? '')) ? text : null),
+};
+
+const sha256: ValueKind<string> = {
+  ...matching(/^[\da-f]{64}$/),
+  placeholder: 'HEX',
+  allowed: '64 hexadecimal digits',
+  normalize: (text) => text.toLowerCase().replace(/^sha256:/, ''),
+  schema: matching(/^(sha256:)?[\dA-Fa-f]{64}$/).schema,
+};
 
 /** Only cluster.yaml sets these, so that every workstation deploys the same. */
 export const serverSettings = topic('Servers:', [
@@ -47,13 +65,18 @@ export const serverSettings = topic('Servers:', [
     fallback: 'installed',
     commands: ['deploy'],
   }),
-  setting('mesosPackage', path('PATH'), { help: 'a .deb file or a folder with Mesos, to upload to the hosts', commands: ['deploy'] }),
+  setting('mesosPackage', packageSource, { help: 'a .deb file or a folder with Mesos, to upload to the hosts', commands: ['deploy'] }),
+  setting('mesosPackageChecksum', sha256, { help: 'the SHA-256 of that file; required with a URL', commands: ['deploy'] }),
   setting('calicoEngine', oneOf('installed', 'embedded'), {
     help: 'Calico, or the embedded stand-in for evaluation',
     fallback: 'installed',
     commands: ['deploy'],
   }),
-  setting('calicoPackage', path('PATH'), { help: 'a .deb file or a folder with Calico, to upload to the hosts', commands: ['deploy'] }),
+  setting('calicoPackage', packageSource, {
+    help: "Calico's release archive, a .deb file or a folder, to upload to the hosts",
+    commands: ['deploy'],
+  }),
+  setting('calicoPackageChecksum', sha256, { help: 'the SHA-256 of that file; required with a URL', commands: ['deploy'] }),
   setting('calicoEncapsulation', oneOf('none', 'vxlan'), {
     help: 'how Calico sends packets through the mesh: routed, or in VXLAN',
     fallback: 'none',

@@ -22,10 +22,12 @@ export interface KnownDeployment extends SshSettings {
 
 const format = 1;
 
-export function folderOf(name: string): string {
+export function workstationCache(): string {
   const { XDG_CACHE_HOME: cache = '' } = process.env;
-  return join(isAbsolute(cache) ? cache : join(homedir(), '.cache'), 'regent/deployments', name);
+  return join(isAbsolute(cache) ? cache : join(homedir(), '.cache'), 'regent');
 }
+
+export const folderOf = (name: string): string => join(workstationCache(), 'deployments', name);
 
 /** The cached deployments of that name. There can be several. */
 export function knownDeployments(name: string): readonly KnownDeployment[] {

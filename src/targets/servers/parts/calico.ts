@@ -1,5 +1,5 @@
 /** Felix and the CNI plugin on every host, on top of the mesh. */
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { registerHost, type CalicoHost } from '../../../adapters/calico/hosts.ts';
 import { cniConfig, embeddedCalico, felixHealthPort, felixProgram, type CalicoNode } from '../../../provision/calico.ts';
 import type { Program } from '../../../provision/program.ts';
@@ -8,6 +8,7 @@ import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile } from '../unit-file.ts';
 import { removeDataplane } from './engines/calico-cleanup.ts';
+import { felixCommand, felixPackages } from './engines/felix.ts';
 import { cniFolders, containerizerOf, felixRunFolder, networkName } from './engines/layout.ts';
 import { ensureLink } from './engines/link.ts';
 import { buildOf, findProgram, requireInstalled } from './engines/programs.ts';
@@ -54,10 +55,10 @@ function installedFelix(placement: Placement, node: CalicoNode): Program {
   // and needs 40 s to notice that one has lost power.
   const local = node.etcd.endpoints.filter((url) => new URL(url).hostname === placement.host.meshAddress);
   const { env } = felixProgram(placement.paths.runtime, local.length === 0 ? node : { ...node, etcd: { ...node.etcd, endpoints: local } });
-  const path = programPath(placement, 'calico-felix');
+  const felix = felixCommand(placement);
   return {
-    command: basename(path) === 'calico-node' ? [path, '-felix'] : [path],
-    env: { ...env, FELIX_VXLANMTU: String(meshMtu(placement.deployment) - vxlanOverheadBytes), FELIX_METADATAADDR: 'none' },
+    command: felix.command,
+    env: { ...env, ...felix.env, FELIX_VXLANMTU: String(meshMtu(placement.deployment) - vxlanOverheadBytes), FELIX_METADATAADDR: 'none' },
   };
 }
 
@@ -70,8 +71,8 @@ const allowForwarding = ['-i', '-o'].map((direction) => {
 export const calico: Part = {
   name: 'calico',
   runsOn: ({ deployment }) => deployment.calico.kind !== 'external',
-  needs: ({ deployment }) => ({
-    packages: ['iptables', 'ipset', 'conntrack'].map((name) => ({ name, provides: name })),
+  needs: ({ deployment, host }) => ({
+    packages: [...['iptables', 'ipset', 'conntrack'].map((name) => ({ name, provides: name })), ...felixPackages(deployment, host)],
     ports: [
       { port: felixHealthPort, protocol: 'tcp', address: healthAddress },
       ...(isVxlan(deployment) ? [{ port: vxlanPort, protocol: 'udp' } as const] : []),

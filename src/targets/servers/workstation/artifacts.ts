@@ -43,6 +43,8 @@ function fromFiles(path: string, folder: string, list: () => readonly string[], 
   };
 }
 
+export const folderArtifact = (path: string, folder: string): Artifact => fromFiles(path, folder, () => filesUnder(folder, '.', /^$/));
+
 /** An artifact that must come from a host. Its size is an estimate. */
 export const absentArtifact = (path: string): Artifact => ({ path, sizeMib: path.startsWith('images/') ? 600 : 100, pack: null });
 

@@ -6,6 +6,7 @@ import { maxHosts } from '../plan/identify.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, type Settings, type SettingSource } from '../../../domain/settings.ts';
 import { parseHostEntry, type HostEntry } from '../../../domain/settings/host-list.ts';
+import { isUrl } from '../../../domain/settings/topics/servers.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 
 export interface ClusterFile extends SettingSource {
@@ -86,9 +87,14 @@ export function requireDeployable(file: ClusterFile): void {
     if (one in values && other in values) refuse(file, other, `cannot be combined with ${one}`, 'Remove one of them.');
   for (const [one, other] of paired.flatMap(([first, second]) => [[first, second] as const, [second, first] as const]))
     if (one in values && !(other in values)) refuse(file, one, `needs ${other}`, 'Set both, or neither.');
-  for (const engine of ['mesos', 'calico'])
-    if (values[`${engine}-engine`] === 'embedded' && `${engine}-package` in values)
-      refuse(file, `${engine}-package`, 'cannot be combined with the embedded engine', 'Remove one of them.');
+  for (const engine of ['mesos', 'calico']) {
+    const [flag, checksum] = [`${engine}-package`, `${engine}-package-checksum`];
+    if (values[`${engine}-engine`] === 'embedded' && flag in values)
+      refuse(file, flag, 'cannot be combined with the embedded engine', 'Remove one of them.');
+    if (isUrl(values[flag] ?? '') && !(checksum in values))
+      refuse(file, flag, `a URL needs ${checksum}`, "Set it to the file's SHA-256, as its makers publish it or as `sha256sum` prints it.");
+    if (checksum in values && !(flag in values)) refuse(file, checksum, `needs ${flag}`, 'Set both, or neither.');
+  }
   if (settings.calicoEngine === 'embedded' && settings.calicoEncapsulation === 'vxlan')
     refuse(file, 'calico-encapsulation', 'the embedded Calico has no VXLAN', 'Remove the key.');
   if (settings.httpsPort === settings.apiPort)

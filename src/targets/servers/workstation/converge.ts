@@ -66,7 +66,9 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
         const { record } = fleet;
         requireUsableServers(fleet);
         if (record !== null) requireSameRestore(record, backup);
-        const target = await resolveTarget({ file, record, secrets: { ...backup?.files, ...fleet.secrets }, prefersLocalImage, warn });
+        const onHosts = fleet.listed.flatMap(({ facts }) => facts.artifacts);
+        const known = { record, onHosts, secrets: { ...backup?.files, ...fleet.secrets } };
+        const target = await resolveTarget({ ...known, file, prefersLocalImage, warn, onDetail: environment.onDetail });
         const secrets = { ...target.secrets, ...(backup && { 'key-file': backup.keyFile }) };
         return makePlan(fleet, { ...target, secrets }, parts, environment.paths);
       },

@@ -11,30 +11,31 @@ import { readSettingFile } from '../../../adapters/setting-files.ts';
 import { imageArtifactPath, imageOnHosts } from '../artifact-paths.ts';
 import type { Engine, Secrets } from '../deployment.ts';
 import { fromBase64 } from '../facts.ts';
-import { checkEnginePackage } from '../parts/engines/programs.ts';
 import { hostPaths } from '../paths.ts';
 import type { Fleet } from '../plan/fleet.ts';
 import type { Target } from '../plan/target.ts';
 import type { Artifact } from '../server.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import { formats } from '../../../domain/formats.ts';
+import { isUrl } from '../../../domain/settings/topics/servers.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
-import { absentArtifact, engineArtifact, etcdArtifact, imageArtifact, localBuilder, programArtifacts } from './artifacts.ts';
-import { refuse, type ClusterFile } from './cluster-file.ts';
+import { absentArtifact, etcdArtifact, imageArtifact, localBuilder, programArtifacts } from './artifacts.ts';
+import { refuse } from './cluster-file.ts';
+import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 
-export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'> {
-  readonly file: ClusterFile;
+export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, PackageRequest {
   /** Use this workstation's image even if the deployed one has the same inputs, as after `image --renew`. */
   readonly prefersLocalImage: boolean;
   readonly warn: (message: string) => void;
 }
 
-const workstationOnly = ['hosts', 'ssh-user', 'ssh-config', 'endpoint', 'credentials', 'image', 'mesos-package', 'calico-package'];
+const packageFlags = ['mesos', 'calico'].flatMap((engine) => [`${engine}-package`, `${engine}-package-checksum`]);
+const workstationOnly = ['hosts', 'ssh-user', 'ssh-config', 'endpoint', 'credentials', 'image', ...packageFlags];
 
 /** @throws {RegentError} if a named file is unusable, or this version cannot follow the deployed one */
 export async function resolveTarget(request: TargetRequest): Promise<Target> {
@@ -129,14 +130,13 @@ async function chooseEngine(request: TargetRequest, name: 'mesos' | 'calico'): P
   const [flag, path] = [`${name}-package`, settings[`${name}Package`]];
   if (path === undefined) return { engine: { kind, folder: null }, artifacts: [] };
   const { install } = hostPaths(settings.name);
-  const next = 'Give a .deb file, or a folder with .deb files or with the programs.';
-  if (isFile(path) && !path.endsWith('.deb')) refuse(file, flag, `"${path}" is not a .deb file`, next);
-  if (existsSync(path)) checkEnginePackage(name, path);
-  const artifact = existsSync(path)
-    ? await engineArtifact(name, path).catch((error: unknown) => refuse(file, flag, errorMessageOf(error), next))
-    : absentArtifact(relative(install, keepDeployed(request, flag, record?.deployment[name].folder)));
-  if (artifact === null) refuse(file, flag, `"${path}" has no files`, next);
-  return { engine: { kind, folder: join(install, artifact.path) }, artifacts: [artifact] };
+  if (isUrl(path) || existsSync(path)) {
+    const { artifact, isRelease } = await resolveEnginePackage(request, name, path);
+    return { engine: { kind, folder: join(install, artifact.path), ...(isRelease && { isRelease }) }, artifacts: [artifact] };
+  }
+  const deployed = record?.deployment[name];
+  const folder = keepDeployed(request, flag, deployed?.folder);
+  return { engine: { ...deployed, kind, folder }, artifacts: [absentArtifact(relative(install, folder))] };
 }
 
 type ImageChoice = Pick<Target, 'imageInputs' | 'packages'> & { readonly tag: string; readonly artifact: Artifact };

@@ -5,8 +5,9 @@ import { MachineError, UsageError } from '../../../../domain/errors.ts';
 import type { Deployment } from '../../deployment.ts';
 import type { Prerequisite } from '../../part.ts';
 import { attempt } from '../../../../util/attempt.ts';
+import { readStart } from '../../../../util/files.ts';
 
-type EngineName = 'mesos' | 'calico';
+export type EngineName = 'mesos' | 'calico';
 
 const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
 const inBin = (...names: readonly string[]): readonly string[] => names.flatMap((name) => [`sbin/${name}`, `bin/${name}`, name]);
@@ -16,7 +17,7 @@ const locations = {
   'mesos-master': inBin('mesos-master'),
   'mesos-agent': inBin('mesos-agent'),
   'mesos-containerizer': ['libexec/mesos/mesos-containerizer', 'mesos-containerizer'],
-  'calico-felix': inBin('calico-felix', 'calico-node'),
+  'calico-felix': [...inBin('calico-felix', 'calico-node'), 'node/calico'],
   calico: [...inBin('calico'), `bin/cni/${architecture}/calico`, 'lib/cni/calico'],
 } as const;
 
@@ -28,14 +29,15 @@ const engines = {
     prefixes: ['/usr/local', '/usr'],
     fix:
       'Install clusterd, the maintained successor of Apache Mesos, from https://rpm.aventer.biz (package aventer-mesos), ' +
-      'or set mesos-package to its .deb file or to an installation folder. For an evaluation, set "mesos-engine: embedded".',
+      'or set mesos-package to its .deb file or to an installation folder. It has no package for Debian 13. ' +
+      'For an evaluation, set "mesos-engine: embedded".',
   },
   calico: {
     programs: ['calico-felix', 'calico'],
     prefixes: ['/opt/cni', '/usr/local', '/usr'],
     fix:
-      'Get Calico 3.31 or later from https://github.com/projectcalico/calico/releases, and set calico-package to a folder with the CNI ' +
-      'plugin (calico) and Felix (calico-felix, its .deb files, or calico-node). For an evaluation, set "calico-engine: embedded".',
+      'Set calico-package to release-vX.Y.Z.tgz (3.31 to 3.33) from https://github.com/projectcalico/calico/releases, or to a folder ' +
+      'with the CNI plugin (calico) and Felix (calico-felix or calico-node). For an evaluation, set "calico-engine: embedded".',
   },
 } as const;
 
@@ -71,12 +73,32 @@ export function requireInstalled(deployment: Deployment, engine: EngineName, pro
     : [];
 }
 
-/** Runs on the workstation. @throws {UsageError} unless `path` has Debian packages or all of the engine's programs */
-export function checkEnginePackage(engine: EngineName, path: string): void {
+/** Whether it is an ELF file for another processor than x86-64. */
+function isForeign(path: string): boolean {
+  const [machineOffset, x86_64] = [18, 62];
+  const header = readStart(path, machineOffset + 2);
+  return (
+    header.length > machineOffset + 1 && header.toString('latin1', 0, 4) === '\x7fELF' && header.readUInt16LE(machineOffset) !== x86_64
+  );
+}
+
+/**
+ * Runs on the workstation.
+ *
+ * @param shown names the package in an error
+ * @throws {UsageError} unless `path` has Debian packages, or all of the engine's programs for the hosts' architecture
+ */
+export function checkEnginePackage(engine: EngineName, path: string, shown = path): void {
   const { programs, fix } = engines[engine];
   const files = statSync(path).isDirectory() ? readdirSync(path) : [path];
   if (files.some((file) => file.endsWith('.deb'))) return;
-  const missing = programs.filter((program) => !pathsOf(program, prefixesIn(path)).some(isExecutable));
+  const found = programs.map((program) => pathsOf(program, prefixesIn(path)).find(isExecutable));
+  const missing = programs.filter((_, k) => found[k] === undefined);
   if (missing.length > 0)
-    throw new UsageError(`${engine}-package: "${path}" has no .deb file and no executable ${missing.join(', ')}`, { next: fix });
+    throw new UsageError(`${engine}-package: "${shown}" has no .deb file and no executable ${missing.join(', ')}`, { next: fix });
+  const foreign = programs.filter((_, k) => isForeign(found[k] ?? ''));
+  if (foreign.length > 0)
+    throw new UsageError(`${engine}-package: "${shown}" has ${foreign.join(', ')} for another architecture than x86-64`, {
+      next: 'Use the amd64 build.',
+    });
 }
