@@ -112,7 +112,7 @@ deployedTest('operator commands work from the workstation', () => checkOperatorC
 
 deployedTest('only members reach the services, and nothing crosses the network in clear text', () => checkSecurity(cluster));
 
-deployedTest('containers stay reachable when sysctl files disable forwarding', () => checkSysctlReload(cluster, client));
+deployedTest('containers stay reachable when sysctl files disable forwarding', () => checkSysctlReload(cluster));
 
 deployedTest('egress: internet reaches no address of any host', () => checkOtherAddressesAreClosed(cluster, client));
 

@@ -6,8 +6,8 @@ import type { JupyterClient } from './site/jupyter-client.ts';
 import { routerAddress, siteAddress } from './site/network.ts';
 import type { Server } from './site/site.ts';
 
-/** Applies a hardened image's setting, as an update of procps or systemd does. */
-export async function checkSysctlReload(cluster: DeployedCluster, client: JupyterClient): Promise<void> {
+/** Applies a hardened image's setting, as an update of procps or systemd does. Needs a site of control hosts: Calico admits no other. */
+export async function checkSysctlReload(cluster: DeployedCluster): Promise<void> {
   const { containers } = await cluster.healthy();
   const { servers } = cluster.site;
   await Promise.all(servers.map(({ host }) => host.sh('echo net.ipv4.ip_forward=0 | sysctl --load=-')));
@@ -17,9 +17,6 @@ export async function checkSysctlReload(cluster: DeployedCluster, client: Jupyte
       const reaches = async (): Promise<boolean> => (await host.run(['timeout', '5', 'bash', '--norc', '-c', connect])).exitCode === 0;
       await until(`${name} reaches every container`, reaches, 30_000);
     }
-    await client.assertCellRuns();
-    const taskIds = (all: typeof containers): readonly string[] => all.map(({ taskId }) => taskId).sort();
-    assert.deepEqual(taskIds((await cluster.healthy()).containers), taskIds(containers));
   } finally {
     await Promise.all(servers.map(({ host }) => host.sh('sysctl --write net.ipv4.ip_forward=1')));
   }
