@@ -1,21 +1,109 @@
 #!/bin/bash
-# keep-bricks.sh RUN_FOLDER VOLUME ENTER: restarts an agent's brick and self-heal daemon when they exit, which glusterd does not do.
-# ENTER runs a command in the namespaces of that agent's glusterd.
+# keep-bricks.sh RUN_FOLDER VOLUME ENTER: keeps this host's brick and self-heal daemon running. ENTER runs a command in the namespaces of
+# this host's glusterd, which sees RUN_FOLDER as /run.
+#
+# glusterd starts them only after a peer has answered, and `volume start` waits for every peer. So this script records the command lines
+# that glusterd used, and runs them itself. The records are part of glusterd's state: they survive a boot, and are deleted with the volume.
 run=$1 volume=$2 enter=$3
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-while true; do
-  read -rt 2 -u "$empty"
-  missing=
-  for file in "$run"/gluster/{vols,shd}/"$volume"/*.pid; do
-    [ -e "$file" ] || continue
-    pid=0
-    read -r pid < "$file"
-    # A zombie has no exe. The name is compared because a package upgrade replaces the file.
-    { [ -e "/proc/$pid/exe" ] && read -r name < "/proc/$pid/comm" && [[ $name == glusterfs* ]]; } || missing=$file
+glusterd=0
+# By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
+declare -A recorded_pid missed
+
+# A zombie has no exe. The name is compared because a package upgrade replaces the file.
+is_running() {
+  local name
+  [ -e "/proc/$1/exe" ] && read -r name <"/proc/$1/comm" && [[ $name == "$2"* ]] && [ "/proc/$1/root/run" -ef "$run" ]
+} 2>/dev/null
+
+find_glusterd() {
+  local process
+  is_running "$glusterd" glusterd && return
+  missed=()
+  for process in /proc/[0-9]*; do
+    glusterd=${process#/proc/}
+    is_running "$glusterd" glusterd && return
   done
-  [ -n "$missing" ] || continue
-  echo "the process of $missing has exited; restarting it"
-  "$enter" gluster --mode=script volume start "$volume" force
+  return 1
+}
+
+record() {
+  local kind=$1 pid=$2
+  [ "${recorded_pid[$kind]}" != "$pid" ] || return
+  cat "/proc/$pid/cmdline" >"$state/regent-$kind.new" && [ -s "$state/regent-$kind.new" ] && sync "$state/regent-$kind.new" &&
+    mv "$state/regent-$kind.new" "$state/regent-$kind" && recorded_pid[$kind]=$pid
+}
+
+# The process must stop with glusterd's systemd unit, and must survive a restart of this script's unit.
+adopt_glusterd_limits() {
+  local own line controllers path root
+  own=$(<"/proc/$$/cgroup")
+  while read -r line; do
+    [[ $'\n'$own$'\n' != *$'\n'"$line"$'\n'* ]] || continue
+    IFS=: read -r _ controllers path <<<"$line"
+    controllers=${controllers#name=}
+    root=/sys/fs/cgroup/${controllers:-unified}
+    [ ! -e /sys/fs/cgroup/cgroup.controllers ] || root=/sys/fs/cgroup
+    [ ! -d "$root" ] || echo "$BASHPID" >"$root$path/cgroup.procs" || return
+  done <"/proc/$glusterd/cgroup"
+  cat "/proc/$glusterd/oom_score_adj" >"/proc/$BASHPID/oom_score_adj"
+  return 0
+}
+
+ask_glusterd() { timeout 20 "$enter" gluster --mode=script volume start "$volume" force; }
+
+# The exit status of a brick whose port is taken. Only glusterd can assign another.
+needs_glusterd=98
+
+restart() {
+  local kind=$1 has_pid_file=$2 command k
+  grep -qsx status=1 "$state/vols/$volume/info" || return
+  if [ ! -s "$state/regent-$kind" ]; then
+    [ -z "$has_pid_file" ] || ask_glusterd
+    return
+  fi
+  mapfile -d '' command <"$state/regent-$kind"
+  # An emptied brick lacks the link to its root. It must not serve before it is marked as the one to heal.
+  for k in "${!command[@]}"; do
+    [ "${command[k]}" != --brick-name ] || [ -L "${command[k + 1]}/.glusterfs/00/00/00000000-0000-0000-0000-000000000001" ] || return
+  done
+  echo "${command[0]##*/} is not running; starting it"
+  mkdir -p "$run/gluster/$kind/$volume"
+  (
+    adopt_glusterd_limits || exit "$needs_glusterd"
+    exec "$enter" "${command[@]}" {empty}>&-
+  )
+  [ $? != "$needs_glusterd" ] || ask_glusterd
+}
+
+check() {
+  local kind=$1 file pid has_pid_file=
+  for file in "$run/gluster/$kind/$volume"/*.pid; do
+    [ -e "$file" ] || continue
+    has_pid_file=yes pid=0
+    read -r pid <"$file"
+    is_running "$pid" glusterfs || continue
+    missed[$kind]=
+    record "$kind" "$pid"
+    return
+  done
+  # Only the second miss in a row counts, because glusterd may be starting the process.
+  if [ -z "${missed[$kind]}" ]; then
+    missed[$kind]=yes
+  else
+    missed[$kind]=
+    restart "$kind" "$has_pid_file"
+  fi
+}
+
+while true; do
+  # Both processes get their configuration from glusterd.
+  if find_glusterd; then
+    state=/proc/$glusterd/root/var/lib/glusterd
+    check vols
+    check shd
+  fi
+  read -rt 1.5 -u "$empty"
 done

@@ -11,6 +11,7 @@ import type { JupyterClient } from './site/jupyter-client.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { describeExperience, User } from './site/user.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
+import { checkRestartWithoutPeers } from './storage-checks.ts';
 
 let site: Site;
 let cluster: DeployedCluster;
@@ -115,6 +116,7 @@ deployedTest('only members reach the services, and nothing crosses the network i
 deployedTest('containers stay reachable when sysctl files disable forwarding', () => checkSysctlReload(cluster));
 
 deployedTest('egress: internet reaches no address of any host', () => checkOtherAddressesAreClosed(cluster, client));
+deployedTest('a brick restarts while its peers are unresponsive', () => checkRestartWithoutPeers(cluster));
 
 deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', async (t) => {
   const worst = await arrangeWorstHost(cluster);

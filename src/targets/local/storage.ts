@@ -6,7 +6,7 @@ import { hint } from '../../domain/hint.ts';
 import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
 import { chownShare } from '../../provision/owned-folder.ts';
 import { mountOptions, volumeOptions } from '../../provision/storage.ts';
-import { replaceFile, writeDurably, tryReadJson } from '../../util/files.ts';
+import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
 import { waitUntil, poll } from '../../util/wait.ts';
 import { agentFolders } from './agent-mounts.ts';
@@ -15,7 +15,7 @@ import type { LocalCluster } from './description.ts';
 import { isMountPoint } from './mounts.ts';
 import { terminateProcesses, processesIn, programOf } from './processes.ts';
 import { awaitReady } from './service-logs.ts';
-import { addService, isRunning, servicePid, startService, stopService } from './services.ts';
+import { addService, isRunning, servicePid, signalService, startService, stopService } from './services.ts';
 import { succeeds } from '../../util/attempt.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
@@ -42,6 +42,15 @@ function diskMib(folder: string): number {
   return (blocks * bsize) / 1024 ** 2;
 }
 
+/** Storage services run from a copy, because they outlive the version that started them. */
+function copyScript({ runDir }: LocalCluster, name: string): { readonly path: string; readonly hasChanged: boolean } {
+  const path = join(runDir, name);
+  const text = readFileSync(join(import.meta.dirname, '../../provision', name), 'utf8');
+  const hasChanged = tryRead(path) !== text;
+  if (hasChanged) writeDurably(path, text, 0o644);
+  return { path, hasChanged };
+}
+
 export function addStorageServices(cluster: LocalCluster, services: string): void {
   const bricks = bricksOf(cluster);
   for (const agent of bricks) {
@@ -50,18 +59,20 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
       command: [agentFolders(cluster, agent).enterGluster, 'glusterd', '--no-daemon', '--log-level', 'WARNING', '--log-file', '-'],
     });
   }
-  // A copy, because storage services outlive the version that started them.
-  const supervisorScript = join(cluster.runDir, 'keep-bricks.sh');
-  writeDurably(supervisorScript, readFileSync(join(import.meta.dirname, '../../provision/keep-bricks.sh'), 'utf8'), 0o644);
+  const supervisor = copyScript(cluster, 'keep-bricks.sh');
+  const client = copyScript(cluster, 'start-client.sh');
   for (const agent of bricks) {
     const { glusterRun, enterGluster } = agentFolders(cluster, agent);
     addService(services, cluster.logDir, {
       name: `bricks-${agent.name}`,
-      command: ['bash', supervisorScript, glusterRun, volume, enterGluster],
+      command: ['bash', supervisor.path, glusterRun, volume, enterGluster],
     });
+    // The brick keeps running.
+    if (supervisor.hasChanged) signalService(services, `bricks-${agent.name}`, 'TERM');
   }
   for (const agent of cluster.agents) {
     const { share, rawShare } = agentFolders(cluster, agent);
+    const servers = [...bricks.filter((brick) => brick === agent), ...bricks.filter((brick) => brick !== agent)];
     addService(services, cluster.logDir, {
       name: `share-${agent.name}`,
       before: [
@@ -76,16 +87,17 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
       command: [
         'nsenter',
         `--net=${agent.netns}`,
+        'bash',
+        client.path,
+        String(glusterdPort),
+        servers.map(({ address }) => address).join(' '),
+        rawShare,
         'glusterfs',
         '--no-daemon',
         '--log-level=WARNING',
         '--log-file=-',
         ...mountOptions,
-        ...[agent, ...bricks.filter((other) => other !== agent)]
-          .filter((server) => bricks.includes(server))
-          .map(({ address }) => `--volfile-server=${address}`),
         `--volfile-id=/${volume}`,
-        rawShare,
       ],
     });
   }

@@ -19,6 +19,7 @@ import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
 import { saveDuringMove } from './planned-move.ts';
+import { restartWithoutPeers } from './storage-restarts.ts';
 import { contentsTests } from '../environment/contents.ts';
 import { notebookTests } from '../environment/notebook.ts';
 import { workstationTests } from '../environment/workstation.ts';
@@ -211,6 +212,8 @@ export function fileTests(): void {
       assert.notEqual(verify.exitCode, 0);
       for (const { stdout } of [verify, status]) assert.match(stdout, /brick-agent3 is offline \(2 of 3 replicas online\)/);
     });
+
+    test('the storage processes of an agent restart while its peers are unresponsive', restartWithoutPeers);
 
     test('up applies options that an existing volume lacks', async () => {
       const option = 'client.strict-locks';

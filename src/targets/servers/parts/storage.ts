@@ -105,7 +105,7 @@ export const storage: Part = {
       ],
       units: [
         { name: unitName(name, 'glusterd'), text: glusterd, restartOn: [config] },
-        { name: unitName(name, 'bricks'), text: supervisor },
+        { name: unitName(name, 'bricks'), text: supervisor, restartOn: [deployment.version] },
       ],
     };
   },

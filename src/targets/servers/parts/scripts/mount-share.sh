@@ -31,9 +31,8 @@ case $action in
     mount --make-shared "$storage"
     ;;
   gluster)
-    read -ra servers <<<"${SERVERS:?}"
     await_unmount "$share" &
-    "$@" "${servers[@]/#/--volfile-server=}" "$share" &
+    bash "${BASH_SOURCE[0]%/*}/../../../../provision/start-client.sh" 24007 "${SERVERS:?}" "$share" "$@" &
     wait -n
     ;;
   bind)
