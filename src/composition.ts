@@ -73,6 +73,8 @@ import { snapshotsMachine } from './machines/snapshots.machine.ts';
 import { storageMachine } from './machines/storage.machine.ts';
 import type { Ports } from './ports/ports.ts';
 
+export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
+
 export interface CompositionOptions {
   readonly task: TaskTemplate;
   readonly tuning: EtcdTuning;

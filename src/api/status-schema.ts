@@ -1,3 +1,4 @@
+import { managementStates } from '../domain/disk-guard.ts';
 import type { ElectionTimes } from '../domain/election-times.ts';
 import type { Kernel, KernelWait } from '../domain/kernels.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
@@ -75,6 +76,7 @@ export const statusSchema = s.object<ClusterStatus>({
     }),
   ),
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
+  management: s.optional(s.described(s.oneOf(...managementStates), 'Whether a container may be evicted')),
   backup: s.optional(backupStatus),
   apiListenError: s.optional(s.string('Present while the daemon cannot listen on api-listen')),
   applied: s.optional(appliedSchema),

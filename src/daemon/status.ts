@@ -5,6 +5,7 @@ import { starvationMessage } from '../domain/starvation.ts';
 import type { ClusterStatus } from '../domain/status.ts';
 import { waitsOf } from '../inspector/waits.ts';
 import { version } from '../util/installation.ts';
+import { managementOf } from '../machines/cluster/disk-guard.ts';
 import { kernelWaitMs } from '../machines/cluster/maintenance.actions.ts';
 import type { DaemonContext } from './context.ts';
 import { labUrl } from './lab-url.ts';
@@ -54,5 +55,6 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     snapshots: snapshot.context.snapshots,
     isSnapshotting: (snapshot.children['snapshots']?.getSnapshot() as AnyMachineSnapshot | undefined)?.hasTag('busy') ?? false,
     isOnlyEtcdFull: facts.isOnlyEtcdFull ?? false,
+    management: managementOf(snapshot),
   };
 }

@@ -1,5 +1,9 @@
-/** Decides which container to evict when a disk fills up. Container engines cannot enforce a quota on every file system. */
+/**
+ * The disk guard's decision, for every mode and the simulator. Container engines cannot enforce a quota on every file system, so the guard
+ * evicts the container that fills a disk.
+ */
 import { createEvent, type RegentEvent } from './events/catalog.ts';
+import { quorum } from './membership.ts';
 
 const mib = 1024 ** 2;
 
@@ -7,6 +11,8 @@ const mib = 1024 ** 2;
 export const defaultMinFreeMib = 1024;
 /** A container that wrote less than this is not considered the cause of a full disk. */
 const minWrittenBytes = 256 * mib;
+/** Without a daemon, the host matters more than etcd's quorum below this much free space. */
+const criticalFreeBytes = 256 * mib;
 
 export interface DiskUsage {
   readonly id: string;
@@ -16,16 +22,49 @@ export interface DiskUsage {
   readonly writtenBytes: number;
 }
 
+/** `redundant`: every container is a healthy voter. `degraded`: one is not. `unmanaged`: no daemon is active. */
+export const managementStates = ['redundant', 'degraded', 'paused', 'unmanaged'] as const;
+export type Management = (typeof managementStates)[number];
+
+export interface GuardedCluster {
+  readonly management: Management;
+  readonly size: number;
+}
+
+export type DiskDecision =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'evict'; readonly id: string; readonly event: RegentEvent }
+  /** `reason` stays the same while the obstacle does, so that it is reported once. */
+  | { readonly kind: 'defer'; readonly reason: string; readonly event: RegentEvent };
+
 /** The container that wrote most to a disk that is nearly full; `null` if there is none. */
-export function chooseEviction(usages: readonly DiskUsage[], minFreeBytes: number): DiskUsage | null {
+export function largestWriter(usages: readonly DiskUsage[], minFreeBytes: number): DiskUsage | null {
   const candidates = usages.filter(({ freeBytes, writtenBytes }) => freeBytes < minFreeBytes && writtenBytes >= minWrittenBytes);
   return candidates.toSorted((a, b) => b.writtenBytes - a.writtenBytes)[0] ?? null;
 }
 
-export function evictionEvent({ id, freeBytes, writtenBytes }: DiskUsage): RegentEvent {
-  return createEvent('disk.container_killed', {
-    containerId: id,
-    writtenMib: Math.floor(writtenBytes / mib),
-    freeMib: Math.floor(freeBytes / mib),
-  });
+/** @param usages one for each running container that could be measured */
+export function decideOnDisks(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
+  const writer = largestWriter(usages, minFreeBytes);
+  if (writer === null) return { kind: 'none' };
+  const { id, freeBytes, writtenBytes } = writer;
+  const fields = { containerId: id, writtenMib: Math.floor(writtenBytes / mib), freeMib: Math.floor(freeBytes / mib) };
+  const reason = obstacleTo(writer, usages.length, cluster);
+  return reason === null
+    ? { kind: 'evict', id, event: createEvent('disk.container_killed', fields) }
+    : { kind: 'defer', reason, event: createEvent('disk.eviction_deferred', { ...fields, reason }) };
+}
+
+function obstacleTo({ freeBytes }: DiskUsage, running: number, { management, size }: GuardedCluster): string | null {
+  if (management === 'paused') return 'the cluster is paused';
+  if (management === 'degraded') return 'an etcd voter is missing';
+  // A full disk may be why the daemon is down, so the guard must not wait for it. Nothing replaces the container meanwhile.
+  const costsQuorum = management === 'unmanaged' && running - 1 < quorum(size);
+  return costsQuorum && freeBytes >= criticalFreeBytes ? 'no daemon is active, and etcd would lose its quorum' : null;
+}
+
+/** Whether the decision's event is worth reporting. */
+export function isNews(decision: DiskDecision, previous: DiskDecision): decision is Exclude<DiskDecision, { kind: 'none' }> {
+  if (decision.kind === 'defer' && previous.kind === 'defer') return decision.reason !== previous.reason;
+  return decision.kind !== 'none';
 }

@@ -1,5 +1,6 @@
 import type { BackupStatus } from './backups.ts';
 import type { AppliedSettings, RolloutStatus } from './changes.ts';
+import type { Management } from './disk-guard.ts';
 import type { ElectionTimes } from './election-times.ts';
 import type { RegentEvent } from './events/catalog.ts';
 import type { Kernel, KernelWait } from './kernels.ts';
@@ -46,6 +47,8 @@ export interface ClusterStatus {
   readonly etcdRestore?: EtcdRestore;
   /** True if etcd's full quota is the only reason why `whole` is false. Absent in earlier releases. */
   readonly isOnlyEtcdFull?: boolean;
+  /** Whether a container may be evicted; unlike `whole`, it does not depend on the share. Absent in earlier releases. */
+  readonly management?: Management;
   /** Absent in earlier releases. */
   readonly backup?: BackupStatus;
   /** Present while the daemon cannot listen on `api-listen`. */

@@ -77,6 +77,8 @@ export class SimWorld {
   readonly kernels: SimKernels;
   readonly etcdClients: SimEtcdClients;
   readonly safety = new SafetyChecker(this, (sentence) => this.#violated(sentence));
+  /** The agents whose disk is full, each with the containers that filled it. */
+  readonly fullDisks = new Map<Place, readonly string[]>();
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
   orders: StoredCommands = defaultCommands;
   /** Virtual time of the latest fault. */
@@ -277,6 +279,7 @@ export class SimWorld {
   healAll(): void {
     this.give(defaultCommands);
     this.daemons.disarm();
+    this.fullDisks.clear();
     this.network.healAll();
     this.containers.flaky = 0;
     this.containers.broken = 0;

@@ -9,10 +9,11 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { createMesosContainers } from '../../src/adapters/mesos-containerizer/engine.ts';
+import type { RegentEvent } from '../../src/domain/events/catalog.ts';
 import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
 import { hierarchies } from '../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
-import { evictLargestWriter } from '../../src/targets/local/disk-guard.ts';
+import { createDiskCheck } from '../../src/targets/local/disk-guard.ts';
 import { createStorage } from '../../src/targets/local/storage.ts';
 import { until } from '../patience.ts';
 import { asNobody, asRoot, attackedCluster, engineId, follower, inside, leader, status } from './shells.ts';
@@ -187,14 +188,25 @@ print(len(made))`;
   });
 
   describe('by filling the disk outside the share', () => {
-    test('on a full disk, the container that wrote most is evicted and replaced', async () => {
+    test('on a full disk, the container that wrote most is evicted and replaced, but not during a pause', async () => {
       const cluster = attackedCluster();
       const id = await follower();
       const short = (await engineId(id)).slice(0, 12);
       await inside(id, 'head -c 300000000 /dev/zero > /tmp/big');
-      assert.equal(await evictLargestWriter(cluster, 1), null, 'none is evicted while enough space is free');
-      const killed = await evictLargestWriter(cluster, Number.MAX_SAFE_INTEGER);
-      assert.equal(killed?.code === 'disk.container_killed' && killed.fields.containerId, short);
+      const check = async (minFreeBytes: number): Promise<readonly unknown[]> => {
+        const events: RegentEvent[] = [];
+        await createDiskCheck(cluster, minFreeBytes, (event) => void events.push(event))();
+        return events.flatMap(({ code, fields }) => [code, 'containerId' in fields && fields.containerId]);
+      };
+      assert.deepEqual(await check(1), [], 'none is evicted while enough space is free');
+      await regent('pause');
+      try {
+        assert.deepEqual(await check(Number.MAX_SAFE_INTEGER), ['disk.eviction_deferred', short]);
+      } finally {
+        await regent('resume');
+      }
+      await until('every voter is healthy', async () => (await status()).management === 'redundant', 60_000, 200);
+      assert.deepEqual(await check(Number.MAX_SAFE_INTEGER), ['disk.container_killed', short]);
       const isReplaced = async (): Promise<boolean> => {
         const { whole, containers } = await status();
         return whole && !containers.some(({ containerId }) => containerId === id);

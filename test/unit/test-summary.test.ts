@@ -29,7 +29,9 @@ test('the reporter records the time of each file, each failed test, and a file t
   const records = readReport(report);
   const timed = records.flatMap((record) => (record.kind === 'file' && record.tookMs > 0 ? record.file : []));
   assert.deepEqual(timed.sort(), Object.keys(sources));
-  const failed = records.flatMap((record) => (record.kind === 'failure' ? `${record.file}:${record.line} ${record.name}: ${record.reason}` : []));
+  const failed = records.flatMap((record) =>
+    record.kind === 'failure' ? `${record.file}:${record.line} ${record.name}: ${record.reason}` : [],
+  );
   assert.deepEqual(failed, ['crashes.test.mjs:1 crashes.test.mjs: test failed', 'fails.test.mjs:4 fails: expected']);
 });
 

@@ -24,6 +24,13 @@ export const hostEvents = {
     { containerId: 'string', writtenMib: 'number', freeMib: 'number' },
     (f) => `only ${f.freeMib} MiB of disk space left: killed container ${f.containerId}, which wrote ${f.writtenMib} MiB outside /shared`,
   ),
+  'disk.eviction_deferred': defineEvent(
+    'warning',
+    { containerId: 'string', writtenMib: 'number', freeMib: 'number', reason: 'string' },
+    (f) =>
+      `only ${f.freeMib} MiB of disk space left, but ${f.reason}: keeping container ${f.containerId}, which wrote ${f.writtenMib} MiB ` +
+      'outside /shared',
+  ),
   'host.resource_restored': defineEvent('warning', { resource: 'string' }, (f) => `restored ${f.resource}, which another program removed`),
   'host.firewall_reopened': defineEvent(
     'warning',

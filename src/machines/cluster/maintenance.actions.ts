@@ -12,7 +12,7 @@ import { containerOf, isAgentSuspect, rolloutView, specToLaunch, wantedSize, typ
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 /** Whether each container is a healthy voter, so that etcd can spare one. */
-function isEtcdHealthy({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
+export function isEtcdHealthy({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
   const all = Object.values(reports);
   return (
     all.length === size &&
