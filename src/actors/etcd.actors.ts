@@ -1,7 +1,7 @@
 /** Actors that call the cluster etcd, which runs inside the containers. */
 import { RegentError } from '../domain/errors.ts';
 import { isSameLeadership, isSameStatuses, settledLeader, membersToPoll, type Leader, type MemberStatus } from '../domain/leadership.ts';
-import { isMajorityDead, type ListedMember, type RecoveryResult } from '../domain/membership.ts';
+import { isMajorityDead, type ConfirmedRecovery, type ListedMember, type RecoveryResult } from '../domain/membership.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import { whyConfirmationIsNeeded, type OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { ServingLease } from '../domain/right-to-serve.ts';
@@ -178,7 +178,7 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
  * `null` selects the most up-to-date voter that responds.
  */
 export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
-  return effect<RecoveryResult, Endpoints & { taskId: string | null; areAllMarkedGone?: boolean }>(async (input, signal) => {
+  return effect<ConfirmedRecovery, Endpoints & { taskId: string | null; areAllMarkedGone?: boolean }>(async (input, signal) => {
     const { endpoints, taskId, areAllMarkedGone = false } = input;
     const statuses = await statusesOfAll(etcd, endpoints);
     const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);

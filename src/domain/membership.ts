@@ -53,6 +53,9 @@ export type RecoveryResult =
   /** No voter is left. `taskIds` are the remaining learners, from which etcd cannot force a cluster. */
   | { readonly kind: 'voteless'; readonly taskIds: readonly string[] };
 
+/** The outcome of a recovery that an operator has confirmed, which is never deferred. */
+export type ConfirmedRecovery = Extract<RecoveryResult, { readonly kind: 'alone' | 'voteless' }>;
+
 /**
  * Returns the initial member list of an etcd cluster that has lost some initial members while others may survive. They may have elected a
  * leader while no daemon was watching, in which case the survivors hold client writes.

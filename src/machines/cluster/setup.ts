@@ -1,7 +1,7 @@
 /** The types that the cluster's statechart and its actions share, and the actors that it invokes. */
 import { assign, emit, enqueueActions, setup } from 'xstate';
 import { createEvent, type EventFields, type RegentEvent } from '../../domain/events/catalog.ts';
-import type { RecoveryResult } from '../../domain/membership.ts';
+import type { ConfirmedRecovery, RecoveryResult } from '../../domain/membership.ts';
 import type { NameTable } from '../../domain/naming.ts';
 import type { StoredCommands } from '../../domain/operator-commands.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
@@ -71,7 +71,7 @@ export const cluster = setup({
     forgetNames: promiseSlot<void, { names: NameTable }>('forgetNames'),
     tearDown: promiseSlot<void, { frameworkId: string | null }>('tearDown'),
     rebuildEtcd: promiseSlot<RecoveryResult, Survivors>('rebuildEtcd'),
-    recoverEtcd: promiseSlot<RecoveryResult, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
+    recoverEtcd: promiseSlot<ConfirmedRecovery, { endpoints: readonly ReachableNode[]; taskId: string | null; areAllMarkedGone?: boolean }>(
       'recoverEtcd',
     ),
     saveOrders: promiseSlot<void, { orders: StoredCommands }>('saveOrders'),
@@ -80,7 +80,7 @@ export const cluster = setup({
   actions: {
     report: emit((_, event: RegentEvent) => reported(event)),
     reportForced: emit((_, rebuilt: RecoveryResult) => reported(createEvent('quorum.forced', survivorOf(rebuilt)))),
-    reportRecovered: emit((_, rebuilt: RecoveryResult) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
+    reportRecovered: emit((_, rebuilt: ConfirmedRecovery) => reported(createEvent('quorum.recovered', survivorOf(rebuilt)))),
     reportNotForced: emit((_, rebuilt: RecoveryResult) => {
       const reason = required('why' in rebuilt ? rebuilt.why : null, 'the reason why no cluster was forced');
       return reported(createEvent(rebuilt.kind === 'unconfirmed' ? 'quorum.confirmation_needed' : 'quorum.force_deferred', { reason }));
