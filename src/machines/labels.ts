@@ -104,7 +104,7 @@ export const containerLabels = {
   ),
   recordingStart: waiting('recording the start', 'the infra etcd to store the start of its member', seeInfraEtcd),
   startingEtcd: waiting('starting etcd', 'the supervisor in the container to start etcd', seeContainer),
-  catchingUp: waiting('catching up', 'etcd to promote its member from learner to voter', seeEtcd),
+  catchingUp: waiting('catching up', 'its etcd member to join the cluster as a voter', seeEtcd),
   promoting: waiting('leading', 'the route to its Jupyter to open', 'Check what the Jupyter route waits for.'),
   demoting: waiting('demoting', 'the gateways to close their connections to its Jupyter', 'Check what the Jupyter route waits for.'),
   condemned: waiting('eviction pending', 'etcd to have a quorum without it before it is killed', seeEtcd, 'bad'),
