@@ -5,9 +5,12 @@ const exitReasons: Readonly<Record<string, string>> = {
   137: 'it was killed',
 };
 
-/** Collapses a Mesos status message to one line, and adds the meaning of a known exit status. */
+/** Collapses a Mesos status message to one line without memory statistics, and adds the meaning of a known exit status. */
 export function explainExitStatus(message: string): string {
-  const line = message.trim().replaceAll(/\s+/g, ' ');
+  const line = message
+    .replace(/:?\s*MEMORY STATISTICS.*/s, '')
+    .trim()
+    .replaceAll(/\s+/g, ' ');
   return line.replace(/\bexited with status (\d+)/, (match, status: string) =>
     exitReasons[status] === undefined ? match : `${match}, because ${exitReasons[status]}`,
   );

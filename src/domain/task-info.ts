@@ -41,6 +41,9 @@ function sharedMemoryMib({ memMillis }: NodeTask): number {
   return Math.max(Math.ceil(mib / 2), mib - 256);
 }
 
+/** Mesos formats the size of /dev/shm in bytes as a 32-bit integer, so a larger one fails the launch or wraps around. */
+const maxMesosShmMib = 2_047;
+
 /** The mount point of the folder that holds the share. The image's `/shared` links into it. */
 const storageMountPoint = '/mnt/regent';
 
@@ -133,11 +136,17 @@ function mesosContainer(task: NodeTask): ContainerParts {
         share_pid_namespace: false,
         // Read by the namespaces/ipc isolator. Without it, only the memory limit bounds /dev/shm.
         ipc_mode: 'PRIVATE',
-        shm_size: sharedMemoryMib(task),
+        shm_size: Math.min(sharedMemoryMib(task), maxMesosShmMib),
       },
     },
     containerCommand: { user: 'root' },
-    // PID 1 is the Mesos executor here, so the image's tini must register as a subreaper to reap orphans (tini, "Subreaping").
-    variables: [variable('TINI_SUBREAPER', '1')],
+    variables: [
+      // PID 1 is the Mesos executor here, so the image's tini must register as a subreaper to reap orphans (tini, "Subreaping").
+      variable('TINI_SUBREAPER', '1'),
+      // Limits that Mesos has no usable field for. The image's `limit` script and the agent's `executorWrapper` apply them.
+      variable('REGENT_MEMORY_MIB', String(Math.floor(task.memMillis / 1000))),
+      variable('REGENT_MAX_PROCESSES', String(maxProcesses)),
+      variable('REGENT_SHM_MIB', String(sharedMemoryMib(task))),
+    ],
   };
 }

@@ -1,6 +1,13 @@
 /** How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/mesos-and-calico.md explains the flags. */
+import { existsSync } from 'node:fs';
+
+export type CgroupVersion = 1 | 2;
+
+/** The version that Mesos uses on this host. A hybrid host counts as version 1. */
+export const hostCgroupVersion = (): CgroupVersion => (existsSync('/sys/fs/cgroup/cgroup.controllers') ? 2 : 1);
 
 export interface MesosContainerizer {
+  readonly cgroupVersion: CgroupVersion;
   readonly cgroupsRoot: string;
   /** Contains one `repository:tag.tar` per image. */
   readonly imageDir: string;
@@ -17,10 +24,13 @@ export function containerizerFlags(containerizer: MesosContainerizer): readonly 
     'docker/runtime',
     'network/cni',
     'namespaces/pid',
+    'namespaces/ipc',
     ...(containerizer.canDropCapabilities ? ['linux/capabilities'] : []),
     'linux/nnp',
     'cgroups/cpu',
-    'cgroups/mem',
+    'cgroups/pids',
+    // On version 2 this isolator destroys a container at any OOM kill, also in a child cgroup. `executorWrapper` replaces it.
+    ...(containerizer.cgroupVersion === 1 ? ['cgroups/mem'] : []),
   ];
   return [
     '--launcher=linux',
@@ -35,6 +45,28 @@ export function containerizerFlags(containerizer: MesosContainerizer): readonly 
     `--network_cni_plugins_dir=${containerizer.cniPluginsDir}`,
     '--executor_registration_timeout=2mins',
   ];
+}
+
+/**
+ * A script in place of mesos-executor. It runs as root in the container's cgroups, before the task, and prepares what the task cannot:
+ * the memory controller of cgroup v2, in which the image then sets the limit, and a /dev/shm of 2 GiB or more.
+ *
+ * @param executor the path of mesos-executor, quoted for the shell
+ */
+export function executorWrapper(executor: string): string {
+  return [
+    '#!/bin/sh',
+    'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then',
+    // The container sees only the child `leaf` of its cgroup.
+    '  leaf=/sys/fs/cgroup$(sed -n "s/^0:://p" /proc/self/cgroup)',
+    '  echo +memory >"${leaf%/leaf}/cgroup.subtree_control" || exit',
+    'fi',
+    'for word; do',
+    '  case ${REGENT_SHM_MIB:+$word} in --rootfs=*) mount -n -o "remount,size=${REGENT_SHM_MIB}m" "${word#*=}/dev/shm" ;; esac',
+    'done',
+    `exec ${executor} "$@"`,
+    '',
+  ].join('\n');
 }
 
 /**

@@ -3,6 +3,7 @@ import { after, describe } from 'node:test';
 import { removeCluster, topic } from '../rig/test-cluster.ts';
 import { containerAttacks } from './containers.ts';
 import { etcdAttacks } from './etcd.ts';
+import { limitTests } from './limits.ts';
 import { networkAttacks } from './network.ts';
 
 describe('attacks', () => {
@@ -11,6 +12,7 @@ describe('attacks', () => {
   after(removeCluster);
 
   topic('on the host', options, containerAttacks);
+  topic('beyond the limits', options, limitTests);
   topic('on etcd', options, etcdAttacks);
   topic('over the network', options, networkAttacks);
 });

@@ -1,9 +1,12 @@
 /** Runs scripts from the places that attacks come from: a container, another account, and root as the control. */
 import { execFile } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
-import { socketPath } from '../../src/targets/local/access/cluster-files.ts';
+import { runInside } from '../../src/adapters/mesos-containerizer/enter.ts';
+import { readClusterFiles, socketPath } from '../../src/targets/local/access/cluster-files.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
+import { tryRead } from '../../src/util/files.ts';
 import { name } from '../rig/test-cluster.ts';
 import { readStatus } from '../../src/targets/local/access/api.ts';
 
@@ -12,6 +15,8 @@ export interface Result {
   readonly out: string;
   readonly err: string;
 }
+
+const notebookUser: string = '1000:1000';
 
 /** Runs a program on the host as root. The status is -1 if it was killed or could not start. */
 function run(program: string, args: readonly string[], timeoutMs = 60_000): Promise<Result> {
@@ -36,9 +41,29 @@ export async function status(): Promise<ClusterStatus> {
 }
 
 /** Runs a shell script in a container, by default as the notebook user. */
-export async function inside(containerId: string, script: string, user = '1000:1000', timeoutMs = 60_000): Promise<Result> {
-  const { dockerHost } = attackedCluster();
-  return run('docker', ['-H', dockerHost, 'exec', '-u', user, await engineId(containerId), 'sh', '-c', script], timeoutMs);
+export async function inside(containerId: string, script: string, user = notebookUser, timeoutMs = 60_000): Promise<Result> {
+  const command = ['sh', '-c', script];
+  if (!usesMesosContainerizer())
+    return run('docker', ['-H', attackedCluster().dockerHost, 'exec', '-u', user, await engineId(containerId), ...command], timeoutMs);
+  const pid = await initPid(containerId);
+  if (user !== notebookUser) {
+    const environment = ['env', '-i', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin', 'HOME=/root'];
+    return run('nsenter', [`--target=${pid}`, '--all', '--root', '--wd', ...environment, ...command], timeoutMs);
+  }
+  const { exitCode, stdout, stderr } = await runInside(pid, command, timeoutMs);
+  return { status: exitCode ?? -1, out: stdout, err: stderr };
+}
+
+export const usesMesosContainerizer = (): boolean => readClusterFiles(name).settings['containerizer'] === 'mesos';
+
+/** The host's pid of a container's tini. */
+export async function initPid(containerId: string): Promise<number> {
+  const id = usesMesosContainerizer() ? containerId : await engineId(containerId);
+  const isInit = (pid: string): boolean =>
+    tryRead(`/proc/${pid}/comm`) === 'tini\n' && tryRead(`/proc/${pid}/cgroup`)?.includes(id) === true;
+  const pid = readdirSync('/proc').find(isInit);
+  if (pid === undefined) throw new Error(`no container ${containerId} runs`);
+  return Number(pid);
 }
 
 /** Docker's id for a Mesos container id. */

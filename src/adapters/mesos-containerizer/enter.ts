@@ -3,8 +3,11 @@
  * container's user: the command runs as a user without privileges, who can never get one again (no_new_privs), from the first instruction
  * on.
  */
+import { existsSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import type { ExecResult } from '../../ports/container-engine.ts';
+import { tryRead } from '../../util/files.ts';
+import { shellQuote } from '../../util/shell.ts';
 import { tryCommand } from '../../util/process.ts';
 
 /** `regent` in the node image. */
@@ -28,6 +31,13 @@ const withOwnNsenter = `mount --no-mtab -t tmpfs -o mode=700 regent /tmp
   cp "$(command -v nsenter)" /tmp/nsenter
   exec setpriv --no-new-privs /tmp/nsenter "$@"`;
 
+/** Shell commands that join the memory and pids cgroups of a process, so that the container's limits apply as with `docker exec`. */
+function joinCgroups(pid: number): string {
+  const memberships = (tryRead(`/proc/${pid}/cgroup`) ?? '').matchAll(/^\d+:(|memory|pids):(.*)$/gm);
+  const files = [...memberships].map(([, hierarchy, path]) => `/sys/fs/cgroup/${hierarchy}${path}/cgroup.procs`);
+  return files.flatMap((file) => (existsSync(file) ? `echo $$ >${shellQuote(file)}\n` : [])).join('');
+}
+
 /**
  * @param pid a process that sees the container's files as its root
  * @throws {RegentError} `REGENT_MESOS_CONTAINER` where the command did not end by itself
@@ -37,7 +47,7 @@ export async function runInside(pid: number, command: readonly string[], timeout
     '--mount',
     'sh',
     '-ec',
-    withOwnNsenter,
+    joinCgroups(pid) + withOwnNsenter,
     'sh',
     `--target=${pid}`,
     '--mount',

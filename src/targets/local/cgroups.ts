@@ -127,7 +127,7 @@ export function capContainerCpu(name: string, groups: readonly string[], mounted
 }
 
 /**
- * Creates a cgroup whose children can have CPU and memory limits. Does nothing unless the host uses only cgroup v2. Mesos 1.12 enables the
+ * Creates a cgroup whose children can have resource limits. Does nothing unless the host uses only cgroup v2. Mesos 1.12 enables the
  * controllers only in its containers' cgroups, which requires that all ancestors already enable them.
  *
  * @param root the path at which Mesos looks for cgroup v2
@@ -144,7 +144,7 @@ export function createLimitableCgroup(
   for (const folder of [root, ...parts.map((_, depth) => join(root, ...parts.slice(0, depth + 1)))]) {
     mkdirSync(folder, { recursive: true });
     const available = readFileSync(join(folder, 'cgroup.controllers'), 'utf8').trim().split(' ');
-    for (const controller of ['cpu', 'memory'])
+    for (const controller of ['cpu', 'memory', 'pids'])
       if (available.includes(controller)) enableController(join(folder, 'cgroup.subtree_control'), controller, write);
   }
 }

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerizerFlags, launcherWithoutSysrq } from '../../provision/apache-mesos.ts';
+import { containerizerFlags, executorWrapper, hostCgroupVersion, launcherWithoutSysrq } from '../../provision/apache-mesos.ts';
 import { writeIfDifferent, writeExecutable } from '../../util/files.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { agentFolders } from './agent-mounts.ts';
@@ -43,7 +43,9 @@ export function prepareForMesos(cluster: LocalCluster, settings: Pick<LocalSetti
 }
 
 /**
- * Writes the script that applies two workarounds in an agent's private mount namespace.
+ * Writes the script that applies three workarounds in an agent's private mount namespace.
+ *
+ * `executorWrapper` is bound over Mesos' executor.
  *
  * Mesos masks `/proc/sysrq-trigger` in every container with an image, and fails on a kernel that lacks the file (built without
  * MAGIC_SYSRQ). On such a kernel, a wrapper that omits this mount is bound over Mesos' launcher.
@@ -56,16 +58,24 @@ function writeMounts(cluster: LocalCluster): void {
   const wrapper = join(cluster.runDir, 'mesos-containerizer');
   mkdirSync(real, { recursive: true });
   writeExecutable(wrapper, launcherWithoutSysrq(shellQuote(join(real, 'mesos-containerizer'))));
+  const executor = join(cluster.runDir, 'mesos-executor');
+  writeExecutable(executor, executorWrapper(shellQuote(join(real, 'mesos-executor'))));
   // The `enterMesos` script sources this file, with the agent's command line as its arguments.
   writeIfDifferent(
     join(cluster.runDir, 'mesos-mounts'),
     [
-      `if [ ! -e /proc/sysrq-trigger ] && [ ! -e ${shellQuote(join(real, 'mesos-containerizer'))} ]; then`,
-      '  launcher=$("$1" --help 2>&1 | sed -n "/--launcher_dir=/,/(default:/s/.*(default: \\(.*\\)).*/\\1/p")',
-      '  for word in "$@"; do case $word in --launcher_dir=*) launcher=${word#*=} ;; esac; done',
-      '  if [ -x "$launcher/mesos-containerizer" ]; then',
-      `    mount --bind "$launcher" ${shellQuote(real)} && mount --bind ${shellQuote(wrapper)} "$launcher/mesos-containerizer" || exit 111`,
-      '  fi',
+      'default_of() { "$1" --help 2>&1 | sed -n "/--launcher_dir=/,/(default:/s/.*(default: \\(.*\\)).*/\\1/p"; }',
+      'launcher=${MESOS_LAUNCHER_DIR:-}',
+      'for word; do case $word in',
+      '  --launcher_dir=*) launcher=${word#*=} ;;',
+      '  -*) ;;',
+      '  *mesos-agent | *mesos-slave) launcher=${launcher:-$(default_of "$word")} ;;',
+      'esac; done',
+      'wrap() { mountpoint -q "$launcher/${1##*/}" || mount --bind "$1" "$launcher/${1##*/}" || exit 111; }',
+      'if [ -x "$launcher/mesos-containerizer" ]; then',
+      `  [ -e ${shellQuote(join(real, 'mesos-containerizer'))} ] || mount --bind "$launcher" ${shellQuote(real)} || exit 111`,
+      `  wrap ${shellQuote(executor)}`,
+      `  [ -e /proc/sysrq-trigger ] || wrap ${shellQuote(wrapper)}`,
       'fi',
       'for at in $(sed -n "s#^[^ ]* \\([^ ]*\\) cgroup2 .*#\\1#p" /proc/self/mounts); do',
       '  [ "$at" = /sys/fs/cgroup ] || umount "$at" || exit 111',
@@ -98,6 +108,7 @@ export function agentFlags(cluster: LocalCluster, agent: LocalAgent, master: str
     `--attributes=storage:${agent.storageDir}`,
     `--resources=cpus:${cpus};mem:${memMib};disk:10000;ports:[31000-32000]`,
     ...containerizerFlags({
+      cgroupVersion: hostCgroupVersion(),
       cgroupsRoot: mesosCgroup(cluster, agent),
       imageDir: imageFolder(cluster),
       imageStoreDir: folders.mesosImages,

@@ -104,7 +104,8 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
       cluster.asRoot(endpointOf(victim).address, script).catch(() => undefined);
       return {
         ...containerDeath(cluster, victim, victim === leader, `memory of ${victim.taskId} exhausted until the kernel killed its etcd`),
-        reason: /memory/i,
+        // The Mesos containerizer does not see the OOM kill, and reports only the exit status.
+        reason: /memory|Command exited with status 70/i,
       };
     },
   },

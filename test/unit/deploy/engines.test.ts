@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
@@ -77,6 +77,18 @@ test('a build that rejects hybrid cgroups is refused with the boot setting that 
 test('a build that can drop capabilities is told to', () => {
   const { units } = mesosAgent.resources(contextOf({ mesos: installed(folderWith(clusterdLayout)) }));
   assert.match(JSON.stringify(units), /--isolation=\S*linux\/capabilities/);
+});
+
+test("an agent starts its executors through the wrapper, and enables the containers' controllers at every start", async () => {
+  const folder = folderWith([...clusterdLayout, 'usr/libexec/mesos/mesos-executor', 'usr/libexec/mesos/mesos-fetcher']);
+  const context = { ...contextOf({ mesos: installed(folder) }), run: () => assert.fail('nothing is run'), report: assert.fail };
+  const { files = [], units = [] } = mesosAgent.resources(context);
+  const launchers = /--launcher_dir=(\S+)/.exec(units.at(-1)?.text ?? '')?.[1];
+  assert.match(String(files.find(({ path }) => path === `${launchers}/mesos-executor`)?.content), /^exec \S+\/mesos\/mesos-executor /m);
+  assert.match(units.at(-1)?.text ?? '', /^ExecStartPre=.*containers-cgroup\.sh create /m);
+  for (let run = 0; run < 2; run += 1) await mesosAgent.prepare?.(context);
+  assert.equal(readlinkSync(`${launchers}/mesos-fetcher`), `${folder}/usr/libexec/mesos/mesos-fetcher`);
+  assert.ok(!readdirSync(launchers ?? '').includes('mesos-executor'), 'a link would replace the wrapper');
 });
 
 test('secrets appear only in files that are private to root', () => {

@@ -9,6 +9,9 @@ test('a known exit status is explained, and other messages are unchanged', () =>
   assert.equal(explainExitStatus('Command exited with status 137'), 'Command exited with status 137, because it was killed');
   assert.equal(explainExitStatus('Container exited with status 1'), 'Container exited with status 1');
   assert.equal(explainExitStatus('Executor terminated'), 'Executor terminated');
+  const limit = 'Memory limit exceeded: Requested: 1056MB Maximum Used: 1056MB';
+  assert.equal(explainExitStatus(`${limit}\n\nMEMORY STATISTICS: \ncache 0\nrss 1\n`), limit);
+  assert.equal(explainExitStatus('Memory limit exceeded: \nMEMORY STATISTICS post-OOM: \nanon: 1GB\n'), 'Memory limit exceeded');
 });
 
 test('a multi-line message is collapsed to one line', () => {

@@ -133,8 +133,12 @@ describe("a container's TaskInfo", () => {
     assert.deepEqual([command.shell, command.value, command.user], [false, undefined, 'root']);
     assert.deepEqual(
       command.environment.variables.map(({ name }) => name),
-      ['REGENT_CLUSTER', 'REGENT_AUTHORIZED_KEY', 'TINI_SUBREAPER'],
+      ['REGENT_CLUSTER', 'REGENT_AUTHORIZED_KEY', 'TINI_SUBREAPER', 'REGENT_MEMORY_MIB', 'REGENT_MAX_PROCESSES', 'REGENT_SHM_MIB'],
     );
+    const large = JSON.stringify(nodeTaskInfo({ ...task, memMillis: 8_192_000 }));
+    assert.match(large, /"shm_size":2047\b/);
+    for (const [name, value] of Object.entries({ MEMORY_MIB: 8_192, MAX_PROCESSES: 1_024, SHM_MIB: 7_936 }))
+      assert.ok(large.includes(`"REGENT_${name}","type":"VALUE","value":"${value}"`), name);
     // The protobuf round trip shows that every field and enum value exists in Mesos.
     const call = {
       type: 'ACCEPT',

@@ -41,7 +41,8 @@ describe('the command line of an external Mesos agent', () => {
       'linux/capabilities',
       'linux/nnp',
       'cgroups/cpu',
-      'cgroups/mem',
+      'cgroups/pids',
+      'namespaces/ipc',
     ])
       assert.ok(isolators.includes(isolator), isolator);
     for (const flag of ['docker_registry', 'network_cni_config_dir', 'network_cni_plugins_dir'])
@@ -144,7 +145,7 @@ describe('the preparation for an external Mesos', () => {
     createLimitableCgroup('regent-trial/mesos-agent1', folder, (path, text) => written.push(`${path.slice(folder.length + 1)} ${text}`));
     assert.deepEqual(
       written,
-      groups.flatMap((group) => ['+cpu', '+memory'].map((text) => `${join(group, 'cgroup.subtree_control')} ${text}`)),
+      groups.flatMap((group) => ['+cpu', '+memory', '+pids'].map((text) => `${join(group, 'cgroup.subtree_control')} ${text}`)),
     );
     rmSync(folder, { recursive: true });
   });

@@ -2,14 +2,23 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { containerizerFlags } from '../../../provision/apache-mesos.ts';
+import { containerizerFlags, hostCgroupVersion } from '../../../provision/apache-mesos.ts';
 import { mesosAgentPort, mesosAgentProgram } from '../../../provision/mesos.ts';
 import type { Program } from '../../../provision/program.ts';
 import { installFile } from '../../../util/files.ts';
 import type { HostFile, Part, PartContext, Placement, Unit } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile, unitFile } from '../unit-file.ts';
-import { canDropCapabilities, installedProgram, launchers, libraryPath, mesosBuild, mesosNeeds } from './engines/installed-mesos.ts';
+import {
+  canDropCapabilities,
+  installedProgram,
+  launcherFolder,
+  launcherWrappers,
+  libraryPath,
+  linkLaunchers,
+  mesosBuild,
+  mesosNeeds,
+} from './engines/installed-mesos.ts';
 import { cniFolders, containersCgroup, dockerHost, felixRunFolder, imageFolder } from './engines/layout.ts';
 import {
   credentialOf,
@@ -70,7 +79,6 @@ function embeddedAgent(context: PartContext, master: string, credentialFile: str
 function installedAgent(context: PartContext, master: string, credentialFile: string): Agent {
   const { deployment, host, paths } = context;
   const { cpus, memMib } = capacityOf(context);
-  const launcher = launchers(context);
   const httpCredentials = credentialsFile(context, configFolder(context), [frameworkPrincipal]);
   const imageCollection = { image_disk_headroom: 0.2, image_disk_watch_interval: { nanoseconds: 3_600e9 } };
   const program = installedProgram(context, 'mesos-agent', [
@@ -82,12 +90,13 @@ function installedAgent(context: PartContext, master: string, credentialFile: st
     `--work_dir=${workFolder(context)}`,
     `--runtime_dir=${runFolder(context)}`,
     `--fetcher_cache_dir=${join(workFolder(context), 'fetch')}`,
-    `--launcher_dir=${launcher.folder}`,
+    `--launcher_dir=${launcherFolder(context)}`,
     `--executor_environment_variables=${JSON.stringify(libraryPath(deployment))}`,
     `--attributes=storage:${paths.storage}`,
     `--resources=cpus:${cpus};mem:${memMib};disk:10000`,
     '--reconfiguration_policy=additive',
     ...containerizerFlags({
+      cgroupVersion: hostCgroupVersion(),
       cgroupsRoot: containersCgroup(deployment),
       imageDir: imageFolder(paths),
       imageStoreDir: join(workFolder(context), 'images'),
@@ -107,16 +116,21 @@ function installedAgent(context: PartContext, master: string, credentialFile: st
     '--authentication_timeout_min=2secs',
     '--authentication_timeout_max=3secs',
   ]);
-  return { program, files: [httpCredentials, ...launcher.files] };
+  return { program, files: [httpCredentials, ...launcherWrappers(context)] };
+}
+
+function cgroupCommand({ deployment, paths }: Placement, action: 'create' | 'destroy'): string {
+  const script = join(paths.runtime.sourceDir, 'src/deploy/parts/engines/containers-cgroup.sh');
+  return commandLine(['/bin/sh', script, action, containersCgroup(deployment)]);
 }
 
 /**
  * The unit that owns the containers' cgroup. Stopping it kills the containers, at shutdown before the share and the mesh stop. Changing its
  * text restarts it, and so kills them too.
  */
-function containersUnit({ deployment, paths }: Placement): Unit {
-  const script = join(paths.runtime.sourceDir, 'src/deploy/parts/engines/containers-cgroup.sh');
-  const command = (action: string): string => commandLine(['/bin/sh', script, action, containersCgroup(deployment)]);
+function containersUnit(placement: Placement): Unit {
+  const { deployment } = placement;
+  const command = (action: 'create' | 'destroy'): string => cgroupCommand(placement, action);
   const text = unitFile({
     Unit: {
       Description: `Containers of Regent cluster ${deployment.name}`,
@@ -145,7 +159,11 @@ export const mesosAgent: Part = {
       program: agent.program,
       after: [containers.name],
       service: {
-        ExecStartPre: commandLine(['findmnt', '--noheadings', '--mountpoint', join(paths.storage, 'share')]),
+        ExecStartPre: [
+          commandLine(['findmnt', '--noheadings', '--mountpoint', join(paths.storage, 'share')]),
+          // An upgrade does not restart the containers' unit, so the cgroup may lack a controller that this version needs.
+          ...(deployment.mesos.kind === 'installed' ? [cgroupCommand(context, 'create')] : []),
+        ],
         // systemd must neither kill the executors nor move them out of their containers' cgroups.
         KillMode: 'process',
         Delegate: 'yes',
@@ -160,6 +178,7 @@ export const mesosAgent: Part = {
   async prepare(context) {
     mkdirSync(workFolder(context), { recursive: true, mode: 0o700 });
     installFile(capacityFile(context), JSON.stringify(capacityOf(context)));
+    if (context.deployment.mesos.kind === 'installed') linkLaunchers(context);
   },
 
   async health(context) {

@@ -8,7 +8,7 @@ name=${2:?}
 create() {
   if [ -e "$root/cgroup.controllers" ]; then
     mkdir -p "$root/$name"
-    for group in "$root" "$root/$name"; do echo '+cpu +memory' >"$group/cgroup.subtree_control"; done
+    for group in "$root" "$root/$name"; do echo '+cpu +memory +pids' >"$group/cgroup.subtree_control"; done
     echo 200 >"$root/$name/cpu.weight"
     # Mesos cannot limit swap on version 2. Without this, `mem` is no hard limit and etcd may be swapped.
     [ ! -e "$root/$name/memory.swap.max" ] || echo 0 >"$root/$name/memory.swap.max"

@@ -1,10 +1,11 @@
 /** Runs the programs of Apache Mesos or clusterd, and adapts to the build that a host has. */
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MachineError } from '../../../../domain/errors.ts';
-import { launcherWithoutSysrq } from '../../../../provision/apache-mesos.ts';
+import { executorWrapper, hostCgroupVersion, launcherWithoutSysrq } from '../../../../provision/apache-mesos.ts';
 import type { Environment, Program } from '../../../../provision/program.ts';
+import { shellQuote } from '../../../../util/shell.ts';
 import type { Deployment } from '../../deployment.ts';
 import type { HostFile, Needs, Placement } from '../../part.ts';
 import { zooKeeperSessionMs } from './mesos-access.ts';
@@ -83,24 +84,40 @@ export function canDropCapabilities(deployment: Deployment): boolean {
     throw new MachineError(`${launcher} does not run: ${error?.message ?? stderr.trim()}`, {
       next: 'Use a build for this Debian release and architecture, and install the libraries that it needs.',
     });
-  if (existsSync('/sys/fs/cgroup/cgroup.controllers'))
+  if (hostCgroupVersion() === 2)
     throw new MachineError('this Mesos does not support cgroup v2', {
       next: 'Use clusterd, or Debian 12 booted with systemd.unified_cgroup_hierarchy=0.',
     });
   return false;
 }
 
-/** The agent's `--launcher_dir`, with the files to write there if the kernel needs a wrapper. */
-export function launchers({ deployment, paths }: Placement): { readonly folder: string; readonly files: readonly HostFile[] } {
-  const installed = dirname(findProgram(deployment, 'mesos', 'mesos-containerizer'));
-  if (existsSync('/proc/sysrq-trigger')) return { folder: installed, files: [] };
-  const folder = join(paths.config, 'mesos-agent/launchers');
-  const files = readdirSync(installed)
-    .filter((name) => /^mesos-[\w-]+$/.test(name))
-    .map((name) => {
-      const program = join(installed, name);
-      const content = name === 'mesos-containerizer' ? launcherWithoutSysrq(program) : `#!/bin/sh\nexec ${program} "$@"\n`;
-      return { path: join(folder, name), content, mode: 0o755 };
-    });
-  return { folder, files };
+export const launcherFolder = ({ paths }: Placement): string => join(paths.config, 'mesos-agent/launchers');
+const installedLaunchers = ({ deployment }: Placement): string => dirname(findProgram(deployment, 'mesos', 'mesos-containerizer'));
+
+/** The scripts in the agent's `--launcher_dir`. */
+export function launcherWrappers(placement: Placement): readonly HostFile[] {
+  const wrap = (name: string, wrapper: (program: string) => string): HostFile => ({
+    path: join(launcherFolder(placement), name),
+    content: wrapper(shellQuote(join(installedLaunchers(placement), name))),
+    mode: 0o755,
+  });
+  return [
+    wrap('mesos-executor', executorWrapper),
+    ...(existsSync('/proc/sysrq-trigger') ? [] : [wrap('mesos-containerizer', launcherWithoutSysrq)]),
+  ];
+}
+
+/** Links Mesos' other programs into the `--launcher_dir`. Scripts would fail in a build with launcher sealing. */
+export function linkLaunchers(placement: Placement): void {
+  const wrapped = launcherWrappers(placement).map(({ path }) => path);
+  const installed = installedLaunchers(placement);
+  mkdirSync(launcherFolder(placement), { recursive: true });
+  for (const name of readdirSync(installed)) {
+    const link = join(launcherFolder(placement), name);
+    if (!name.startsWith('mesos-') || wrapped.includes(link)) continue;
+    // The running agent may need the link at any moment.
+    rmSync(`${link}.new`, { force: true });
+    symlinkSync(join(installed, name), `${link}.new`);
+    renameSync(`${link}.new`, link);
+  }
 }

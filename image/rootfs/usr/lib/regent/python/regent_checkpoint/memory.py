@@ -4,9 +4,11 @@ from contextlib import suppress
 from pathlib import Path
 
 # For cgroups 2 and 1: the limit file, and the statistics that count memory which cannot be reclaimed.
+# The script `limit` creates the child cgroup under the Mesos containerizer.
 CGROUPS = (
     (Path("/sys/fs/cgroup/memory.max"), ("anon", "shmem", "pagetables")),
     (Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"), ("total_rss", "total_shmem")),
+    (Path("/sys/fs/cgroup/memory/regent/memory.limit_in_bytes"), ("total_rss", "total_shmem")),
 )
 
 

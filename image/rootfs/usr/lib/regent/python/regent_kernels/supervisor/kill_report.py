@@ -8,8 +8,12 @@ from typing import ClassVar
 
 REPORTS = "/run/regent/jupyter/events.jsonl"
 ROOT = "/mnt/regent/share/notebooks/"
-# For cgroups 2 and 1.
-COUNTERS = (Path("/sys/fs/cgroup/memory.events"), Path("/sys/fs/cgroup/memory/memory.oom_control"))
+# For cgroups 2 and 1. Version 1 does not count a kill in the parent of the cgroup that the script `limit` creates.
+COUNTERS = (
+    Path("/sys/fs/cgroup/memory.events"),
+    Path("/sys/fs/cgroup/memory/regent/memory.oom_control"),
+    Path("/sys/fs/cgroup/memory/memory.oom_control"),
+)
 
 
 def _oom_kills() -> int | None:
