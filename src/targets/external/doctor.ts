@@ -1,4 +1,4 @@
-/** What `run` needs. Contacts only the Mesos masters and the infra etcd that the settings name, and only reads. */
+/** What `run` needs. Contacts only the Mesos and the infra etcd that the settings name, and only reads. */
 import { constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
@@ -9,11 +9,19 @@ import type { Settings } from '../../domain/settings.ts';
 import { existingParent, canAccess } from '../../util/files.ts';
 import { resourcesOf } from '../../protocols/calico/resources.ts';
 import { gatherSettings } from '../../config/sources.ts';
-import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
+import { error, ok, runChecks, skipped, warning, type Checks, type Finding, type Result } from '../../provision/checks/result.ts';
+import { examineAgents } from '../../provision/checks/agents.ts';
 import { addressChecks, checkKeyPair, sharedChecks } from '../../provision/checks/settings.ts';
 import { missingSettings } from '../../daemon/settings.ts';
 
-export function deploymentChecks(settings: Settings, options: Readonly<Record<string, unknown>>): Checks {
+type Options = Readonly<Record<string, unknown>>;
+
+export async function examineExternal(settings: Settings, options: Options): Promise<readonly Finding[]> {
+  const findings = await runChecks(deploymentChecks(settings, options));
+  return [...findings, ...(await examineAgents(settings, { cgroupVersion: null, hasExecutorWrapper: false }))];
+}
+
+function deploymentChecks(settings: Settings, options: Options): Checks {
   const { name, infraEtcd, keyFile, socket } = settings;
   let reachable: EtcdServers | undefined;
   return {

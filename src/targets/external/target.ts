@@ -47,8 +47,7 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
       await api.stream(readLog, { follow, ...(lines !== undefined && { lines }) }, ({ line }) => output.out(`${line}\n`));
       return 0;
     },
-    doctor: async (settings, options) =>
-      (await import('../../provision/checks/result.ts')).runChecks((await import('./doctor.ts')).deploymentChecks(settings, options)),
+    doctor: async (settings, options) => (await import('./doctor.ts')).examineExternal(settings, options),
     upgrade: async (options, output, approve) =>
       runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connect(), options, output), approve, output),
     restore: async (request, output) => (await import('./restore.ts')).restoreForRun(request, output),

@@ -10,6 +10,8 @@ import { planStart } from '../lifecycle/start-plan.ts';
 import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../../provision/checks/result.ts';
 import { hostChecks, isRoot, needsRoot } from './host.ts';
 import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
+import { hostCgroupVersion } from '../../../provision/apache-mesos.ts';
+import { examineAgents } from '../../../provision/checks/agents.ts';
 import { runTrial } from './trial.ts';
 import type { Options } from '../../../config/options.ts';
 
@@ -17,12 +19,16 @@ import type { Options } from '../../../config/options.ts';
 const isStarted = (name: string): boolean => clusterPids(name).length > 0 && (!isRoot || existsSync(configPath(name)));
 
 export async function examineLocalCluster(given: Settings, options: Options, output: Output): Promise<readonly Finding[]> {
-  const findings = await runChecks(localClusterChecks(given, options, output));
+  const { settings, checks } = localClusterChecks(given, options, output);
+  // `up` prefers the Mesos containerizer.
+  const containerizer = settings.containerizer ?? 'mesos';
+  const agents = await examineAgents({ ...settings, containerizer }, { cgroupVersion: hostCgroupVersion(), hasExecutorWrapper: true });
+  const findings = [...(await runChecks(checks)), ...agents];
   if (options['trial'] === false || isStarted(given.name)) return findings;
   return [...findings, ...(await runTrial(given.name, findings))];
 }
 
-function localClusterChecks(given: Settings, options: Options, output: Output): Checks {
+function localClusterChecks(given: Settings, options: Options, output: Output): { readonly settings: Settings; readonly checks: Checks } {
   let settings = given;
   let isListenFixed = given.listen !== readSettings([]).listen;
   let result = ok(isRoot ? 'valid' : 'valid; only root can read the saved settings');
@@ -36,9 +42,9 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     result = failure(cause);
   }
   const checks = { settings: () => result, ...hostChecks(settings), ...sharedChecks(settings) };
-  if (isStarted(settings.name)) return { ...checks, cluster: () => ok('running; `./regent status` shows its health') };
-  return {
-    ...checks,
+  if (isStarted(settings.name))
+    return { settings, checks: { ...checks, cluster: () => ok('running; `./regent status` shows its health') } };
+  const beforeStart: Checks = {
     // If the default port is taken, `up` picks another.
     ...addressChecks(settings, (flag) => (flag === 'listen' && !isListenFixed ? warning : error)),
     ...bridgePortChecks(settings.mesos === undefined ? masterPorts(settings) : []),
@@ -48,4 +54,5 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
       return ok(`${settings.pool ?? 'a private network'} is free`);
     },
   };
+  return { settings, checks: { ...checks, ...beforeStart } };
 }

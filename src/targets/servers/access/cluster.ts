@@ -39,7 +39,10 @@ export async function statusIfActive({ api, servers }: Connection): Promise<Clus
 }
 
 /** Runs an operation without the daemon, on the first control host that can read the infra etcd. */
-export async function askControlHost<K extends 'verify' | 'token'>({ deployment, open }: Servers, operation: K): Promise<Reply<K>> {
+export async function askControlHost<K extends 'verify' | 'agents' | 'token'>(
+  { deployment, open }: Servers,
+  operation: K,
+): Promise<Reply<K>> {
   const found = new AbortController();
   const signal = AbortSignal.timeout(hostTimeoutMs);
   const candidates = controlHosts(await deployment()).map(async (host) => ({

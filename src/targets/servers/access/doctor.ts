@@ -7,9 +7,10 @@ import { readClusterFile } from '../workstation/cluster-file.ts';
 import { converge } from '../workstation/converge.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
 import type { Output } from '../../../util/output.ts';
-import { deployedCluster } from './cluster.ts';
+import { askControlHost, deployedCluster } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
 import type { DeployedSelection } from './selection.ts';
+import type { Servers } from './servers.ts';
 
 export async function examineDeployment(selection: DeployedSelection, { config }: Options, output: Output): Promise<readonly Finding[]> {
   const preflight = await runChecks({
@@ -35,11 +36,16 @@ async function runPreflight(config: string, output: Output): Promise<Result> {
   return ok(isApplied ? 'the hosts match the file' : 'passed; `./regent deploy FILE --dry-run` shows the pending changes');
 }
 
+function examineSiteAgents(servers: Servers): Promise<readonly Finding[]> {
+  return askControlHost(servers, 'agents').catch((cause: unknown) => [{ id: 'agent-flags', ...failure(cause, skipped) }]);
+}
+
 async function examineHosts(selection: DeployedSelection): Promise<readonly Finding[]> {
   const { servers } = await deployedCluster(selection, false);
   const deployment = await servers.refresh();
   const [survey, { ready, message }] = await Promise.all([surveyHosts(deployment, servers.open), probeFromHere(deployment)]);
   const notice = standInNotice(survey);
+  const agents = deployment.mesos.kind === 'external' ? await examineSiteAgents(servers) : [];
   return [
     ...quorumProblems(survey).map((problem) => ({ id: 'quorum', ...error(problem.message, problem.fix) })),
     ...survey.hosts.flatMap((host) => {
@@ -48,6 +54,7 @@ async function examineHosts(selection: DeployedSelection): Promise<readonly Find
     }),
     ...addressProblems(survey).map((problem) => ({ id: 'floating-address', ...error(problem.message, problem.fix) })),
     { id: 'jupyter', ...(ready ? ok('ready') : error(`from this machine, ${message}`, 'Run `./regent status`.')) },
+    ...agents,
     ...(notice === null ? [] : [{ id: 'engines', ...warning(notice, 'Use a real Mesos and Calico in production.') }]),
   ];
 }

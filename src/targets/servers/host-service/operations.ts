@@ -27,6 +27,7 @@ const handlers: { readonly [K in Operation]: (placement: Placement, request: Req
   addresses: async () => (await import('../../../adapters/local-addresses.ts')).localAddresses(),
   inventory: async (placement, { signal }) => (await import('./inventory.ts')).takeInventory(placement, signal),
   verify: async (placement) => (await import('./verify.ts')).verifyDeployment(placement),
+  agents: async (placement) => (await import('./site-agents.ts')).examineSiteAgents(placement),
   token: async (placement) => (await import('./stored.ts')).storedToken(placement),
   logs: sendLogs,
   api: relayApi,

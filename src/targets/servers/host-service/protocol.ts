@@ -7,6 +7,7 @@ import { decodeError } from '../../../api/errors.ts';
 import type { Verification } from '../../../api/routes/diagnostics.ts';
 import type { HostReport } from '../../../domain/host-health.ts';
 import type { RunningContainer } from '../../../ports/container-engine.ts';
+import type { Finding } from '../../../provision/checks/result.ts';
 import type { Host } from '../deployment.ts';
 import type { Listener } from '../../../verify/cluster-view.ts';
 
@@ -40,8 +41,10 @@ export interface Operations {
     readonly input: LogQuery;
     readonly reply: { readonly entries: readonly LogEntry[]; readonly cursor: string | undefined } | null;
   };
-  /** `verify`, `token` and `api` are served only by control hosts. */
+  /** `verify`, `agents`, `token` and `api` are served only by control hosts. */
   readonly verify: { readonly input: null; readonly reply: Verification };
+  /** The guarantees that the site's own Mesos agents do not give. */
+  readonly agents: { readonly input: null; readonly reply: readonly Finding[] };
   readonly token: { readonly input: null; readonly reply: string };
   /** Replies once the host's daemon is active. The connection then leads to its API socket. */
   readonly api: { readonly input: null; readonly reply: null };

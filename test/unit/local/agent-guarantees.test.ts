@@ -1,0 +1,66 @@
+/** What `doctor` reports about the flags of a site's own Mesos agents. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test, type TestContext } from 'node:test';
+import { readSettings } from '../../../src/domain/settings.ts';
+import { containerizerFlags } from '../../../src/provision/apache-mesos.ts';
+import { examineAgents, missingGuarantees, type AgentHosts } from '../../../src/provision/checks/agents.ts';
+
+const authenticated = { containerizers: 'mesos', authenticate_http_readonly: 'true', authenticate_http_readwrite: 'true' };
+const released = 'filesystem/linux,docker/runtime,network/cni,namespaces/pid,linux/capabilities,linux/nnp,cgroups/cpu,cgroups/mem';
+const complete = `${released},namespaces/ipc,cgroups/pids`;
+
+const missing = (isolation: string, cgroupVersion: AgentHosts['cgroupVersion'], hasExecutorWrapper = false): readonly string[] =>
+  missingGuarantees({ ...authenticated, isolation }, { cgroupVersion, hasExecutorWrapper }).map(({ id }) => id.replace('agent-', ''));
+
+test("Regent's own flags give every guarantee on both cgroup versions", () => {
+  for (const cgroupVersion of [1, 2] as const) {
+    const folders = { cgroupsRoot: '', imageDir: '', imageStoreDir: '', cniConfigDir: '', cniPluginsDir: '' };
+    const flag = containerizerFlags({ ...folders, cgroupVersion, canDropCapabilities: true }).find((each) => each.includes('--isolation'));
+    assert.deepEqual(missing(flag?.split('=')[1] ?? '', cgroupVersion, true), []);
+  }
+});
+
+test('each missing isolator is named by its guarantee', () => {
+  assert.deepEqual(missing(released, 1), ['ipc-namespace', 'processes']);
+  assert.deepEqual(missing('posix/cpu,posix/mem', 1), ['pid-namespace', 'ipc-namespace', 'capabilities', 'processes', 'cpu', 'memory']);
+  assert.deepEqual(missing('namespaces/pid,namespaces/ipc,linux/capabilities,cgroups/all', 1), []);
+});
+
+test("on cgroup v2, a site's agent either destroys the container at the limit or has no limit", () => {
+  assert.deepEqual(missing(complete, 2), ['oom']);
+  assert.deepEqual(missing(complete, null), ['oom']);
+  assert.deepEqual(missing(complete.replace('cgroups/mem,', ''), 2), ['memory']);
+});
+
+/** Serves this JSON on loopback, and returns `host:port`. */
+async function serve(t: TestContext, body: object, status = 200): Promise<string> {
+  const server = createServer((_, response) =>
+    response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('a finding lists the agents that it concerns, and an agent that refuses is not taken for correct', async (t) => {
+  const examine = async (addresses: Readonly<Record<string, string>>): Promise<readonly string[]> => {
+    const agents = Object.entries(addresses).map(([hostname, at]) => ({ active: true, pid: `slave(1)@${at}`, agent_info: { hostname } }));
+    const mesos = `http://${await serve(t, { type: 'GET_AGENTS', get_agents: { agents } })}`;
+    const settings = { ...readSettings([]), mesos, containerizer: 'mesos' } as const;
+    const findings = await examineAgents(settings, { cgroupVersion: 1, hasExecutorWrapper: false });
+    return findings.map(({ status, id, message }) => `${status} ${id} ${message.split(':')[0]}`);
+  };
+  const good = await serve(t, { flags: { ...authenticated, isolation: complete } });
+  const old = await serve(t, { flags: { ...authenticated, isolation: released } });
+  const open = await serve(t, { flags: { containerizers: 'mesos', isolation: complete } });
+  assert.deepEqual(await examine({ a: good }), ['ok agent-flags they give every guarantee']);
+  assert.deepEqual(await examine({ c: old, a: good, b: old, d: open }), [
+    'warning agent-ipc-namespace b, c',
+    'warning agent-processes b, c',
+    'warning agent-api d',
+  ]);
+  assert.deepEqual(await examine({ a: good, b: await serve(t, {}, 401) }), ['skipped agent-flags flags not read from 1 of 2']);
+});
