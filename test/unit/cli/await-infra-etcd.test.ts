@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { awaitInfraEtcd } from '../../../src/daemon/features/await-infra-etcd.ts';
 import { until, within } from '../../patience.ts';
 
-test('a deployed daemon says once that it waits for the infra etcd, and continues when any member listens', async (t) => {
+test('a deployed daemon logs once that it waits for the infra etcd, and continues when any member listens', async (t) => {
   const members = [createServer(), createServer()];
   t.after(() => members.forEach((member) => member.close()));
   await Promise.all(members.map((member) => once(member.listen(0, '127.0.0.1'), 'listening')));

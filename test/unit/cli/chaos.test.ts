@@ -15,12 +15,12 @@ import { FakeCluster, fakeContainer } from './fake-world.ts';
 
 const ids = ['C1', 'C2', 'C3', 'C4', 'C5', 'C6', 'C7', 'C8'];
 const tookMs = 5;
-const all = (ok = true): ConditionResult[] =>
+const conditionResults = (ok = true): ConditionResult[] =>
   ids.map((id) => ({ id, title: id, ok, probes: 1, failed: ok ? [] : [`${id} is broken`], tookMs }));
 
-/** Everything is mended at once, and no request fails. */
-const means: RoundOptions = {
-  verify: () => Promise.resolve(all()),
+/** A round in which the cluster recovers at once and no request fails. */
+const defaultOptions: RoundOptions = {
+  verify: () => Promise.resolve(conditionResults()),
   watch: () => Promise.resolve({ nextResponse: () => Promise.resolve(), longestMs: () => 3, stop: () => ({ gapMs: 3, failures: [] }) }),
   effectTimeoutMs: 200,
   repairTimeoutMs: 5_000,
@@ -34,18 +34,18 @@ const silent: DowntimeWatch = {
   stop: () => ({ gapMs: 4_321, failures: [] }),
 };
 
-/** Kills end the container; its replacement takes its place among the names, and a new leader swaps before. */
-function mendedCluster(): FakeCluster {
+/** A killed container is replaced and the replacement inherits its hostname, after any new leader has swapped to NAME-0. */
+function recoveringCluster(): FakeCluster {
   const cluster = new FakeCluster();
   cluster.onKill = (id) => {
     const dead = cluster.containers.find((container) => container.id === id);
     const fresh = fakeContainer(4);
-    cluster.story.push(createEvent('container.lost', { taskId: dead?.taskId ?? '', cause: 'failure', reason: 'TASK_FAILED' }));
+    cluster.events.push(createEvent('container.lost', { taskId: dead?.taskId ?? '', cause: 'failure', reason: 'TASK_FAILED' }));
     cluster.containers = [...cluster.containers.filter((container) => container !== dead), fresh];
     const leader = cluster.containers[0]?.taskId ?? '';
     cluster.names = swapped(cluster.names, leader).map((taskId) => (taskId === dead?.taskId ? fresh.taskId : taskId));
-    if (cluster.exposed.container === dead?.taskId)
-      cluster.exposed = { epoch: 3, container: leader, address: cluster.containers[0]?.address ?? '', port: 8888 };
+    if (cluster.route.container === dead?.taskId)
+      cluster.route = { epoch: 3, container: leader, address: cluster.containers[0]?.address ?? '', port: 8888 };
   };
   return cluster;
 }
@@ -56,19 +56,19 @@ function swapped(names: readonly string[], leader: string): string[] {
 }
 
 function round(cluster: FakeCluster, fault: FaultName, changed: Partial<RoundOptions> = {}): Promise<Round> {
-  return runRound(cluster.world, faults[fault], () => 0, { conditions: null }, { ...means, ...changed });
+  return runRound(cluster.world, faults[fault], () => 0, { conditions: null }, { ...defaultOptions, ...changed });
 }
 
-describe('a round of chaos', () => {
+describe('a chaos round', () => {
   for (const fault of ['kill-follower', 'kill-leader'] as const) {
-    test(`${fault} that is mended as promised is ok`, async () => {
-      const { failed, ok, serviceGapMs } = await round(mendedCluster(), fault);
+    test(`${fault} passes if the cluster recovers with all guarantees kept`, async () => {
+      const { failed, ok, serviceGapMs } = await round(recoveringCluster(), fault);
       assert.deepEqual({ failed, ok, serviceGapMs }, { failed: [], ok: true, serviceGapMs: 3 });
     });
   }
 
-  test('ends, and says why, where the service is never mended', { timeout: 10_000 }, async () => {
-    const { ok, failed, serviceGapMs } = await round(mendedCluster(), 'kill-leader', {
+  test('fails with a reason if Jupyter never recovers', { timeout: 10_000 }, async () => {
+    const { ok, failed, serviceGapMs } = await round(recoveringCluster(), 'kill-leader', {
       watch: () => Promise.resolve(silent),
     });
     assert.equal(ok, false);
@@ -76,26 +76,26 @@ describe('a round of chaos', () => {
     assert.match(failed.join(), /Jupyter did not answer within \d/);
   });
 
-  test('begins though one container tells its names late', async () => {
-    const cluster = mendedCluster();
+  test('starts even if the hosts tables are briefly out of date', async () => {
+    const cluster = recoveringCluster();
     const { names } = cluster;
     cluster.names = names.slice(1);
     setTimeout(() => (cluster.names = names), 50);
     assert.deepEqual((await round(cluster, 'kill-follower')).failed, []);
   });
 
-  test('fails where the fault took no hold', async () => {
-    // The engine says yes, and nothing dies.
+  test('fails if the fault had no effect', async () => {
+    // By default, the fake engine accepts a kill and the container keeps running.
     const { ok, failed } = await round(new FakeCluster(), 'kill-follower');
     assert.deepEqual({ ok, failed }, { ok: false, failed: ['the fault had no effect within 0.2 s'] });
   });
 
-  test('says why the container died, and fails where the daemon does not, or names another reason', async () => {
-    assert.equal((await round(mendedCluster(), 'kill-process')).reason, 'TASK_FAILED');
-    const silent = mendedCluster();
-    silent.story.push = () => 0;
+  test('reports why the container died, and fails if the daemon reports no reason or the wrong one', async () => {
+    assert.equal((await round(recoveringCluster(), 'kill-process')).reason, 'TASK_FAILED');
+    const silent = recoveringCluster();
+    silent.events.push = () => 0;
     assert.deepEqual((await round(silent, 'kill-process')).failed, ['the daemon did not report why t1 was lost']);
-    const cluster = mendedCluster();
+    const cluster = recoveringCluster();
     cluster.answer = (address) => {
       cluster.onKill(cluster.containers.find((container) => container.address === address)?.id ?? '');
       return Promise.reject(new Error('the connection broke'));
@@ -104,8 +104,8 @@ describe('a round of chaos', () => {
     assert.deepEqual(failed, ['the reported reason does not match memory: TASK_FAILED']);
   });
 
-  test('fails where names are changed that should not', async () => {
-    const cluster = mendedCluster();
+  test('fails if the hostnames of unaffected containers change', async () => {
+    const cluster = recoveringCluster();
     const kill = cluster.onKill;
     cluster.onKill = (id) => {
       kill(id);
@@ -116,8 +116,8 @@ describe('a round of chaos', () => {
     assert.deepEqual(failed, ['F1: c-0 is t3, not t1', 'F1: c-2 is t1, not t3']);
   });
 
-  test('fails where requests failed though only a follower died', async () => {
-    const { ok, failed } = await round(mendedCluster(), 'kill-follower', {
+  test('fails if requests failed although only a follower died', async () => {
+    const { ok, failed } = await round(recoveringCluster(), 'kill-follower', {
       watch: () =>
         Promise.resolve({
           nextResponse: () => Promise.resolve(),
@@ -128,34 +128,34 @@ describe('a round of chaos', () => {
     assert.deepEqual({ ok, failed }, { ok: false, failed: ['F1: 2 requests failed though only a follower died: 502 Bad Gateway'] });
   });
 
-  test('fails with the conditions that do not hold in the end', async () => {
+  test('fails with the conditions that still fail at the repair deadline', async () => {
     let asked = 0;
-    const { ok, failed } = await round(mendedCluster(), 'kill-follower', {
-      verify: () => Promise.resolve(all((asked += 1) === 1)),
+    const { ok, failed } = await round(recoveringCluster(), 'kill-follower', {
+      verify: () => Promise.resolve(conditionResults((asked += 1) === 1)),
       repairTimeoutMs: 1,
     });
     assert.equal(ok, false);
     assert.ok(failed.includes('C5: C5 is broken'), failed.join());
   });
 
-  test('is not begun where the cluster is not whole', async () => {
+  test('does not start if the cluster is unhealthy', async () => {
     await assert.rejects(
-      round(mendedCluster(), 'kill-follower', { verify: () => Promise.resolve(all(false)) }),
+      round(recoveringCluster(), 'kill-follower', { verify: () => Promise.resolve(conditionResults(false)) }),
       /the cluster is not healthy: C1: C1 is broken/,
     );
   });
 
-  test('looks at all conditions first, unless a round before it has ended well', async () => {
-    const cluster = mendedCluster();
+  test('checks all conditions first, unless the previous round passed', async () => {
+    const cluster = recoveringCluster();
     const last: LastCheck = { conditions: null };
     let asked: string[] = [];
     const verify: RoundOptions['verify'] = (_, only) => {
       asked.push(only?.join() ?? 'all');
-      return Promise.resolve(all());
+      return Promise.resolve(conditionResults());
     };
     const first = async (changed: Partial<RoundOptions> = {}): Promise<string | undefined> => {
       asked = [];
-      await runRound(cluster.world, faults['kill-follower'], () => 0, last, { ...means, verify, ...changed });
+      await runRound(cluster.world, faults['kill-follower'], () => 0, last, { ...defaultOptions, verify, ...changed });
       return asked[0];
     };
     assert.equal(await first(), 'all');
@@ -163,42 +163,44 @@ describe('a round of chaos', () => {
     assert.equal(await first(), 'all', 'the round before it failed');
   });
 
-  test('probes no container while Jupyter is silent: that would make the silence longer', async () => {
-    const cluster = mendedCluster();
+  test('probes no container while Jupyter is down, because that would prolong the downtime', async () => {
+    const cluster = recoveringCluster();
     const kill = cluster.onKill;
     cluster.onKill = (id) => {
       kill(id);
-      const next = cluster.exposed;
-      cluster.exposed = { epoch: 2, container: null };
-      setTimeout(() => (cluster.exposed = next), 150);
+      const next = cluster.route;
+      cluster.route = { epoch: 2, container: null };
+      setTimeout(() => (cluster.route = next), 150);
     };
     const seen: (string | null)[] = [];
     const verify: RoundOptions['verify'] = () => {
-      seen.push(cluster.exposed.container);
-      return Promise.resolve(all());
+      seen.push(cluster.route.container);
+      return Promise.resolve(conditionResults());
     };
     const { ok } = await round(cluster, 'kill-leader', { verify });
     assert.deepEqual({ ok, seen }, { ok: true, seen: ['t1', 't2', 't2'] });
   });
 
-  test('is whole no earlier than the slowest probe shows, less what that probe takes anyway', async () => {
+  test('counts the time by which the slowest probe exceeds its baseline as repair time', async () => {
     let asked = 0;
-    // Jupyter's probe waits inside the gateway until it is served again.
+    // The gateway holds the Jupyter probe (C7) until the route is open again.
     const verify = (): Promise<ConditionResult[]> =>
-      Promise.resolve(all().map((result) => (result.id === 'C7' ? { ...result, tookMs: (asked += 1) === 1 ? 1_500 : 4_700 } : result)));
-    const { repairedMs } = await round(mendedCluster(), 'kill-leader', { verify });
+      Promise.resolve(
+        conditionResults().map((result) => (result.id === 'C7' ? { ...result, tookMs: (asked += 1) === 1 ? 1_500 : 4_700 } : result)),
+      );
+    const { repairedMs } = await round(recoveringCluster(), 'kill-leader', { verify });
     assert.ok(repairedMs >= 3_200 && repairedMs < 4_700, String(repairedMs));
   });
 });
 
-test('where most containers are killed the member that is left goes on, and no name points at a dead one', async () => {
+test('after a majority is killed, the survivor forces a new cluster and no hostname points to a dead container', async () => {
   const cluster = new FakeCluster();
   cluster.onKill = (id) => {
     cluster.containers = cluster.containers.filter((container) => container.id !== id);
     if (cluster.containers.length > 1) return;
     cluster.containers.push(fakeContainer(4), fakeContainer(5));
     cluster.names = cluster.containers.map(({ taskId }) => taskId);
-    cluster.exposed = { epoch: 3, container: 't3', address: '10.9.0.3', port: 8888 };
+    cluster.route = { epoch: 3, container: 't3', address: '10.9.0.3', port: 8888 };
     const atMs = Date.now() + 1;
     cluster.decisions = [{ atMs, firstMs: atMs, times: 1, ...createEvent('quorum.forced', { taskId: 't3', revision: '7' }) }];
   };
@@ -217,41 +219,41 @@ test('where most containers are killed the member that is left goes on, and no n
   assert.deepEqual(broken, ['F10: c-1 is t2, which is dead', 'F10: c-0 is t4, while t3 leads']);
 });
 
-describe('a leader that is cut off', () => {
-  /** Another one leads and serves; the former one's Jupyter has ended, and is there again when it is reached. */
-  function cutCluster(stillServes = false): { readonly cluster: FakeCluster; readonly mended: () => boolean } {
+describe('a partitioned leader', () => {
+  /** The partition elects another leader and moves the route. The old leader's Jupyter stops, unless `stillServes` is set. */
+  function partitionedCluster(stillServes = false): { readonly cluster: FakeCluster; readonly healed: () => boolean } {
     const cluster = new FakeCluster();
-    let isMended = false;
+    let isHealed = false;
     cluster.answer = (_, script) =>
       Promise.resolve({ exitCode: script.includes('GET /api') && !stillServes ? 1 : 0, stdout: '', stderr: '' });
     cluster.onCut = ({ agent }) => {
       assert.equal(agent, 'h');
       cluster.containers.reverse();
       cluster.names = swapped(cluster.names, cluster.containers[0]?.taskId ?? '');
-      cluster.exposed = { epoch: 3, container: 't3', address: '10.9.0.3', port: 8888 };
+      cluster.route = { epoch: 3, container: 't3', address: '10.9.0.3', port: 8888 };
     };
-    cluster.onMend = () => (isMended = true);
-    return { cluster, mended: () => isMended };
+    cluster.onHeal = () => (isHealed = true);
+    return { cluster, healed: () => isHealed };
   }
 
-  test('is succeeded by another one, and reached again afterwards', async () => {
-    const { cluster, mended } = cutCluster();
+  test('is succeeded by another leader, and the partition is healed afterwards', async () => {
+    const { cluster, healed } = partitionedCluster();
     const { failed, successor } = await round(cluster, 'partition');
     assert.deepEqual(failed, []);
     assert.equal(successor?.what, 'another Jupyter');
-    assert.ok(mended());
+    assert.ok(healed());
   });
 
-  test('fails the round where its Jupyter serves on', async () => {
-    const { cluster, mended } = cutCluster(true);
+  test('fails the round if its Jupyter keeps serving', async () => {
+    const { cluster, healed } = partitionedCluster(true);
     const { failed } = await round(cluster, 'partition');
     assert.deepEqual(failed, ['F9: Jupyter on t1 still serves after the route moved']);
-    assert.ok(mended());
+    assert.ok(healed());
   });
 });
 
-describe('a fault of the daemon', () => {
-  /** Killed, it is started again behind the one that stood by; woken up, it ends, and is started again. */
+describe('a daemon fault', () => {
+  /** A daemon that is killed, or resumed after a freeze, exits and restarts as the standby. */
   const withDaemons = (): FakeCluster => {
     const cluster = new FakeCluster();
     cluster.onSignal = (pid, signal) => {
@@ -262,14 +264,14 @@ describe('a fault of the daemon', () => {
   };
 
   for (const fault of ['kill-daemon', 'freeze-daemon'] as const) {
-    test(`${fault} is ok where another one goes on, and it says after how long`, async () => {
+    test(`${fault} passes if the standby takes over, and reports the takeover time`, async () => {
       const { failed, successor } = await round(withDaemons(), fault);
       assert.deepEqual(failed, []);
       assert.equal(successor?.what, 'active daemon');
       assert.equal(typeof successor?.afterMs, 'number');
     });
 
-    test(`${fault} fails where the framework is another one then`, async () => {
+    test(`${fault} fails if the framework id changes`, async () => {
       const cluster = withDaemons();
       const { onSignal } = cluster;
       cluster.onSignal = (pid, signal) => {
@@ -280,14 +282,14 @@ describe('a fault of the daemon', () => {
     });
   }
 
-  test('fails where none goes on', async () => {
+  test('fails if no daemon takes over', async () => {
     const cluster = new FakeCluster();
     cluster.onSignal = () => (cluster.daemons = []);
     const { failed } = await round(cluster, 'kill-daemon', { repairTimeoutMs: 100 });
     assert.deepEqual(failed, ['timed out after 0.1 s waiting for: active daemon', 'F8: the framework changed from F to null']);
   });
 
-  test('fails where requests failed or a name moved, though no container had anything to do with it', async () => {
+  test('fails if requests failed or a hostname moved, because no container was affected', async () => {
     const cluster = withDaemons();
     const { onSignal } = cluster;
     cluster.onSignal = (pid, signal) => {
@@ -309,22 +311,22 @@ describe('a fault of the daemon', () => {
     ]);
   });
 
-  test('a frozen one that takes charge again when it wakes up is found out', async () => {
+  test('fails if a frozen daemon becomes active again when it resumes', async () => {
     const cluster = withDaemons();
     cluster.onSignal = (pid, signal) => (cluster.frozen = signal === 'SIGSTOP' ? [pid] : []);
     const { failed } = await round(cluster, 'freeze-daemon');
     assert.match(failed.join(), /did not exit.*from process 12 to 11/);
   });
 
-  test('none is frozen where no other one stands by', async () => {
+  test('refuses to freeze a daemon that has no standby', async () => {
     const cluster = withDaemons();
     cluster.daemons = [11];
     await assert.rejects(round(cluster, 'freeze-daemon'), /needs a standby daemon/);
   });
 });
 
-describe("a fault of Mesos' own programs", () => {
-  /** Killed, a program comes back as the last of its kind, and the next one leads; without a quorum of ZooKeeper no master does. */
+describe('a Mesos or ZooKeeper fault', () => {
+  /** A killed process restarts last in its group, and the next one leads. No master leads while ZooKeeper is frozen. */
   const withMasters = (): FakeCluster => {
     const cluster = new FakeCluster();
     const three = (kind: 'master' | 'zookeeper', first: number): FakeCluster['mesos'] =>
@@ -361,25 +363,25 @@ describe("a fault of Mesos' own programs", () => {
     ['freeze-zookeeper', 'leading master'],
     ['kill-agent', 'agent registered again'],
   ] as const) {
-    test(`${fault} is ok where what was lost is there again, and the framework is the same`, async () => {
+    test(`${fault} passes if the service recovers and the framework id is unchanged`, async () => {
       const { failed, successor } = await round(withMasters(), fault);
       assert.deepEqual(failed, []);
       assert.equal(successor?.what, what);
     });
 
-    test(`${fault} is not done to a Mesos of another operator`, async () => {
+    test(`${fault} is refused for an external Mesos`, async () => {
       await assert.rejects(round(new FakeCluster(), fault), /no local \w+ process/);
     });
   }
 
-  test('a killed master that none follows is told', async () => {
+  test('fails if no master takes over from the killed one', async () => {
     const cluster = withMasters();
     cluster.onSignal = () => (cluster.mesos = []);
     const { failed } = await round(cluster, 'kill-master', { repairTimeoutMs: 100 });
     assert.deepEqual(failed, ['timed out after 0.1 s waiting for: leading master']);
   });
 
-  test('two masters that lead at the same time are found out', async () => {
+  test('fails if several masters lead at the same time', async () => {
     const cluster = withMasters();
     const { onSignal } = cluster;
     cluster.onSignal = (pid, signal) => {
@@ -388,7 +390,7 @@ describe("a fault of Mesos' own programs", () => {
     };
     const { parts } = cluster.world;
     const subscribed = await parts.daemon();
-    // Seen while the daemon subscribes again, which takes a while.
+    // Delay the daemon's resubscription, so that the round polls the masters in the meantime.
     let asked = 0;
     Object.assign(parts, {
       daemon: () => Promise.resolve((asked += 1) < 8 ? { ...subscribed, state: 'serving; session.subscribing' } : subscribed),
@@ -397,7 +399,7 @@ describe("a fault of Mesos' own programs", () => {
   });
 });
 
-describe('what must hold on the way', () => {
+describe('the failover guarantees', () => {
   const before = { 'c-0': 'a', 'c-1': 'b', 'c-2': 'd' };
   const cases: readonly (readonly [string, FaultEffect, readonly string[], Readonly<Record<string, string>> | null, readonly string[]])[] =
     [
@@ -409,7 +411,7 @@ describe('what must hold on the way', () => {
         [],
       ],
       [
-        'a follower dies and another takes its name',
+        'a follower dies and another follower takes its name',
         { kind: 'followerDied', taskId: 'b' },
         [],
         { 'c-0': 'a', 'c-1': 'd', 'c-2': 'new' },
@@ -417,14 +419,14 @@ describe('what must hold on the way', () => {
       ],
       ['a follower dies and keeps its name', { kind: 'followerDied', taskId: 'b' }, [], before, ['F1: c-1 is b, not the replacement of b']],
       [
-        'the leader dies, the new one is NAME-0, the replacement takes its old name',
+        'the leader dies, the new leader becomes NAME-0, and the replacement takes the name that this frees',
         { kind: 'leaderDied', taskId: 'a' },
         ['d'],
         { 'c-0': 'd', 'c-1': 'b', 'c-2': 'new' },
         [],
       ],
       [
-        'the leader dies and a third name is changed',
+        'the leader dies and an unaffected container is renamed',
         { kind: 'leaderDied', taskId: 'a' },
         ['d'],
         { 'c-0': 'd', 'c-1': 'new', 'c-2': 'b' },
@@ -451,13 +453,7 @@ describe('what must hold on the way', () => {
         { 'c-0': 'new', 'c-1': 'a', 'c-2': 'd' },
         [],
       ],
-      [
-        'leadership moves, and etcd elects the former leader again on top of it',
-        { kind: 'leaderMoved', from: 'a', to: 'd' },
-        ['d', 'a'],
-        before,
-        [],
-      ],
+      ['leadership moves, and etcd then re-elects the former leader', { kind: 'leaderMoved', from: 'a', to: 'd' }, ['d', 'a'], before, []],
       [
         'etcd elects the leader again before it dies',
         { kind: 'leaderDied', taskId: 'a' },
@@ -480,21 +476,21 @@ describe('what must hold on the way', () => {
         ['F2: c-1 is b, not d', 'F2: c-0 is d, not b'],
       ],
       [
-        'leadership moves and nothing follows',
+        'leadership moves and the names do not change',
         { kind: 'leaderMoved', from: 'a', to: 'd' },
         [],
         before,
         ['F3: c-0 is a, not d', 'F3: c-2 is d, not a'],
       ],
       [
-        'leadership moves and all names turn',
+        'leadership moves and all names rotate',
         { kind: 'leaderMoved', from: 'a', to: 'd' },
         ['d'],
         { 'c-0': 'd', 'c-1': 'a', 'c-2': 'b' },
         ['F3: c-1 is a, not b', 'F3: c-2 is b, not a'],
       ],
       [
-        'the tables differ in the end',
+        'the hosts tables still differ at the end',
         { kind: 'leaderMoved', from: 'a', to: 'd' },
         ['d'],
         null,
@@ -508,7 +504,7 @@ describe('what must hold on the way', () => {
     });
   }
 
-  test('elections beyond the one that a fault calls for are counted', () => {
+  test('elections beyond those that a fault requires are counted', () => {
     assert.equal(unexpectedElections({ kind: 'followerDied', taskId: 'b' }, []), 0);
     assert.equal(unexpectedElections({ kind: 'followerDied', taskId: 'b' }, ['d']), 1);
     assert.equal(unexpectedElections({ kind: 'leaderDied', taskId: 'a' }, ['d']), 0);
@@ -521,26 +517,26 @@ describe('what must hold on the way', () => {
 
 const first = { taskId: 't1', memberId: '1', raftTerm: '1', clusterId: '77' };
 
-test('an election that the same container wins again is seen by its term', async () => {
+test('the re-election of the same container is detected by its term', async () => {
   const cluster = new FakeCluster();
-  let looks = 0;
+  let polls = 0;
   const { etcd } = cluster.world;
   const watch = watchLeaders(
     {
       ...cluster.world,
-      etcd: { ...etcd, statuses: (endpoints, timeoutMs) => etcd.statuses(endpoints, timeoutMs).finally(() => (looks += 1)) },
+      etcd: { ...etcd, statuses: (endpoints, timeoutMs) => etcd.statuses(endpoints, timeoutMs).finally(() => (polls += 1)) },
     },
     first,
     cluster.containers,
   );
-  const looked = async (): Promise<void> => {
-    for (const before = looks; looks < before + 2;) await new Promise((resolve) => setTimeout(resolve, 5));
+  const nextPoll = async (): Promise<void> => {
+    for (const before = polls; polls < before + 2;) await new Promise((resolve) => setTimeout(resolve, 5));
   };
   try {
-    await looked();
+    await nextPoll();
     assert.deepEqual(watch.leaders(), []);
     cluster.raftTerm += 1;
-    await looked();
+    await nextPoll();
     await watch.pollAgain();
     assert.deepEqual(
       watch.leaders().map(({ taskId, raftTerm }) => [taskId, raftTerm]),
@@ -551,33 +547,33 @@ test('an election that the same container wins again is seen by its term', async
   }
 });
 
-describe('the closing of the old exposure', () => {
+describe('the time to close the old route', () => {
   const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-  const scene = async () => {
+  const startWatches = async () => {
     const cluster = new FakeCluster();
     const { world } = cluster;
-    let looks = 0;
+    let polls = 0;
     const counted: typeof world = {
       ...world,
-      etcd: { ...world.etcd, statuses: (endpoints, timeoutMs) => world.etcd.statuses(endpoints, timeoutMs).finally(() => (looks += 1)) },
-      exposure: () => world.exposure().finally(() => (looks += 1)),
+      etcd: { ...world.etcd, statuses: (endpoints, timeoutMs) => world.etcd.statuses(endpoints, timeoutMs).finally(() => (polls += 1)) },
+      exposure: () => world.exposure().finally(() => (polls += 1)),
     };
     const elected = watchLeaders(counted, first, cluster.containers.slice(1));
     const watch = await watchRoute(counted, 't1', elected);
     return {
       watch: { closedAfterElectionMs: () => watch.closedAfterElectionMs(), stop: () => (watch.stop(), elected.stop()) },
       elect: () => cluster.containers.shift(),
-      close: () => (cluster.exposed = { epoch: 2, container: null }),
-      /** Until both were looked at after what was done last. */
+      close: () => (cluster.route = { epoch: 2, container: null }),
+      /** Waits until both watches have polled since the last change. */
       seen: async (): Promise<void> => {
-        const before = looks;
-        while (looks < before + 6) await wait(5);
+        const before = polls;
+        while (polls < before + 6) await wait(5);
       },
     };
   };
 
   test('is measured from the election of another leader', async () => {
-    const { watch, elect, close, seen } = await scene();
+    const { watch, elect, close, seen } = await startWatches();
     elect();
     await seen();
     await wait(100);
@@ -587,8 +583,8 @@ describe('the closing of the old exposure', () => {
     watch.stop();
   });
 
-  test('is nothing where it came before', async () => {
-    const { watch, elect, close, seen } = await scene();
+  test('is zero if the route closed before the election', async () => {
+    const { watch, elect, close, seen } = await startWatches();
     close();
     await seen();
     elect();
@@ -597,15 +593,15 @@ describe('the closing of the old exposure', () => {
     watch.stop();
   });
 
-  test('is not made up where it was not seen', async () => {
-    const { watch, seen } = await scene();
+  test('is null if the route was not seen to close', async () => {
+    const { watch, seen } = await startWatches();
     await seen();
     assert.equal(watch.closedAfterElectionMs(), null);
     watch.stop();
   });
 });
 
-test('a silence that has not ended counts until the watch stops', async () => {
+test('ongoing downtime counts until the watch stops', async () => {
   let answers = true;
   const server = createServer((_, response) => (answers ? response.end('{}') : undefined)).listen(0, '127.0.0.1');
   try {

@@ -1,4 +1,4 @@
-/** README and docs name no command and no option that the command line does not have. */
+/** The README and the docs mention only commands and options that exist. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -14,11 +14,11 @@ const pages = [
   'CONTRIBUTING.md',
   ...readdirSync(join(root, 'docs'), { recursive: true }).map((name) => `docs/${String(name)}`),
 ];
-/** The runner's, not the command line's: the launcher hands them over. */
-const ofTheRunner = new Set(['test']);
+/** The launcher passes these commands to the test runner, so the CLI does not define their options. */
+const runnerCommands = new Set(['test']);
 
-/** What code on a page calls: in a block, or between backticks. */
-function callsOn(page: string): readonly (readonly string[])[] {
+/** The arguments of each `regent` invocation in a page's code blocks and inline code. */
+function invocationsIn(page: string): readonly (readonly string[])[] {
   const text = readFileSync(join(root, page), 'utf8');
   const code = [...text.matchAll(/`([^`\n]+)`|^ {4}(.+)$|^((?:\.\/)?regent .+)$/gm)].map(
     ([, ticks, block, line]) => ticks ?? block ?? line ?? '',
@@ -28,7 +28,7 @@ function callsOn(page: string): readonly (readonly string[])[] {
   );
 }
 
-function wrongWith(words: readonly string[]): string | null {
+function usageProblem(words: readonly string[]): string | null {
   let command: Command = program;
   for (const word of words) {
     const found = command.commands.find((each) => each.name() === word);
@@ -37,7 +37,7 @@ function wrongWith(words: readonly string[]): string | null {
   }
   const [name = ''] = words;
   if (command === program && /^[a-z]/.test(name)) return `there is no command ${name}`;
-  if (ofTheRunner.has(command.name()) || command.name() === 'docker') return null;
+  if (runnerCommands.has(command.name()) || command.name() === 'docker') return null;
   const until = words.indexOf('--');
   for (const word of until < 0 ? words : words.slice(0, until)) {
     const [option = ''] = /^--[a-z][a-z-]*/.exec(word) ?? [];
@@ -47,14 +47,14 @@ function wrongWith(words: readonly string[]): string | null {
   return null;
 }
 
-test('every command and option that README and docs name is one that there is', () => {
+test('every command and option in the README and the docs exists', () => {
   let seen = 0;
   const wrong = pages
     .filter((page) => page.endsWith('.md'))
     .flatMap((page) =>
-      callsOn(page).flatMap((words) => {
+      invocationsIn(page).flatMap((words) => {
         seen += 1;
-        const why = wrongWith(words);
+        const why = usageProblem(words);
         return why === null ? [] : [`${page}: \`regent ${words.join(' ')}\`: ${why}`];
       }),
     );
@@ -62,8 +62,8 @@ test('every command and option that README and docs name is one that there is', 
   assert.ok(seen > 40, `only ${seen} were found`);
 });
 
-test('what is not there is found', () => {
-  assert.equal(wrongWith(['mend']), 'there is no command mend');
-  assert.equal(wrongWith(['up', '--never']), 'up has no option --never');
-  assert.equal(wrongWith(['rig', 'up', '--mesos', 'http://127.0.0.1:5050']), null);
+test('an unknown command or option is detected', () => {
+  assert.equal(usageProblem(['mend']), 'there is no command mend');
+  assert.equal(usageProblem(['up', '--never']), 'up has no option --never');
+  assert.equal(usageProblem(['rig', 'up', '--mesos', 'http://127.0.0.1:5050']), null);
 });

@@ -1,4 +1,4 @@
-/** The lab's kill beside the one in a cluster, here in memory. */
+/** Compares a leader kill in the Raft lab with one in a cluster, using the fake cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareEtcd, comparisonText, firstLeaderKill } from '../../../src/targets/local/chaos/compare-etcd.ts';
@@ -17,24 +17,24 @@ test('the election kills C, which leads term 1, and B leads term 2; a log repair
   assert.equal(firstLeaderKill(scenario('log-repair')), null);
 });
 
-test('the leading container is killed, and the next leader is told with its term and the time that it took', async () => {
+test("the leader's container is killed, and the next leader is reported with its term and the election time", async () => {
   const cluster = new FakeCluster();
   const killed: string[] = [];
   cluster.onKill = (id) => {
     killed.push(id);
     cluster.containers = cluster.containers.filter((container) => container.id !== id);
   };
-  const [leader, heir] = cluster.containers;
+  const [leader, successor] = cluster.containers;
   const lab = firstLeaderKill(scenario('election'));
   assert.ok(lab !== null);
   const comparison = await compareEtcd(cluster.world, lab, 5_000);
   assert.deepEqual(killed, [leader?.id]);
   assert.equal(comparison.etcd.before.leader, leader?.taskId);
-  assert.equal(comparison.etcd.after.leader, heir?.taskId);
+  assert.equal(comparison.etcd.after.leader, successor?.taskId);
   assert.match(comparisonText(comparison), /after +B leads term 2 +t2 leads term \d+, seen \d+ ms after the kill/);
 });
 
-test('where etcd elects no leader in time, that is said', async () => {
+test('the comparison fails if etcd elects no leader in time', async () => {
   const cluster = new FakeCluster();
   cluster.onKill = () => {
     cluster.containers = [];

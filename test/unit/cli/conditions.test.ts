@@ -15,7 +15,7 @@ async function condition(cluster: FakeCluster, id: string): Promise<ConditionRes
   return result;
 }
 
-/** The probes' own scripts, run on this machine. */
+/** Runs a probe's real script in a local shell. */
 function shell(script: string): Promise<ExecResult> {
   return new Promise((resolve) => {
     execFile('sh', ['-c', script], (error, stdout, stderr) =>
@@ -24,7 +24,7 @@ function shell(script: string): Promise<ExecResult> {
   });
 }
 
-test('a system that cannot be asked is told in the words of its adapter, once', async () => {
+test("an unreachable service is reported once, with its adapter's message and without the cause", async () => {
   const { world } = new FakeCluster();
   const why = new RegentError('REGENT_ETCD_UNREACHABLE', 'etcd does not answer: timed out', {
     cause: new Error('4 DEADLINE_EXCEEDED: Deadline exceeded after 0.703s'),
@@ -34,53 +34,53 @@ test('a system that cannot be asked is told in the words of its adapter, once', 
 });
 
 describe('C2', () => {
-  const leakSentences = async (cluster: FakeCluster): Promise<readonly string[]> =>
-    (await condition(cluster, 'C2')).failed.filter((sentence) => sentence.startsWith('leaked in'));
-  const left = { address: '10.9.0.9', containerId: 'gone' };
+  const leakFailures = async (cluster: FakeCluster): Promise<readonly string[]> =>
+    (await condition(cluster, 'C2')).failed.filter((message) => message.startsWith('leaked in'));
+  const leaked = { address: '10.9.0.9', containerId: 'gone' };
 
-  test('is satisfied where what Calico keeps is had by containers, strays included', async () => {
-    assert.deepEqual(await leakSentences(new FakeCluster()), []);
+  test('reports no leak if every address and endpoint in Calico belongs to a container', async () => {
+    assert.deepEqual(await leakFailures(new FakeCluster()), []);
   });
 
   test('accepts a second allocation of a running container, which Calico releases together with the first', async () => {
     const cluster = new FakeCluster();
     const { allocations, endpoints } = cluster;
-    cluster.allocations = () => [...allocations(), { ...left, containerId: endpoints()[0]?.containerId ?? '' }];
-    assert.deepEqual(await leakSentences(cluster), []);
+    cluster.allocations = () => [...allocations(), { ...leaked, containerId: endpoints()[0]?.containerId ?? '' }];
+    assert.deepEqual(await leakFailures(cluster), []);
   });
 
-  test('waits for what a container left that ended just now', async () => {
+  test('waits for Calico to release the address of a container that has just exited', async () => {
     const cluster = new FakeCluster();
     const { allocations } = cluster;
-    let looks = 0;
-    cluster.allocations = () => [...allocations(), ...((looks += 1) < 3 ? [left] : [])];
-    assert.deepEqual(await leakSentences(cluster), []);
-    assert.equal(looks, 3);
+    let polls = 0;
+    cluster.allocations = () => [...allocations(), ...((polls += 1) < 3 ? [leaked] : [])];
+    assert.deepEqual(await leakFailures(cluster), []);
+    assert.equal(polls, 3);
   });
 
-  test('names addresses and endpoints that stay without a container', async (context) => {
+  test('reports addresses and endpoints that remain without a container', async (context) => {
     context.mock.timers.enable({ apis: ['setTimeout'] });
     const cluster = new FakeCluster();
     const { allocations, endpoints } = cluster;
-    cluster.allocations = () => [...allocations(), left];
+    cluster.allocations = () => [...allocations(), leaked];
     cluster.endpoints = () => [...endpoints(), { node: 'a', containerId: 'gone', addresses: ['10.9.0.8'] }];
     let isDone = false;
-    const told = leakSentences(cluster).finally(() => (isDone = true));
+    const failures = leakFailures(cluster).finally(() => (isDone = true));
     while (!isDone) {
       await new Promise(setImmediate);
       context.mock.timers.tick(500);
     }
-    assert.deepEqual(await told, ["leaked in Calico's datastore: 10.9.0.9 of gone, the endpoint gone with 10.9.0.8"]);
+    assert.deepEqual(await failures, ["leaked in Calico's datastore: 10.9.0.9 of gone, the endpoint gone with 10.9.0.8"]);
   });
 });
 
 describe('C3', () => {
-  test('holds where a write through each member is read back from every one', async () => {
+  test('holds if a write through each member is read back from every member', async () => {
     assert.deepEqual((await condition(new FakeCluster(), 'C3')).failed, []);
   });
 
   for (const taskId of ['t1', 't2', 't3']) {
-    test(`fails where a write through ${taskId} is lost, and names it`, async () => {
+    test(`fails if a write through ${taskId} is lost, and names that member`, async () => {
       const cluster = new FakeCluster();
       cluster.takesWrites = (writer) => writer !== taskId;
       assert.deepEqual((await condition(cluster, 'C3')).failed, [
@@ -89,7 +89,7 @@ describe('C3', () => {
     });
   }
 
-  test('fails where a member is of another cluster', async () => {
+  test('fails if a member belongs to another cluster', async () => {
     const cluster = new FakeCluster();
     cluster.clusterIds = { t3: '78' };
     assert.deepEqual((await condition(cluster, 'C3')).failed, ['the members belong to different clusters: 77, 78']);
@@ -97,7 +97,7 @@ describe('C3', () => {
 });
 
 describe('C5', () => {
-  /** The probes' scripts with an `ssh` that answers so where `regent` asks to be root, and where root does. */
+  /** Runs the probes with a stub `ssh`. A login as root runs `toRegent` for the user `regent`, and `toRoot` for root. */
   const withSsh = async (toRegent: string, toRoot: string): Promise<readonly string[]> => {
     const cluster = new FakeCluster();
     const ssh = `ssh() { case "$*" in *root@*) ${toRegent};; *'id -un'*) ${toRoot};; *-G*) echo 'stricthostkeychecking true';; esac; }`;
@@ -106,11 +106,11 @@ describe('C5', () => {
   };
   const refuse = "echo 'regent@10.9.0.1: Permission denied (publickey).' >&2; return 255";
 
-  test('holds where root logs in as root, and the user of notebooks is refused as root', async () => {
+  test('holds if root can log in as root and the notebook user cannot', async () => {
     assert.deepEqual(await withSsh(refuse, 'echo root'), []);
   });
 
-  test('fails where the user of notebooks becomes root, and says where', async () => {
+  test('fails if the notebook user can log in as root, and names the containers', async () => {
     assert.deepEqual(await withSsh('true', 'echo root'), [
       'the user regent of id1 logs in as root at 10.9.0.2',
       'the user regent of id2 logs in as root at 10.9.0.3',
@@ -118,19 +118,19 @@ describe('C5', () => {
     ]);
   });
 
-  test('takes a host that does not answer for no refusal', async () => {
-    const [sentence = ''] = await withSsh("echo 'Connection timed out' >&2; return 255", 'echo root');
-    assert.match(sentence, /does not refuse .*Connection timed out/);
+  test('does not count a connection timeout as a refused login', async () => {
+    const [message = ''] = await withSsh("echo 'Connection timed out' >&2; return 255", 'echo root');
+    assert.match(message, /does not refuse .*Connection timed out/);
   });
 
-  test('fails where root does not log in, or as another account', async () => {
+  test('fails if root cannot log in, or gets another account', async () => {
     assert.match((await withSsh(refuse, 'echo regent'))[0] ?? '', /root of id1 cannot log in to 10\.9\.0\.2 as root: regent/);
     assert.match((await withSsh(refuse, refuse))[0] ?? '', /Permission denied/);
   });
 });
 
 describe('C6', () => {
-  /** All containers on one agent, as one folder: what one writes there all read, mounted or not. */
+  /** Simulates containers on one agent. They share a directory, so they see each other's writes even if nothing is mounted. */
   async function onOneAgent(target: string, breakIt?: (cluster: FakeCluster) => void): Promise<ConditionResult> {
     const folder = mkdtempSync(join(tmpdir(), 'regent-c6-'));
     try {
@@ -142,13 +142,13 @@ describe('C6', () => {
       breakIt?.(cluster);
       return await condition(cluster, 'C6');
     } finally {
-      // What is mounted stays; where others use such a folder there, too, it is not empty.
+      // The mount outlives the test. rmdir leaves the directory alone if another process has files in it.
       if (target !== '') await shell(`rmdir ${join(target, 'notebooks')} 2>/dev/null`);
       rmSync(folder, { recursive: true });
     }
   }
 
-  test('holds where /shared is mounted', async () => {
+  test('holds if /shared is mounted', async () => {
     assert.deepEqual((await onOneAgent('/dev/shm')).failed, []);
   });
 
@@ -164,7 +164,7 @@ describe('C6', () => {
     );
   });
 
-  test('fails where the share is unmounted, though all containers read what one wrote in the folder beneath', async () => {
+  test('fails if the share is unmounted, even though all containers see the same underlying directory', async () => {
     const { failed } = await onOneAgent('');
     assert.deepEqual(
       failed.toSorted(),
@@ -174,7 +174,7 @@ describe('C6', () => {
 });
 
 describe('C9', () => {
-  test('names what a container reaches outside of its network, and nothing that refuses', async () => {
+  test('reports the outside listeners that a container reaches, but not closed ports or its own agent', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     try {
       await new Promise((resolve) => server.once('listening', resolve));
@@ -195,7 +195,7 @@ describe('C9', () => {
     }
   });
 
-  test('does not hold where nothing can be tried, or nothing is known to listen', async () => {
+  test('fails if the probe cannot run or no listeners are known', async () => {
     const cluster = new FakeCluster();
     cluster.answer = (id) => Promise.resolve({ exitCode: id === 'id3' ? 126 : 0, stdout: '', stderr: id === 'id3' ? 'no python3' : '' });
     assert.deepEqual((await condition(cluster, 'C9')).failed, ['cannot probe the network from id3: no python3']);
@@ -205,19 +205,19 @@ describe('C9', () => {
 });
 
 describe('C7', () => {
-  const portSentences = async (cluster: FakeCluster): Promise<readonly string[]> =>
-    (await condition(cluster, 'C7')).failed.filter((sentence) => /Jupyter/.test(sentence) && /^(id|cannot check)/.test(sentence));
+  const portFailures = async (cluster: FakeCluster): Promise<readonly string[]> =>
+    (await condition(cluster, 'C7')).failed.filter((message) => /Jupyter/.test(message) && /^(id|cannot check)/.test(message));
 
-  test('is not satisfied by a container in which nothing can be run', async () => {
+  test('fails if the probe cannot run in a container', async () => {
     const cluster = new FakeCluster();
     cluster.answer = (id) =>
       id === 'id3'
         ? Promise.resolve({ exitCode: 126, stdout: '', stderr: 'no shell' })
         : Promise.resolve({ exitCode: 0, stdout: id === 'id1' ? 'LISTEN' : '', stderr: '' });
-    assert.deepEqual(await portSentences(cluster), ['cannot check whether id3 serves Jupyter: no shell']);
+    assert.deepEqual(await portFailures(cluster), ['cannot check whether id3 serves Jupyter: no shell']);
   });
 
-  test('sees what listens with ss and without, and tells "nothing" from "unknown"', async () => {
+  test('detects whether Jupyter listens, with and without ss', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     try {
       await new Promise((resolve) => server.once('listening', resolve));
@@ -226,7 +226,7 @@ describe('C7', () => {
       for (const ss of ['ss', 'no-such-program']) {
         const asked = async (listening: boolean): Promise<readonly string[]> => {
           const cluster = new FakeCluster();
-          // Nothing listens at port 1.
+          // Nothing listens on port 1.
           cluster.answer = (id, script) =>
             shell(
               script
@@ -234,7 +234,7 @@ describe('C7', () => {
                 .replace(':8888', listening === (id === 'id1') ? `:${port}` : ':1')
                 .replace(':22B8', listening === (id === 'id1') ? `:${hex}` : ':0001'),
             );
-          return portSentences(cluster);
+          return portFailures(cluster);
         };
         assert.deepEqual(await asked(true), [], ss);
         assert.deepEqual(

@@ -20,20 +20,20 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-const saysThatItIsSilent = (error: unknown): boolean =>
+const isUnresponsiveError = (error: unknown): boolean =>
   error instanceof RegentError &&
   error.code === 'REGENT_MACHINE' &&
   error.message === 'the Docker engine of other does not answer' &&
   error.next?.includes('`./regent logs dockerd --name other`') === true;
 
-describe("the rig's Docker engine", () => {
-  test('that hangs is named, instead of being waited for', async () => {
+describe("the local cluster's Docker engine", () => {
+  test('is reported as unresponsive after a timeout if it hangs', async () => {
     const socket = join(folder, 'hangs.sock');
     engine = createServer(() => undefined).listen(socket);
     await once(engine, 'listening');
-    await assert.rejects(runDocker({ name: 'other', dockerHost: `unix://${socket}` }, ['ps'], 50), saysThatItIsSilent);
+    await assert.rejects(runDocker({ name: 'other', dockerHost: `unix://${socket}` }, ['ps'], 50), isUnresponsiveError);
   });
 
-  test('that does not run is named, too', () =>
-    assert.rejects(runDocker({ name: 'other', dockerHost: `unix://${join(folder, 'no-engine.sock')}` }, ['ps']), saysThatItIsSilent));
+  test('is reported as unresponsive if it is not running', () =>
+    assert.rejects(runDocker({ name: 'other', dockerHost: `unix://${join(folder, 'no-engine.sock')}` }, ['ps']), isUnresponsiveError));
 });

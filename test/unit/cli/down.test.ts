@@ -9,8 +9,8 @@ import { clusterMachine } from '../../../src/machines/cluster.machine.ts';
 import { withLock } from '../../../src/util/lock.ts';
 
 const withinMs = 200;
-/** Answers one state after the other, the last one for ever. */
-function daemonThat(states: readonly (string | null)[], tearsDown = true): RunningDaemon & { told: number } {
+/** A daemon that reports these states in turn. The last one repeats, and null means no response. */
+function scriptedDaemon(states: readonly (string | null)[], tearsDown = true): RunningDaemon & { told: number } {
   let asked = 0;
   return {
     told: 0,
@@ -24,39 +24,39 @@ function daemonThat(states: readonly (string | null)[], tearsDown = true): Runni
     },
   };
 }
-const away = 'serving.life.running; serving.session.subscribing';
+const subscribing = 'serving.life.running; serving.session.subscribing';
 const subscribed = 'serving.life.running; serving.session.subscribed';
 
-describe('the end of a framework', () => {
-  test('waits until the daemon is subscribed, then tears down', async () => {
-    const daemon = daemonThat([null, away, away, subscribed]);
+describe('the framework teardown', () => {
+  test('waits until the daemon is subscribed', async () => {
+    const daemon = scriptedDaemon([null, subscribing, subscribing, subscribed]);
     assert.deepEqual([await tearDownFramework(daemon, 20_000), daemon.told], [{ kind: 'ended' }, 1]);
   });
 
   test('is requested from a paused daemon, which has no subscription', async () => {
-    assert.deepEqual(await tearDownFramework(daemonThat(['paused.holding']), withinMs), { kind: 'ended' });
+    assert.deepEqual(await tearDownFramework(scriptedDaemon(['paused.holding']), withinMs), { kind: 'ended' });
   });
 
-  test('is not reported where the master cannot be reached, and nothing is asked of the daemon then', async () => {
-    const daemon = daemonThat([away]);
+  test('is not requested if the daemon cannot reach the master', async () => {
+    const daemon = scriptedDaemon([subscribing]);
     assert.deepEqual(
       [await tearDownFramework(daemon, withinMs), daemon.told],
       [{ kind: 'notTold', why: 'the daemon could not subscribe within 0.2 s' }, 0],
     );
   });
 
-  test('is not reported where no daemon answers', async () => {
-    assert.deepEqual(await tearDownFramework(daemonThat([null]), withinMs), { kind: 'notTold', why: 'the daemon does not answer' });
+  test('is not requested if the daemon does not respond', async () => {
+    assert.deepEqual(await tearDownFramework(scriptedDaemon([null]), withinMs), { kind: 'notTold', why: 'the daemon does not answer' });
   });
 
-  test('is not reported where the daemon did not succeed', async () => {
-    assert.deepEqual(await tearDownFramework(daemonThat([subscribed], false), 20_000), {
+  test('is reported as failed if the daemon cannot complete it', async () => {
+    assert.deepEqual(await tearDownFramework(scriptedDaemon([subscribed], false), 20_000), {
       kind: 'notEnded',
       why: 'the daemon could not tear it down',
     });
   });
 
-  test('goes by states that the statechart has', () => {
+  test('waits for a subscribed state that exists in the statechart', () => {
     interface Node {
       readonly path: readonly string[];
       readonly states: Readonly<Record<string, Node>>;
@@ -69,7 +69,7 @@ describe('the end of a framework', () => {
   });
 });
 
-test('down ends nothing while another process is at work on that rig', async () => {
+test("down stops nothing while another process holds the cluster's lock", async () => {
   const name = `u${process.pid.toString(36)}`;
   await withLock(name, 0, async () => {
     const { status, err } = await new Promise<{ status: number; err: string }>((resolve) => {
@@ -81,7 +81,7 @@ test('down ends nothing while another process is at work on that rig', async () 
       child.on('close', (code) => resolve({ status: code ?? -1, err: text }));
     });
     assert.equal(status, 1, err);
-    // The phase that ends daemon and framework was not begun.
+    // The error is the first output, so the phase that stops the daemon and the framework never started.
     assert.ok(err.startsWith('regent: another regent'), err);
   });
 });

@@ -1,4 +1,4 @@
-/** A cluster in memory, as `verify` and `chaos` look at one. */
+/** An in-memory cluster for the tests of `verify` and `chaos`. */
 import { type RegentEvent } from '../../../src/domain/events/catalog.ts';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import type { MemberStatus } from '../../../src/domain/leadership.ts';
@@ -18,59 +18,59 @@ export interface FakeContainer {
 }
 
 export class FakeCluster {
-  /** The first one leads. */
+  /** The first container is the etcd leader. */
   containers: FakeContainer[] = [1, 2, 3].map((k) => fakeContainer(k));
-  /** Task ids; the k-th carries NAME-k. */
+  /** Task ids in hostname order: entry k has the hostname NAME-k. */
   names: string[] = this.containers.map(({ taskId }) => taskId);
-  exposed: JupyterRoute = { epoch: 1, container: 't1', address: '10.9.0.1', port: 8888 };
+  route: JupyterRoute = { epoch: 1, container: 't1', address: '10.9.0.1', port: 8888 };
   clusterIds: Record<string, string> = {};
-  /** Goes on with each election. */
+  /** Incremented by each election. */
   raftTerm = 1;
   #elected = 't1';
-  /** What commands in containers answer, beside addresses and hosts tables. */
+  /** Handles commands in containers, except the queries for the address and the hosts table. */
   answer: (id: string, script: string) => Promise<ExecResult> = () => Promise.resolve({ exitCode: 0, stdout: '', stderr: '' });
   /** Whether a write through that container is read back. */
   takesWrites: (taskId: string) => boolean = () => true;
   onKill: (id: string) => void = () => undefined;
-  /** What Calico's datastore has. */
+  /** The workload endpoints in Calico's datastore. */
   endpoints: () => readonly CalicoEndpoint[] = () =>
     this.containers.map(({ id, address }) => ({ node: 'a', containerId: id, addresses: [address] }));
   allocations: () => readonly { readonly address: string; readonly containerId: string }[] = () =>
     this.containers.map(({ id, address }) => ({ address, containerId: id }));
   listeners: () => readonly Listener[] = () => [{ address: '10.8.0.1', port: 5050, of: 'this machine' }];
-  /** Process ids of the daemons; the first one is in charge unless it is frozen. */
+  /** Process ids of the daemons. The first one that is not frozen is active. */
   daemons: number[] = [11, 12];
   frozen: number[] = [];
-  /** What the daemon has said. */
-  story: RegentEvent[] = [];
+  /** Events in the daemon's event log, all at time 0. Use `decisions` for entries with a time. */
+  events: RegentEvent[] = [];
   /** Masters, agents and ZooKeeper servers. */
   mesos: (PartState & { readonly kind: PartKind; readonly pid: number })[] = [];
   frameworkId = 'F';
   decisions: EventLogEntry[] = [];
   onSignal: (pid: number, signal: string) => void = () => undefined;
   onCut: (cut: Cut | BlackHole) => void = () => undefined;
-  onMend: () => void = () => undefined;
+  onHeal: () => void = () => undefined;
   readonly world: ChaosCluster;
 
   constructor() {
     const address = (taskId: string): string => this.containers.find((container) => container.taskId === taskId)?.address ?? '10.9.9.9';
-    const notHere = (): never => {
+    const notImplemented = (): never => {
       throw new Error('not in this world');
     };
     this.world = {
       name: 'c',
       size: 3,
       pool: '10.9.0.0/16',
-      // Nothing listens at port 1.
+      // Nothing listens on port 1.
       outside: new GatewayClient('127.0.0.1:1'),
       token: 'token',
       engine: {
         list: () => Promise.resolve(this.containers.map(({ id }) => ({ id, names: [], state: 'running' }))),
         exec: (id, command) => {
           const script = command.at(-1) ?? '';
-          const said = (stdout: string): Promise<ExecResult> => Promise.resolve({ exitCode: 0, stdout, stderr: '' });
-          if (script.startsWith('ip -4')) return said(this.containers.find((container) => container.id === id)?.address ?? '');
-          if (script === 'cat /etc/hosts') return said(this.names.map((taskId, k) => `${address(taskId)} c-${k}\n`).join(''));
+          const succeed = (stdout: string): Promise<ExecResult> => Promise.resolve({ exitCode: 0, stdout, stderr: '' });
+          if (script.startsWith('ip -4')) return succeed(this.containers.find((container) => container.id === id)?.address ?? '');
+          if (script === 'cat /etc/hosts') return succeed(this.names.map((taskId, k) => `${address(taskId)} c-${k}\n`).join(''));
           return this.answer(id, script);
         },
         kill: (id) => Promise.resolve(this.onKill(id)),
@@ -109,25 +109,25 @@ export class FakeCluster {
           this.containers.sort((a, b) => Number(b.taskId === `t${memberId}`) - Number(a.taskId === `t${memberId}`));
           return Promise.resolve();
         },
-        addLearner: notHere,
-        promote: notHere,
-        remove: notHere,
-        membersKnownTo: notHere,
-        readRight: notHere,
-        giveRight: notHere,
-        callElection: notHere,
+        addLearner: notImplemented,
+        promote: notImplemented,
+        remove: notImplemented,
+        membersKnownTo: notImplemented,
+        readRight: notImplemented,
+        giveRight: notImplemented,
+        callElection: notImplemented,
         forget: () => undefined,
         close: () => Promise.resolve(),
       },
-      registers: { read: notHere, write: notHere, swap: notHere, clear: notHere, close: () => undefined },
+      registers: { read: notImplemented, write: notImplemented, swap: notImplemented, clear: notImplemented, close: () => undefined },
       parts: {
         list: () => [...this.daemons.map((pid, k) => ({ role: k === 0 ? 'daemon' : `daemon-${k + 1}`, pid })), ...this.mesos],
         states: (kind) => Promise.resolve(this.mesos.filter((part) => part.kind === kind)),
         signal: (pid, signal) => this.onSignal(pid, signal),
         daemon: () => {
           const pid = this.daemons.find((daemon) => !this.frozen.includes(daemon));
-          const told = this.story.map((event): EventLogEntry => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
-          const decisions = [...told, ...this.decisions];
+          const logged = this.events.map((event): EventLogEntry => ({ ...event, atMs: 0, firstMs: 0, times: 1 }));
+          const decisions = [...logged, ...this.decisions];
           const { frameworkId } = this;
           return Promise.resolve(pid === undefined ? null : { pid, state: 'serving; session.subscribed', frameworkId, decisions });
         },
@@ -150,9 +150,9 @@ export class FakeCluster {
       asRoot: (at, command) => this.answer(at, command),
       cutOff: (cut) => {
         this.onCut(cut);
-        return Promise.resolve(() => Promise.resolve(this.onMend()));
+        return Promise.resolve(() => Promise.resolve(this.onHeal()));
       },
-      exposure: () => Promise.resolve(this.exposed),
+      exposure: () => Promise.resolve(this.route),
       close: () => Promise.resolve(),
     };
   }

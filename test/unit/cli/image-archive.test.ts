@@ -16,12 +16,12 @@ function archive(name: string, manifest: unknown): string {
   return join(folder, name);
 }
 
-test("an image of the user's own is known by the name in its archive", () => {
+test('a custom image is identified by the tag in its archive', () => {
   const path = archive('mine.tar', [{ Config: 'abc.json', RepoTags: ['mine:1'] }]);
   assert.deepEqual(imageArchive(path), { path, tag: 'mine:1', id: 'abc.json' });
 });
 
-test('what is no image archive is refused with what to give', () => {
+test('a file that is not an image archive is refused with a hint to use docker save', () => {
   writeFileSync(join(folder, 'text.tar'), 'no archive');
   for (const path of [join(folder, 'missing.tar'), join(folder, 'text.tar'), archive('nameless.tar', [{}])]) {
     assert.throws(

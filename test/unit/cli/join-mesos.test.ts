@@ -23,8 +23,8 @@ const inCluster = [
 ];
 const elsewhere = { hostname: 'big', address: '192.0.2.7' };
 
-describe("a Mesos that is not the rig's own", () => {
-  test('is taken when its agents are those of the rig, all of them and no others', () => {
+describe('an external Mesos', () => {
+  test('is accepted only if its agents are exactly those of the local cluster', () => {
     assert.equal(whyAgentsUnusable(cluster, url, inCluster), null);
     assert.equal(whyAgentsUnusable(cluster, url, []), `the Mesos at ${url} has no agent`);
     assert.equal(
@@ -38,7 +38,7 @@ describe("a Mesos that is not the rig's own", () => {
     );
   });
 
-  test('makes containers itself where it can read the image and join the network, and has Docker do it elsewhere', () => {
+  test('uses the Mesos containerizer if its isolators support images and CNI, and Docker otherwise', () => {
     const isolation = 'cgroups/cpu,filesystem/linux,docker/runtime,network/cni';
     assert.equal(containerizerOf({ containerizers: 'mesos', isolation }), 'mesos');
     assert.equal(containerizerOf({ containerizers: 'docker,mesos', isolation }), 'mesos');
@@ -48,7 +48,7 @@ describe("a Mesos that is not the rig's own", () => {
   });
 });
 
-test('a master on the loopback network is refused before a rig is made for it: no agent would reach it', () => {
+test('a master on a loopback address is refused, because no agent could reach it', () => {
   for (const url of [
     'http://127.0.0.1:5050',
     'http://localhost:5050/',
@@ -63,7 +63,7 @@ test('a master on the loopback network is refused before a rig is made for it: n
     assert.doesNotThrow(() => refuseLoopback(url), url);
 });
 
-test('where no master answers, up ends with status 3 before anything is made', async () => {
+test('up fails with a MachineError and creates nothing if no master responds', async () => {
   const name = `x${process.pid.toString(36)}`;
   const masters = 'http://127.61.9.9:5050';
   await assert.rejects(findMaster({ masters }, 100), (error: unknown) => {

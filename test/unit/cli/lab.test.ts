@@ -1,4 +1,3 @@
-/** `regent lab` in a terminal, and with options that do not go together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lab } from '../../../src/cli/commands/lab.ts';
@@ -9,7 +8,7 @@ import { protocols } from '../../../src/labs/labs.ts';
 
 const silent = createOutput({ json: false, quiet: true, redraw: false }, { write: () => true }, { write: () => true });
 
-test('options of which one would be left undone are refused, before anything is done', async () => {
+test('conflicting lab options are refused', async () => {
   const refused = [
     [{ mutant: 'two-votes', scenario: 'election' }, /--mutant and --scenario cannot be combined/],
     [{ compareEtcd: true, inspect: true }, /--inspect and --compare-etcd cannot be combined/],
@@ -19,7 +18,7 @@ test('options of which one would be left undone are refused, before anything is 
     await assert.rejects(lab({ name: 'regent', port: '0', ...options }, silent, ['raft']), { message });
 });
 
-test('a low terminal shows the title of a long step, and the table below it', () => {
+test('a 24-row terminal fits the last step of every scenario, including its title', () => {
   for (const scenario of protocols.flatMap(({ scenarios }) => scenarios)) {
     const player = toTheEnd(beginPlay(scenario));
     const lines = screenText(player, [], '', { rows: 24, columns: 160 }).split('\n');

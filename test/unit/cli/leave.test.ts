@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
 
-/** An address that answers to no SYN: its program never accepts the connections that fill its queue (listen(2)). */
-const deaf = `import socket,sys
+/** A listener that drops every SYN, because its accept queue is full and it never accepts (listen(2)). */
+const unresponsiveListener = `import socket,sys
 s=socket.socket(); s.bind(('127.0.0.1',0)); s.listen(0)
 held=[]
 for k in range(4):
@@ -18,8 +18,8 @@ connect(Number(process.argv[1]), '127.0.0.1').on('error', () => undefined);
 process.stdout.write('x'.repeat(1_000_000));
 await leave(3);`;
 
-test('a command that has answered ends, whatever connection is still waited for, and all that it wrote is out', async () => {
-  const listener = spawn('python3', ['-c', deaf], { stdio: ['pipe', 'pipe', 'inherit'] });
+test('a finished command flushes its output and exits, even with a connection attempt pending', async () => {
+  const listener = spawn('python3', ['-c', unresponsiveListener], { stdio: ['pipe', 'pipe', 'inherit'] });
   try {
     const port = await new Promise<string>((resolve) => listener.stdout.once('data', (chunk: Buffer) => resolve(chunk.toString().trim())));
     const child = spawn(process.execPath, ['--input-type=module', '-e', script, port], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -11,7 +11,7 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'regent-log-in-'));
   mkdirSync(join(folder, 'tmp'));
   mkdirSync(join(folder, 'bin'));
-  // Says that it runs, and goes on until it is told to end.
+  // A stub ssh that prints a line when it starts, ignores SIGINT and exits with 7 on SIGTERM.
   writeFileSync(
     join(folder, 'bin/ssh'),
     `#!${process.execPath}\nprocess.on('SIGINT', () => {});\nprocess.on('SIGTERM', ` +
@@ -30,12 +30,12 @@ async function loggedIn(): Promise<ChildProcess> {
   return child;
 }
 
-const made = (): readonly string[] => readdirSync(join(folder, 'tmp')).filter((entry) => entry.startsWith('regent-ssh-'));
+const keyFolders = (): readonly string[] => readdirSync(join(folder, 'tmp')).filter((entry) => entry.startsWith('regent-ssh-'));
 
-describe('a login with a key of its own', () => {
+describe('a login with a temporary key', () => {
   test('keeps the key where no other account can read it', async () => {
     const child = await loggedIn();
-    const [home = assert.fail('there is no folder')] = made();
+    const [home = assert.fail('there is no folder')] = keyFolders();
     const mode = (path: string): number => statSync(join(folder, 'tmp', path)).mode & 0o777;
     assert.equal(mode(home), 0o700);
     assert.equal(mode(join(home, 'id')), 0o600);
@@ -44,19 +44,19 @@ describe('a login with a key of its own', () => {
   });
 
   for (const signal of ['SIGTERM', 'SIGHUP'] as const) {
-    test(`passes ${signal} on and leaves no key behind`, async () => {
+    test(`forwards ${signal} and deletes the key`, async () => {
       const child = await loggedIn();
       child.kill(signal);
       const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
-      assert.deepEqual({ code, killedBy, left: made() }, { code: signal === 'SIGTERM' ? 7 : 129, killedBy: null, left: [] });
+      assert.deepEqual({ code, killedBy, left: keyFolders() }, { code: signal === 'SIGTERM' ? 7 : 129, killedBy: null, left: [] });
     });
   }
 
-  test('goes on after Ctrl-C, which is for the program at the other end', async () => {
+  test('ignores Ctrl-C, which is meant for the remote program', async () => {
     const child = await loggedIn();
     child.kill('SIGINT');
     child.kill('SIGTERM');
     const [code] = (await once(child, 'close')) as [number | null];
-    assert.deepEqual({ code, left: made() }, { code: 7, left: [] });
+    assert.deepEqual({ code, left: keyFolders() }, { code: 7, left: [] });
   });
 });

@@ -1,4 +1,4 @@
-/** A program for the test beside: logs in with the `ssh` that is first in the PATH. */
+/** Child process of log-in.test.ts: logs in with the first `ssh` on the PATH. */
 import { logIn } from '../../../src/targets/ssh/login.ts';
 
 const grant = { hostCas: ['ssh-ed25519 AAAA host-ca'], certificate: 'a certificate' };

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { logFiles } from '../../../src/targets/local/access/logs.ts';
 
-test("a part's log begins with the files that svlogd has rotated, oldest first, and ends with the current one", () => {
+test("a service's log consists of the files that svlogd rotated, oldest first, and then the current file", () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-logs-'));
   try {
     const older = '@4000000067400000000000aa.s';

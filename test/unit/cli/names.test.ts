@@ -16,9 +16,9 @@ function regent(args: readonly string[], env: Readonly<Record<string, string>> =
 }
 
 describe('the name of a cluster', () => {
-  // Never `down` itself: code that lets such a name through would take this machine's clusters away.
+  // Do not test with `down`: if validation were broken, it would delete this machine's clusters.
   for (const name of ['', '..', 'a/b']) {
-    test(`"${name}" is refused by commands that take nothing but a name, with what is allowed`, async () => {
+    test(`"${name}" is refused as --name, with the allowed format`, async () => {
       for (const command of ['status', 'logs']) {
         const { status, err } = await regent([command, '--name', name]);
         assert.equal(status, 2, err);
@@ -32,12 +32,12 @@ describe('the name of a cluster', () => {
       assert.match(err, /REGENT_NAME: ".*" is not allowed/);
     });
 
-    test(`"${name}" has no folders, so that nothing can be taken away there`, () => {
+    test(`"${name}" yields no directories that a command could delete`, () => {
       assert.throws(() => clusterPaths(name), /REGENT_NAME|is not a valid cluster name/);
     });
   }
 
-  test('the folders of a good one are its own', () => {
+  test('a valid name gets its own directories', () => {
     assert.deepEqual(clusterPaths('regent-2'), {
       run: '/run/regent/regent-2',
       state: '/var/lib/regent/regent-2',

@@ -1,4 +1,4 @@
-/** How an operator's order reaches the daemon. */
+/** How an operator's command reaches the daemon. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { sendCommand } from '../../../src/targets/local/access/api.ts';
 
-/** What a daemon was sent, and how the command that sent it ends. */
-async function given(answer: { readonly state: string; readonly isTaken: boolean }) {
+/** Sends a command to a stub daemon that gives this answer. Returns the requests it received and the error, if any. */
+async function sendToStub(answer: { readonly state: string; readonly isTaken: boolean }) {
   const folder = mkdtempSync(join(tmpdir(), 'regent-orders-'));
   const sent: string[] = [];
   const server = createServer((request, response) => {
@@ -28,19 +28,19 @@ async function given(answer: { readonly state: string; readonly isTaken: boolean
   }
 }
 
-test('an order is sent whole, and taken', async () => {
-  assert.deepEqual(await given({ state: 'serving', isTaken: true }), {
+test('a command is posted with its arguments and accepted', async () => {
+  assert.deepEqual(await sendToStub({ state: 'serving', isTaken: true }), {
     sent: ['POST /v1/orders {"type":"agent.drain","hostname":"agent1"}'],
     end: undefined,
   });
 });
 
-test('an order that the daemon cannot take now is refused, with its state', async () => {
-  const { end } = await given({ state: 'paused.holding', isTaken: false });
+test("a command that the daemon cannot accept now fails with the daemon's state", async () => {
+  const { end } = await sendToStub({ state: 'paused.holding', isTaken: false });
   assert.equal((end as { code?: string }).code, 'REGENT_NOT_NOW');
   assert.match(String(end), /paused\.holding/);
 });
 
-test('where no daemon answers that is said', async () => {
+test('a command fails with REGENT_NO_DAEMON if no daemon responds', async () => {
   await assert.rejects(sendCommand('/nowhere/socket', { type: 'cluster.pause' }), { code: 'REGENT_NO_DAEMON' });
 });

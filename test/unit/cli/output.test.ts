@@ -12,10 +12,10 @@ function written(options: { json?: boolean; redraw?: boolean } = {}) {
   return { output, texts };
 }
 
-/** A window title, a cleared screen, C1's short form of the same, a line written over, text turned around. */
+/** Sets the window title, clears the screen (with ESC [ and with the C1 CSI), overwrites the line and reverses the text direction. */
 const hostile = 'a\u001b]0;title\u0007b\u001b[2Jc\u009b2Jd\rsafe\u202eefas\u007f';
 
-test('what a container calls itself is shown by the terminal, and never obeyed', () => {
+test('control characters in untrusted text are replaced before they reach the terminal', () => {
   const { output, texts } = written();
   output.out(`${hostile}\tkept\n`);
   output.err(`${hostile} Grüße 你好 ✓\n`);
@@ -23,14 +23,14 @@ test('what a container calls itself is shown by the terminal, and never obeyed',
   assert.match(texts.err, / Grüße 你好 ✓\n$/);
 });
 
-test('in JSON such characters stay what they are, but go out as numbers', () => {
+test('JSON output preserves control characters as escape sequences', () => {
   const { output, texts } = written({ json: true });
   output.out(`${JSON.stringify({ name: hostile })}\n`);
   assert.doesNotMatch(texts.out.trimEnd(), /\p{C}/u);
   assert.deepEqual(JSON.parse(texts.out), { name: hostile });
 });
 
-test('progress is redrawn by sequences of our own, whatever it tells of', () => {
+test('progress output keeps its own escape sequences and replaces those in its text', () => {
   const { output, texts } = written({ redraw: true });
   const progress = new Progress(output);
   progress.begin('cluster');

@@ -4,8 +4,8 @@ import { withRetries } from '../../../src/verify/retries.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { FakeCluster } from './fake-world.ts';
 
-/** A world whose etcd does not answer the first questions of each kind. */
-function slowWorld(silentTimes: number): { world: ChaosCluster; endpoints: { taskId: string; address: string }[] } {
+/** A cluster in which the first `failures` status calls miss one member, and as many member-list calls fail. */
+function slowCluster(failures: number): { world: ChaosCluster; endpoints: { taskId: string; address: string }[] } {
   const { world, containers } = new FakeCluster();
   const asked = { statuses: 0, members: 0 };
   const { etcd } = world;
@@ -15,29 +15,29 @@ function slowWorld(silentTimes: number): { world: ChaosCluster; endpoints: { tas
       ...world,
       etcd: {
         ...etcd,
-        statuses: (endpoints, timeoutMs) => etcd.statuses((asked.statuses += 1) > silentTimes ? endpoints : endpoints.slice(1), timeoutMs),
+        statuses: (endpoints, timeoutMs) => etcd.statuses((asked.statuses += 1) > failures ? endpoints : endpoints.slice(1), timeoutMs),
         members: (endpoints) =>
-          (asked.members += 1) > silentTimes ? etcd.members(endpoints) : Promise.reject(new Error('no answer in time')),
+          (asked.members += 1) > failures ? etcd.members(endpoints) : Promise.reject(new Error('no answer in time')),
       },
     },
   };
 }
 
-test('a member that answers late on a busy machine is not silent', async () => {
-  const { world, endpoints } = slowWorld(2);
+test('a member that responds late on a busy machine is not reported as unresponsive', async () => {
+  const { world, endpoints } = slowCluster(2);
   const { etcd } = withRetries(world, 20_000);
   assert.equal((await etcd.statuses(endpoints, 10)).length, 3);
   assert.equal((await etcd.members(endpoints)).length, 3);
 });
 
-test('a member that never answers is silent once patience has run out', async () => {
-  const { world, endpoints } = slowWorld(Infinity);
+test('a member that never responds is reported as unresponsive after the timeout', async () => {
+  const { world, endpoints } = slowCluster(Infinity);
   const { etcd } = withRetries(world, 1);
   assert.equal((await etcd.statuses(endpoints, 10)).length, 2);
   await assert.rejects(etcd.members(endpoints), /no answer in time/);
 });
 
-test('a login that was too slow is tried once more, and no more than that', async () => {
+test('a login that times out is retried exactly once', async () => {
   for (const slowTimes of [1, 2]) {
     let tried = 0;
     const world = withRetries(
@@ -48,9 +48,9 @@ test('a login that was too slow is tried once more, and no more than that', asyn
       },
       1,
     );
-    const said = world.asRoot('10.9.0.1', 'true').then(({ stdout }) => stdout);
-    if (slowTimes === 1) assert.equal(await said, '10.9.0.1');
-    else await assert.rejects(said, /too slow/);
+    const output = world.asRoot('10.9.0.1', 'true').then(({ stdout }) => stdout);
+    if (slowTimes === 1) assert.equal(await output, '10.9.0.1');
+    else await assert.rejects(output, /too slow/);
     assert.equal(tried, 2);
   }
 });

@@ -11,27 +11,27 @@ import { readSettings, settingSpecs, type SettingSpec } from '../../../src/domai
 const file = (name: string): string => readFileSync(join(docsFolder, name), 'utf8');
 const validate = new Ajv({ strict: true, allowUnionTypes: true }).compile(JSON.parse(file('regent.schema.json')) as object);
 
-describe('what docs/ says of the settings', () => {
+describe('the settings documentation', () => {
   for (const [name, content] of renderSettings()) {
-    test(`docs/${name} is what the table says (./regent settings writes it)`, () => {
+    test(`docs/${name} matches the settings table (./regent settings writes it)`, () => {
       assert.equal(file(name), content);
     });
   }
 
-  test('names every setting on the page', () => {
+  test('lists every setting', () => {
     for (const { flag, commands } of settingSpecs) {
       const option = commands.includes('deploy') ? '[cluster.yaml]' : `\`--${flag}`;
       assert.ok(file('settings.md').includes(`| \`${flag}\` | ${option}`), flag);
     }
   });
 
-  test('the example is read as the defaults, by the schema, too', () => {
+  test('the example file yields the defaults and passes the schema', () => {
     const config = join(docsFolder, 'regent.yaml');
     assert.deepEqual(gatherSettings({ config }, {}), readSettings([]));
     assert.ok(validate(parse(file('regent.yaml'))), JSON.stringify(validate.errors));
   });
 
-  test('the schema allows nothing that the table refuses, where numbers, words and keys are wrong', () => {
+  test('the schema and the settings table both reject invalid values and unknown keys', () => {
     const wrong: readonly Readonly<Record<string, unknown>>[] = [
       { nodes: 2 },
       { nodes: 10 },
@@ -56,7 +56,7 @@ describe('what docs/ says of the settings', () => {
     }
   });
 
-  test('the schema allows what is good', () => {
+  test('the schema and the settings table both accept valid values', () => {
     const good = {
       name: 'a-1',
       nodes: 5,
