@@ -7,5 +7,5 @@ interface RuleFile {
 }
 
 export const rulesFile = join(import.meta.dirname, '../docs/alerts.yml');
-/** For every cluster, and for one that is deployed on servers. */
+/** `rules` apply to every cluster, `serverRules` only to one that is deployed on servers. */
 export const [rules = [], serverRules = []] = (parse(readFileSync(rulesFile, 'utf8')) as RuleFile).groups.map((group) => group.rules);

@@ -1,47 +1,47 @@
 /**
- * Waiting in tests: each wait has a limit, which is that of a quiet machine. Where programs had to wait for a processor or the disk
- * meanwhile, the limit is later: what is tested takes longer there, and is none the worse for it.
+ * Timeouts for tests. A timeout is given for an idle machine, and is extended when processes stall on CPU or disk, so that a loaded machine
+ * does not fail a correct test.
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 
-/** So much of the time in which programs had to wait counts for nothing; all of it would make a wait endless. */
-const forgiven = 0.75;
-/** Of a processor's time in /proc/stat (proc(5), USER_HZ). */
+/** The fraction of stall time that is added to a timeout. At 1, a timeout would never expire on a saturated machine. */
+const stallCredit = 0.75;
+/** The unit of CPU times in /proc/stat (proc(5), USER_HZ). */
 const msPerTick = 10;
 
-/** For how long, since the machine started, programs that could have gone on had to wait. */
+/** Cumulative stall times since boot. */
 export interface HeldUp {
-  /** For one of the machine's processors, and for a disk (Linux' pressure stall information). */
+  /** Time in which some process waited for a CPU, or for I/O (Linux pressure stall information). */
   readonly cpuMs: number;
   readonly ioMs: number;
-  /** Because the machine itself had to wait for its host. */
+  /** Steal time per CPU: this virtual machine waited for its hypervisor. */
   readonly hostMs: number;
 }
 
 export class Deadline {
   readonly #withinMs: number;
-  readonly #beganMs = performance.now();
+  readonly #startMs = performance.now();
   readonly #read: () => HeldUp;
   readonly #before: HeldUp;
 
-  /** @param withinMs on a quiet machine */
-  constructor(withinMs: number, read: () => HeldUp = readHeldUp) {
+  /** @param withinMs the timeout on an idle machine */
+  constructor(withinMs: number, read: () => HeldUp = readStallTimes) {
     this.#withinMs = withinMs;
     this.#read = read;
     this.#before = read();
   }
 
-  /** Milliseconds from its beginning that may have passed by now. */
+  /** The timeout, extended by the stalls since this deadline was created. */
   get allowedMs(): number {
     const [now, before] = [this.#read(), this.#before];
-    // One program may wait for a disk while another one waits for a processor: that is the same time.
-    return this.#withinMs + forgiven * Math.max(now.cpuMs - before.cpuMs, now.ioMs - before.ioMs, now.hostMs - before.hostMs);
+    // The kinds of stall overlap in time, so take the largest and not the sum.
+    return this.#withinMs + stallCredit * Math.max(now.cpuMs - before.cpuMs, now.ioMs - before.ioMs, now.hostMs - before.hostMs);
   }
 
   get leftMs(): number {
-    const passedMs = performance.now() - this.#beganMs;
-    // What the machine says of itself is read only where it matters.
+    const passedMs = performance.now() - this.#startMs;
+    // Avoid reading /proc until the base timeout has passed.
     return passedMs < this.#withinMs ? this.#withinMs - passedMs : this.allowedMs - passedMs;
   }
 
@@ -50,11 +50,11 @@ export class Deadline {
   }
 }
 
-/** Looks again and again, until it is so; fails, saying what was waited for. */
-export async function until<T>(what: string, look: () => T | Promise<T>, withinMs = 20_000, everyMs = 5): Promise<NonNullable<T>> {
+/** Polls until `probe` returns something other than null, undefined or false. The timeout error names `what`. */
+export async function until<T>(what: string, probe: () => T | Promise<T>, withinMs = 20_000, everyMs = 5): Promise<NonNullable<T>> {
   const deadline = new Deadline(withinMs);
   for (;;) {
-    const found = await look();
+    const found = await probe();
     if (found !== null && found !== undefined && found !== false) return found as NonNullable<T>;
     if (deadline.isOver) throw new Error(`not within ${withinMs} ms: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, everyMs));
@@ -64,21 +64,21 @@ export async function until<T>(what: string, look: () => T | Promise<T>, withinM
 export async function within<T>(what: string, promise: Promise<T>, withinMs = 20_000): Promise<T> {
   const deadline = new Deadline(withinMs);
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    const look = (): void => {
+  const timeout = new Promise<never>((_, reject) => {
+    const check = (): void => {
       if (deadline.isOver) reject(new Error(`not within ${withinMs} ms: ${what}`));
-      else timer = setTimeout(look, Math.ceil(deadline.leftMs));
+      else timer = setTimeout(check, Math.ceil(deadline.leftMs));
     };
-    look();
+    check();
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }
 }
 
-function readHeldUp(): HeldUp {
+function readStallTimes(): HeldUp {
   const pressureMs = (of: string): number => Number(/^some .*total=(\d+)/.exec(read(`/proc/pressure/${of}`))?.[1] ?? 0) / 1_000;
   const stolen = Number(/^cpu +(?:\d+ ){7}(\d+)/.exec(read('/proc/stat'))?.[1] ?? 0);
   return { cpuMs: pressureMs('cpu'), ioMs: pressureMs('io'), hostMs: (stolen * msPerTick) / availableParallelism() };
@@ -88,7 +88,7 @@ function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
-    // A kernel without it tells nothing: limits stay as they are.
+    // Without this file there is no stall time, and timeouts are not extended.
     return '';
   }
 }

@@ -10,7 +10,7 @@ type Responses = Record<string, { content: Record<string, { schema: object }> }>
 
 export const descriptionText = readFileSync(join(import.meta.dirname, '../../docs/openapi.json'), 'utf8');
 
-/** Every object is closed here, so that an undocumented field fails. */
+/** Object schemas reject additional properties here, so that an undocumented field fails the test. */
 const { paths, components } = JSON.parse(descriptionText, (_, value: { properties?: object } | null) =>
   value?.properties === undefined || 'error' in value.properties ? value : { additionalProperties: false, ...value },
 ) as { paths: Record<string, Record<string, { responses: Responses }>>; components: { schemas: { Error: object } } };
@@ -19,7 +19,7 @@ const ajv = new Ajv2020({ keywords: ['components'], allowUnionTypes: true });
 
 export interface Checked {
   readonly status: number | undefined;
-  /** Of a stream, the last line. */
+  /** For a streamed response, its last line. */
   readonly body: { readonly error?: { readonly code: string; readonly message: string }; readonly [field: string]: unknown };
 }
 

@@ -23,7 +23,7 @@ import { openBrowser, Visitor } from './visitor.ts';
 
 const root = join(import.meta.dirname, '../..');
 const tutorial = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
-/** The screenshots show the name. */
+/** The cluster's name is visible in the screenshots. */
 const name = process.env['REGENT_PICTURES'] === undefined ? `tu${process.pid.toString(36)}` : 'tutorial';
 
 /** Runs a command as the reader does, but on the test's cluster. Returns both output streams. */

@@ -11,7 +11,7 @@ before(async () => {
 });
 after(() => browser?.close());
 
-test('the button kills the leader, the page shows the new one, and a paused world stands still', async () => {
+test('the button kills the leader, the page shows the new one, and pausing stops the simulation', async () => {
   const demo = await startDemo({ speed: 10, size: 3, seed: 21, port: 0 });
   try {
     await using visitor = await Visitor.open(browser, demo.url);

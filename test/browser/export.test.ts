@@ -95,7 +95,7 @@ test('an export of the full history has the same event log, and its moments can 
   }
 });
 
-slowTest('one moment, exported and opened again', async () => {
+slowTest('a single exported moment can be opened again', async () => {
   await using inspector = await SimInspector.open({ seed: 32 });
   await using visitor = await Visitor.open(browser, inspector.url);
   await visitor.ready();

@@ -1,7 +1,6 @@
 /**
- * A thousand actors and a thousand events a second for a minute, in real Chromium: how soon the page answers, how much memory
- * it takes. The figures are printed; what is asserted leaves room for a machine that does other things meanwhile.
- * `REGENT_SPEED_SECONDS=20 ./regent test soak` takes less time.
+ * Measures the page's input latency and heap size in Chromium, with 1,000 actors and 1,000 events a second. The figures are printed, and
+ * the assertions allow for a loaded machine. `REGENT_SPEED_SECONDS` sets the duration.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -19,7 +18,7 @@ import { openBrowser, Visitor } from '../browser/visitor.ts';
 const actors = 1_000;
 const eventsPerSecond = 1_000;
 const seconds = Number(process.env['REGENT_SPEED_SECONDS'] ?? 30);
-/** The ring is full by then, and everything has been compiled. */
+/** After the warm-up, the ring buffer is full and the JIT has compiled the hot code. */
 const warmUpSeconds = seconds / 3;
 
 const worker = setup({ types: { context: {} as { steps: number }, events: {} as { type: 'step'; by: number } } }).createMachine({
@@ -39,7 +38,7 @@ const crowd = setup({ actors: { worker } }).createMachine({
   }),
 });
 
-test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the page answers, in bounded memory`, async (context) => {
+test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the page responds, in bounded memory`, async (context) => {
   const redactor = createRedactor();
   const feed = createFeed({ clock, run: randomUUID(), title: 'crowd', source: 'programs' });
   const source = createXStateSource({ feed, clock, redactor, program: { id: 'crowd', kind: 'xstate5', label: 'crowd' } });
@@ -47,13 +46,13 @@ test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the
   const workers = Object.values(root.getSnapshot().children as Record<string, AnyActorRef>);
   const server = await startInspector({ feed, clock, host: '127.0.0.1', port: 0, token: randomUUID(), redactor, pageFolder });
   const browser = await openBrowser();
-  let isOver = false;
+  let isStopped = false;
   let sent = 0;
   let load: Promise<void> = Promise.resolve();
-  const begin = async (): Promise<void> => {
-    const beganMs = performance.now();
-    while (!isOver) {
-      for (const due = ((performance.now() - beganMs) / 1_000) * eventsPerSecond; sent < due; sent += 1)
+  const generateLoad = async (): Promise<void> => {
+    const startMs = performance.now();
+    while (!isStopped) {
+      for (const due = ((performance.now() - startMs) / 1_000) * eventsPerSecond; sent < due; sent += 1)
         workers[(sent * 7) % actors]?.send({ type: 'step', by: 1 });
       await pause(10);
     }
@@ -62,7 +61,7 @@ test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the
     await using visitor = await Visitor.open(browser, server.url);
     const { page } = visitor;
     await visitor.ready();
-    // From the key to the picture that answers it, as the browser itself measures it (Event Timing).
+    // Record the time from each input to the next paint, with the Event Timing API.
     await page.evaluate(`(() => {
       window.answers = [];
       new PerformanceObserver((list) => {
@@ -74,25 +73,27 @@ test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the
       await devtools.send('HeapProfiler.collectGarbage');
       return (await devtools.send('Runtime.getHeapUsage')).usedSize / 1024 / 1024;
     };
-    /** The share of all inputs since the last call that was answered so soon; what took less than 16 ms is not reported. */
-    const answered = async (pressed: number): Promise<(share: number) => number> => {
+    /**
+     * Returns the quantile function of the input latencies since the last call. The browser omits those under 16 ms, which count as 16 ms.
+     */
+    const takeLatencies = async (pressed: number): Promise<(quantile: number) => number> => {
       const slow = (await page.evaluate('window.answers.splice(0)')) as number[];
       const answers = [...Array.from({ length: Math.max(0, pressed - slow.length) }, () => 16), ...slow].toSorted((a, b) => a - b);
-      return (share) => answers[Math.min(answers.length - 1, Math.floor(answers.length * share))] ?? 0;
+      return (quantile) => answers[Math.min(answers.length - 1, Math.floor(answers.length * quantile))] ?? 0;
     };
     const keys = ['2', '3', 'ArrowLeft', 'ArrowLeft', 'ArrowRight', '4', '[', 'l', '2', 'l', '3', ' ', 'Home', 'l'];
-    // How soon this machine answers while nothing happens: the measure for what it does under load.
+    // Measure the idle latency as a baseline.
     for (const key of [...keys, ...keys, ...keys]) {
       await page.keyboard.press(key);
       await pause(80);
     }
-    const idle = await answered(3 * keys.length);
-    load = begin();
+    const idle = await takeLatencies(3 * keys.length);
+    load = generateLoad();
     const heap: number[] = [];
     let pressed = 0;
-    const beganMs = performance.now();
+    const startMs = performance.now();
     let heapAtMs = warmUpSeconds * 1_000;
-    for (let now = 0; now < seconds * 1_000; now = performance.now() - beganMs) {
+    for (let now = 0; now < seconds * 1_000; now = performance.now() - startMs) {
       await page.keyboard.press(keys[pressed % keys.length] ?? 'l');
       pressed += 1;
       await pause(150);
@@ -101,22 +102,19 @@ test(`${actors} actors, ${eventsPerSecond} events a second for ${seconds} s: the
         heapAtMs += 8_000;
       }
     }
-    const at = await answered(pressed);
-    const rate = sent / ((performance.now() - beganMs) / 1_000);
-    context.diagnostic(`while nothing happened, inputs were answered within ${idle(0.5)} ms (median), ${idle(0.95)} ms (95th percentile)`);
-    context.diagnostic(`${pressed} inputs answered within ${at(0.5)} ms (median), ${at(0.95)} ms (95th percentile), ${at(1)} ms (longest)`);
+    const at = await takeLatencies(pressed);
+    const rate = sent / ((performance.now() - startMs) / 1_000);
+    context.diagnostic(`input latency when idle: ${idle(0.5)} ms (median), ${idle(0.95)} ms (95th percentile)`);
+    context.diagnostic(`${pressed} inputs under load: ${at(0.5)} ms (median), ${at(0.95)} ms (95th percentile), ${at(1)} ms (longest)`);
     context.diagnostic(`${feed.state.seq} events in the feed, ${rate.toFixed(0)} sent a second`);
     context.diagnostic(`heap once the ring was full: ${heap.map((size) => `${size.toFixed(0)} MiB`).join(', ')}`);
     assert.ok(rate > eventsPerSecond * 0.9, `${rate.toFixed(0)} events a second`);
-    // 100 ms, on a machine that answers at once while nothing happens.
-    assert.ok(
-      at(0.95) <= 100 + 2 * Math.max(0, idle(0.95) - 16),
-      `95 % of all inputs within ${at(0.95)} ms, ${idle(0.95)} ms while nothing happened`,
-    );
+    // The limit is 100 ms, plus an allowance if the machine is slow even when idle.
+    assert.ok(at(0.95) <= 100 + 2 * Math.max(0, idle(0.95) - 16), `95 % of all inputs within ${at(0.95)} ms, ${idle(0.95)} ms when idle`);
     assert.ok((heap.at(-1) ?? 0) < (heap[0] ?? 0) * 1.3 + 5, `the heap grew: ${heap.join(', ')}`);
     visitor.assertClean();
   } finally {
-    isOver = true;
+    isStopped = true;
     await load;
     root.stop();
     await browser.close();

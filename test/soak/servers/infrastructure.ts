@@ -20,7 +20,7 @@ import type { Scenario } from './scenario.ts';
 
 const dayMs = 86_400_000;
 
-/** The other bricks do not know that the returning one lacks anything, so it must not have lost what it acknowledged. */
+/** The other bricks have no pending heal for the returning brick, so it must still have every write that it acknowledged. */
 export const unsyncedWrites: Scenario = {
   async run({ site, cluster }) {
     const folder = join(glusterLayout(hostPaths(cluster.name)).share, 'unsynced');

@@ -1,4 +1,4 @@
-/** Plays scenarios on one deployment, and stops at the first failure. */
+/** Runs scenarios on one deployment, and stops at the first failure. */
 import { randomInt } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Seeded faults in overlapping pairs. A pair strikes one server, so that a majority remains. The seed does not fix their timing. */
+/** Seeded faults in overlapping pairs. A pair targets one server, so that a majority remains. The seed does not fix their timing. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Random } from '../../../src/sim/random.ts';
 import { containerProcesses, killAll } from '../../hosts/site/container-processes.ts';

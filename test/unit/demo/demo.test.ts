@@ -11,14 +11,14 @@ import type { DemoCommand, FeedEvent, HelloMessage, ServerMessage } from '#inspe
 import { faults } from '../../../src/sim/faults.ts';
 import { reached } from '../inspector/parts.ts';
 
-/** A viewer of a demo: what it was told, and waiting for what it will be told. */
+/** A WebSocket client of the demo's feed that records every message. */
 class Viewer {
-  readonly told: ServerMessage[] = [];
+  readonly messages: ServerMessage[] = [];
   readonly #socket: WebSocket;
   readonly #signal: AbortSignal;
   #wake: () => void = () => undefined;
 
-  /** @param signal of the test: when its time is over, nothing is waited for any more */
+  /** @param signal the test's signal, which aborts pending waits when the test times out */
   constructor(address: string, signal: AbortSignal) {
     const { port, searchParams } = new URL(address);
     this.#signal = signal;
@@ -27,7 +27,7 @@ class Viewer {
       headers: { authorization: `Bearer ${searchParams.get('token') ?? ''}` },
     });
     this.#socket.on('message', (data: Buffer) => {
-      this.told.push(JSON.parse(String(data)) as ServerMessage);
+      this.messages.push(JSON.parse(String(data)) as ServerMessage);
       this.#wake();
     });
   }
@@ -36,20 +36,20 @@ class Viewer {
     this.#socket.send(JSON.stringify(command));
   }
 
-  /** The first that is found in what was told, now or later. */
-  async find<T>(look: (told: readonly ServerMessage[]) => T | undefined): Promise<T> {
+  /** Waits until `select` returns a value for the messages received so far. */
+  async find<T>(select: (messages: readonly ServerMessage[]) => T | undefined): Promise<T> {
     for (;;) {
-      const found = look(this.told);
+      const found = select(this.messages);
       if (found !== undefined) return found;
-      assert.ok(!this.#signal.aborted, `it was not told: ${JSON.stringify(this.told.slice(-5)).slice(0, 4_000)}`);
+      assert.ok(!this.#signal.aborted, `timed out; last messages: ${JSON.stringify(this.messages.slice(-5)).slice(0, 4_000)}`);
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
   /** @param pattern matches the code and the fields as JSON, or the text of an injected fault */
-  decided(pattern: RegExp, after = 0): Promise<FeedEvent> {
-    return this.find((told) =>
-      told
+  waitForDecision(pattern: RegExp, after = 0): Promise<FeedEvent> {
+    return this.find((messages) =>
+      messages
         .flatMap((message) => (message.type === 'events' ? message.events : []))
         .find(
           (event) =>
@@ -60,9 +60,9 @@ class Viewer {
     );
   }
 
-  /** From here on it is told each decision: before, the world must stand still. */
-  greeted(): Promise<HelloMessage> {
-    return this.find((told) => told.find((message) => message.type === 'hello'));
+  /** Waits for `hello`. Keep the simulation paused until then, or the viewer may miss decisions. */
+  waitForHello(): Promise<HelloMessage> {
+    return this.find((messages) => messages.find((message) => message.type === 'hello'));
   }
 
   close(): void {
@@ -70,11 +70,11 @@ class Viewer {
   }
 }
 
-test("the page's socket lists the faults, strikes the leader, and tells how the daemon mends it", async ({ signal }) => {
+test("the demo's WebSocket lists the faults, kills the leader on request and reports the recovery", async ({ signal }) => {
   const demo = await startDemo({ speed: 0, size: 3, seed: 5, port: 0 });
   const viewer = new Viewer(demo.url, signal);
   try {
-    const hello = await viewer.greeted();
+    const hello = await viewer.waitForHello();
     assert.deepEqual(
       hello.demo?.faults.map(({ name }) => name),
       faults.map(({ name }) => name),
@@ -84,16 +84,16 @@ test("the page's socket lists the faults, strikes the leader, and tells how the 
     assert.equal(hello.control, false);
     demo.world.speed = 10;
 
-    const { seq } = await viewer.decided(/^route\.opened .*"epoch":1\}$/);
+    const { seq } = await viewer.waitForDecision(/^route\.opened .*"epoch":1\}$/);
     viewer.send({ type: 'demo.strike', id: 'one', fault: 'kill-leader' });
-    const done = await viewer.find((told) => told.find((message) => message.type === 'demo.done' && message.id === 'one'));
+    const done = await viewer.find((messages) => messages.find((message) => message.type === 'demo.done' && message.id === 'one'));
     assert.match('sentence' in done ? done.sentence : '', /^SIGKILL to the leader demo-s\d-g1-i1$/);
-    await viewer.decided(/^fault: SIGKILL to the leader/, seq);
-    await viewer.decided(/^container\.lost .*"TASK_FAILED, killed"/, seq);
-    await viewer.decided(/^route\.opened .*"demo-s\d-g1-i1","epoch":3\}$/, seq);
+    await viewer.waitForDecision(/^fault: SIGKILL to the leader/, seq);
+    await viewer.waitForDecision(/^container\.lost .*"TASK_FAILED, killed"/, seq);
+    await viewer.waitForDecision(/^route\.opened .*"demo-s\d-g1-i1","epoch":3\}$/, seq);
 
     viewer.send({ type: 'demo.strike', id: 'two', fault: 'earthquake' });
-    const refused = await viewer.find((told) => told.find((message) => message.type === 'demo.refused' && message.id === 'two'));
+    const refused = await viewer.find((messages) => messages.find((message) => message.type === 'demo.refused' && message.id === 'two'));
     assert.match('why' in refused ? refused.why : '', /"earthquake" cannot be injected now/);
   } finally {
     viewer.close();
@@ -101,11 +101,11 @@ test("the page's socket lists the faults, strikes the leader, and tells how the 
   }
 });
 
-test('a viewer sees when no daemon is in charge, and which of several is', async ({ signal }) => {
+test('a viewer sees which daemon is active, and when none is', async ({ signal }) => {
   const demo = await startDemo({ speed: 10, size: 3, seed: 5, port: 0 });
   const viewer = new Viewer(demo.url, signal);
   const { feed } = demo.world;
-  const until = <T>(look: () => T): Promise<NonNullable<T>> => reached(feed, look);
+  const until = <T>(select: () => T): Promise<NonNullable<T>> => reached(feed, select);
   const daemons = (): readonly string[] =>
     (clusterIn(feed.state)?.daemons ?? []).map(({ id, leads }) => `${id} ${leads ? 'leads' : 'stands by'}`);
   const known = (): object => {
@@ -113,18 +113,18 @@ test('a viewer sees when no daemon is in charge, and which of several is', async
     return { whole, containers: Object.keys(containers).length };
   };
   try {
-    await viewer.greeted();
+    await viewer.waitForHello();
     await until(() => clusterIn(feed.state)?.whole === true);
     assert.deepEqual(daemons(), ['daemon-1 leads']);
 
     viewer.send({ type: 'demo.strike', id: 'one', fault: 'second-daemon' });
     const both = await until(() => daemons().join() === 'daemon-1 leads,daemon-2 stands by' && known());
-    assert.deepEqual(both, { whole: true, containers: 3 }, 'what the other one does not know yet hides nothing');
+    assert.deepEqual(both, { whole: true, containers: 3 }, 'the empty state of the standby does not hide the containers');
     await until(() => daemons().length === 1);
 
     viewer.send({ type: 'demo.strike', id: 'two', fault: 'kill-daemon' });
     const none = await until(() => daemons().length === 0 && known());
-    assert.deepEqual(none, { whole: false, containers: 3 }, 'they run on, as they were known last');
+    assert.deepEqual(none, { whole: false, containers: 3 }, 'the last known containers are still shown');
     await until(() => clusterIn(feed.state)?.whole === true);
     assert.match(daemons().join(), /^daemon-\d leads$/);
   } finally {
@@ -133,34 +133,34 @@ test('a viewer sees when no daemon is in charge, and which of several is', async
   }
 });
 
-test('at the speed of life it forms as well, though often nothing is due for longer than a tick', async ({ signal }) => {
+test('the cluster also forms at real-time speed, when the next timer is often more than a tick away', async ({ signal }) => {
   const demo = await startDemo({ speed: 0, size: 3, seed: 5, port: 0 });
   const viewer = new Viewer(demo.url, signal);
   try {
-    await viewer.greeted();
+    await viewer.waitForHello();
     demo.world.speed = 1;
-    await viewer.decided(/^route\.opened .*"epoch":1\}$/);
+    await viewer.waitForDecision(/^route\.opened .*"epoch":1\}$/);
   } finally {
     viewer.close();
     await demo.close();
   }
 });
 
-test('time stands still while the speed is 0, and all viewers are told', async ({ signal }) => {
+test('speed 0 stops the virtual clock, and all viewers are notified', async ({ signal }) => {
   const demo = await startDemo({ speed: 0, size: 3, seed: 6, port: 0 });
   const [one, other] = [new Viewer(demo.url, signal), new Viewer(demo.url, signal)];
   try {
-    await Promise.all([one, other].map((viewer) => viewer.greeted()));
+    await Promise.all([one, other].map((viewer) => viewer.waitForHello()));
     demo.world.speed = 10;
-    await one.decided(/^leader\.elected/);
+    await one.waitForDecision(/^leader\.elected/);
     one.send({ type: 'demo.setSpeed', id: 'a', speed: 0 });
-    const stopped = await other.find((told) => told.find((message) => message.type === 'demo.speed'));
+    const stopped = await other.find((messages) => messages.find((message) => message.type === 'demo.speed'));
     assert.equal(stopped.speed, 0);
-    const standing = demo.world.clock.now();
+    const pausedAtMs = demo.world.clock.now();
     one.send({ type: 'demo.setSpeed', id: 'b', speed: 3 });
-    const refused = await one.find((told) => told.find((message) => message.type === 'demo.refused' && message.id === 'b'));
+    const refused = await one.find((messages) => messages.find((message) => message.type === 'demo.refused' && message.id === 'b'));
     assert.match('why' in refused ? refused.why : '', /0, 1, 10/);
-    assert.equal(demo.world.clock.now(), standing);
+    assert.equal(demo.world.clock.now(), pausedAtMs);
   } finally {
     one.close();
     other.close();
@@ -168,22 +168,22 @@ test('time stands still while the speed is 0, and all viewers are told', async (
   }
 });
 
-test('Ctrl-C ends a demo at once, without a word of complaint', async () => {
+test('Ctrl-C stops a demo with exit code 0 and nothing on stderr', async () => {
   const main = join(import.meta.dirname, '../../../src/cli/main.ts');
   const child = spawn(process.execPath, [main, 'demo', '--json'], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env['PATH'] },
   });
-  let complaints = '';
-  child.stderr.on('data', (chunk: Buffer) => (complaints += String(chunk)));
+  let errorOutput = '';
+  child.stderr.on('data', (chunk: Buffer) => (errorOutput += String(chunk)));
   const [line] = (await once(createInterface(child.stdout), 'line')) as [string];
   assert.match((JSON.parse(line) as { url: string }).url, /^http:\/\/127\.0\.0\.1:\d+\/\?token=[0-9a-f]{32}$/);
   child.kill('SIGINT');
   const [status] = (await once(child, 'exit')) as [number];
-  assert.deepEqual([status, complaints], [0, '']);
+  assert.deepEqual([status, errorOutput], [0, '']);
 });
 
-test('a demo whose progress is read by no program any more goes on until it is ended', async () => {
+test('a demo keeps running after its stderr is closed', async () => {
   const main = join(import.meta.dirname, '../../../src/cli/main.ts');
   const child = spawn(process.execPath, [main, 'demo'], { stdio: ['ignore', 'pipe', 'pipe'], env: { PATH: process.env['PATH'] } });
   child.stderr.destroy();
@@ -193,7 +193,7 @@ test('a demo whose progress is read by no program any more goes on until it is e
   assert.equal(status, 0);
 });
 
-test('wrong options name themselves and what is allowed', async () => {
+test('an invalid speed or node count exits with code 2', async () => {
   const { main } = await import('../../../src/cli/main.ts');
   assert.equal(await main(['demo', '--speed', '3']), 2);
   assert.equal(await main(['demo', '--nodes', '2']), 2);

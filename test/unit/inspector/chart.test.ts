@@ -34,11 +34,11 @@ const contains = (outer: Box, inner: Box): boolean =>
   inner.y + inner.height <= outer.y + outer.height;
 const overlap = (a: Box, b: Box): boolean => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
-test('the files in statecharts/ are those that the code gives', async () => {
+test('the generated files in statecharts/ are up to date', async () => {
   assert.deepEqual(differences(await statechartFiles()), [], 'run ./regent statecharts');
 });
 
-test("in each of the charts every state is inside its parent, beside its siblings, below its parent's text", () => {
+test("every state lies inside its parent and overlaps neither its siblings nor its parent's text", () => {
   for (const { states } of charts) {
     const byId = new Map(states.map((state) => [state.id, state]));
     for (const state of states) {
@@ -48,16 +48,16 @@ test("in each of the charts every state is inside its parent, beside its sibling
       for (const { x, y, width } of parent.lines)
         assert.ok(
           !overlap(state, { x: parent.x + x, y: parent.y + y - fonts.line, width, height: fonts.line }),
-          `${state.id} leaves the text of ${parent.id} free`,
+          `${state.id} covers the text of ${parent.id}`,
         );
       for (const other of states) {
-        if (other.id < state.id && other.parentId === state.parentId) assert.ok(!overlap(state, other), `${state.id} lies on ${other.id}`);
+        if (other.id < state.id && other.parentId === state.parentId) assert.ok(!overlap(state, other), `${state.id} overlaps ${other.id}`);
       }
     }
   }
 });
 
-test('machines of hundreds of states are drawn within seconds, and a long row of them fits a screen', async () => {
+test("a machine with hundreds of states is laid out within seconds, and a long chain is wrapped to a screen's aspect ratio", async () => {
   const ring = (size: number, steps: readonly number[]): AnyStateMachine => {
     const on = (place: number) => Object.fromEntries(steps.map((step) => [`by ${step}`, `s${(step * place + step) % size}`]));
     return createMachine({
@@ -66,28 +66,28 @@ test('machines of hundreds of states are drawn within seconds, and a long row of
     });
   };
   const draw = (machine: AnyStateMachine): Promise<Chart> => layoutChart(definitionOf(machine), layoutEngine(), { isOverview: true });
-  const { states } = await within('a tangle is drawn', draw(ring(200, [1, 7])));
+  const { states } = await within('the layout of 200 states', draw(ring(200, [1, 7])));
   assert.equal(states.filter(({ type }) => type === 'atomic').length, 200);
   const { width, height } = await draw(ring(121, [1]));
   assert.ok(width / height > 1 && width / height < 2.5, `${width} by ${height}`);
 });
 
-test('charts stay as legible as they are: few arrows cross, none is longer than it must be, and each opens in letters that can be read', async () => {
+test('charts stay within the limits for crossings, overlaps and arrow length, and open at a readable font size', async () => {
   const all = charts.map((chart) => legibilityOf(chart));
   const sum = (of: keyof Legibility): number => all.reduce((total, one) => total + one[of], 0);
   assert.ok(sum('crossings') <= 6 * charts.length, `${sum('crossings')} crossings`);
   assert.ok(sum('overlaps') <= 5, `${sum('overlaps')} overlaps`);
-  assert.ok(sum('length') <= 20_000 * charts.length, `arrows of ${sum('length')} in all`);
+  assert.ok(sum('length') <= 20_000 * charts.length, `total arrow length ${sum('length')}`);
   const engine = layoutEngine();
   for (const machine of machines) {
     const definition = definitionOf(machine);
     const make = (opening: Opening): Promise<Chart> => layoutChart(definition, engine, optionsOf(opening));
     const { labelPx } = legibilityOf(await make(await openingOf(definition, make)));
-    assert.ok(labelPx >= readablePx, `${machine.id} opens in letters of ${labelPx} px`);
+    assert.ok(labelPx >= readablePx, `${machine.id} opens at a font size of ${labelPx} px`);
   }
 });
 
-test('arrows that end in one state run into each other, and no others do', async () => {
+test('only arrows with the same target are merged', async () => {
   const working = { on: { fail: 'failed' } };
   const names = ['a', 'b', 'c', 'd', 'e', 'f'];
   const states = { ...Object.fromEntries(names.map((name) => [name, working])), failed: {} };
@@ -110,7 +110,7 @@ test('arrows that end in one state run into each other, and no others do', async
   }
 });
 
-test('where only names of states are drawn, the events of an arrow can be written on it, and hide neither others nor names', async () => {
+test("in an overview, the event labels of a state's arrows cover neither each other nor state titles", async () => {
   const definition = definitionOf(containerMachine);
   const collapsed = new Set(definition.root.states.map(({ id }) => id));
   const { edges, states } = await layoutChart(definition, layoutEngine(), { isOverview: true, collapsed });
@@ -132,11 +132,11 @@ test('where only names of states are drawn, the events of an arrow can be writte
       [],
     ).size,
     0,
-    'others have labels',
+    'arrows of a detailed chart already have labels',
   );
 });
 
-test('every text has room in its box', () => {
+test('every title, line and label fits its box', () => {
   for (const { states, edges } of charts) {
     for (const { id, title, lines, width, height } of states) {
       assert.ok(textWidth(title, fonts.title, true) <= width, `${id}: ${title}`);
@@ -147,7 +147,7 @@ test('every text has room in its box', () => {
   }
 });
 
-test('every transition that leads elsewhere is an arrow from its state to its target, every other a line in its box', () => {
+test('a transition to another state is drawn as an arrow, and any other as a line of text in its state', () => {
   const onBorder = ({ x, y, width, height }: Box, point: { x: number; y: number }): boolean =>
     point.x >= x - 1 && point.x <= x + width + 1 && point.y >= y - 1 && point.y <= y + height + 1;
   for (const [index, { states, edges }] of charts.entries()) {
@@ -164,7 +164,7 @@ test('every transition that leads elsewhere is an arrow from its state to its ta
     const nameOf = (ref: TransitionRef): string => `${ref.source}|${ref.event}|${ref.index}`;
     const arrows = edges.flatMap(({ transitions }) => transitions);
     const withArrow = new Set(arrows.map(nameOf));
-    // What leaves a region is both: an arrow from the parallel state around it, and a line in its own.
+    // A transition out of a region is drawn twice, as an arrow from the parallel state and as a line in its source. Count it once.
     const drawn =
       arrows.length +
       states.flatMap(({ lines }) => lines.filter(({ transition }) => transition !== undefined && !withArrow.has(nameOf(transition))))
@@ -176,7 +176,7 @@ test('every transition that leads elsewhere is an arrow from its state to its ta
   }
 });
 
-test('regions of a parallel state are packed, and what leaves or enters one says from where and whereto', async () => {
+test("parallel regions are packed, and a transition across a region's border is labelled with its source or target", async () => {
   const region = { initial: 'a', states: { a: { on: { go: 'b', leave: '#outside', cross: '#there' } }, b: {} } };
   const definition = definitionOf(
     createMachine({
@@ -205,7 +205,7 @@ test('regions of a parallel state are packed, and what leaves or enters one says
   assert.equal(edges.filter(({ label }) => label[0] === 'go').length, 8);
 });
 
-test('a history state says how deep it goes and where it leads without a history', () => {
+test('a history state shows whether it is deep, and its default target', () => {
   const playing = {
     initial: 'slow',
     states: { slow: {}, fast: {}, back: { type: 'history', target: 'fast' }, deep: { type: 'history', history: 'deep', target: '#m.off' } },
@@ -223,7 +223,7 @@ test('a history state says how deep it goes and where it leads without a history
   assert.deepEqual(definitionOf(createMachine(machineJson(definition))).root, definition.root);
 });
 
-test('a collapsed state hides what is in it, and the arrows to its inner states lead to it', () => {
+test('a collapsed state hides its children and becomes the target of their arrows', () => {
   const definition = definitionOf(containerMachine);
   const { states, edges } = graphOf(definition, { collapsed: new Set(['container.alive']) });
   assert.equal(states.get('container.alive')?.isCollapsed, true);
@@ -235,7 +235,7 @@ test('a collapsed state hides what is in it, and the arrows to its inner states 
   for (const { source, target } of edges.values()) assert.ok(states.has(source) && states.has(target));
 });
 
-test('the JSON of a machine makes the same machine again', () => {
+test('a machine survives a round trip through its JSON export', () => {
   // JSON has no implementations, so it holds a constant delay's duration in place of its name, which is part of the event type.
   const structure = (state: StateDefinition): object => ({
     ...state,
@@ -251,7 +251,7 @@ test('the JSON of a machine makes the same machine again', () => {
   }
 });
 
-test('a definition names guards, delays and actions, shows inline ones by their text, and leaves out what XState adds for itself', () => {
+test('a definition has named guards, delays and actions by name, inline ones as source text, and no internal actions of XState', () => {
   const machine = setup({
     types: { context: {} as { n: number } },
     guards: { isReady: () => true },
@@ -279,7 +279,7 @@ test('a definition names guards, delays and actions, shows inline ones by their 
   assert.deepEqual(a.transitions.find(({ event }) => event === 'go')?.actions, ['ring ×2']);
 });
 
-test('the same machine has the same id in every run, another has another', () => {
+test("a definition's id is the same for the same machine and differs between machines", () => {
   assert.equal(definitionOf(storageMachine).id, definitionOf(storageMachine.provide({})).id);
   assert.notEqual(definitionOf(storageMachine).id, definitionOf(gatewayMachine).id);
 });

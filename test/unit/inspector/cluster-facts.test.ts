@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ContainerReport } from '../../../src/domain/container-reports.ts';
 import { defaultCommands } from '../../../src/domain/operator-commands.ts';
 import { createClusterFacts, statePath, type ClusterSnapshot } from '../../../src/inspector/cluster-facts.ts';
-import { handClock } from './parts.ts';
+import { manualClock } from './parts.ts';
 
 const report = (slot: number, phase: ContainerReport['phase']): ContainerReport => ({
   slot,
@@ -78,9 +78,9 @@ function snapshotOf(
   };
 }
 
-const make = (clock = handClock()) => createClusterFacts({ clock, masters: ['http://10.0.0.9:5050'], daemon: { id: 'd1', pid: 42 } });
+const make = (clock = manualClock()) => createClusterFacts({ clock, masters: ['http://10.0.0.9:5050'], daemon: { id: 'd1', pid: 42 } });
 
-test('each container is told with its actor, name, role in etcd, lag and what it last complained of', () => {
+test("the facts list each container's actor, hostname, etcd role, lag and last error", () => {
   const { containers, agents, masters, daemons, storage, names, exposure } = make()(snapshotOf());
   assert.deepEqual(
     Object.values(containers).map(({ sessionId, name, etcd, hostsJupyter }) => ({ sessionId, name, etcd, hostsJupyter })),
@@ -113,7 +113,7 @@ test('each container is told with its actor, name, role in etcd, lag and what it
   assert.deepEqual([storage, names.length, exposure.epoch], ['available', 3, 4]);
 });
 
-test('a master leads while it has the subscription, and not while it is only asked', () => {
+test('a master is reported as leading only once the subscription is established', () => {
   const leading = (state: unknown): string | null =>
     make()(snapshotOf({}, { mesosSession: child('x:5', state, { master: 'http://10.0.0.8:5050' }) })).masters.leading;
   assert.deepEqual(
@@ -122,13 +122,13 @@ test('a master leads while it has the subscription, and not while it is only ask
   );
 });
 
-test('a cluster is whole only when members, leader, names, service, storage and number of containers are right', () => {
+test('a cluster is healthy only if its members, leader, hostnames, route, storage and size are all correct', () => {
   const facts = make();
   const reports = { 0: report(0, 'member'), 1: report(1, 'member'), 2: report(2, 'member') };
   const healthy = ['c-s0-g1-i1', 'c-s1-g1-i1', 'c-s2-g1-i1'];
   assert.equal(facts(snapshotOf({ reports, healthy })).whole, true);
-  const alone = facts(snapshotOf({ reports }));
-  assert.deepEqual([alone.whole, alone.waitingFor], [false, ['etcd in c-s2-g1-i1 is unresponsive or has no leader']]);
+  const degraded = facts(snapshotOf({ reports }));
+  assert.deepEqual([degraded.whole, degraded.waitingFor], [false, ['etcd in c-s2-g1-i1 is unresponsive or has no leader']]);
   const full = facts(
     snapshotOf(
       { reports, healthy },
@@ -138,44 +138,44 @@ test('a cluster is whole only when members, leader, names, service, storage and 
   assert.equal(full.whole, false);
   assert.match(full.waitingFor.join(), /^etcd is over its quota/);
   assert.equal(full.isOnlyEtcdFull, true);
-  // Membership hears of a loss a little later than the cluster.
+  // The membership actor learns of a loss slightly later than the cluster actor.
   assert.equal(facts(snapshotOf({ healthy, reports: { ...reports, 1: report(1, 'lost') } })).whole, false);
-  const without = (region: string, state: string): boolean =>
+  const isHealthyWith = (region: string, state: string): boolean =>
     facts(snapshotOf({ reports, healthy }, {}, { serving: { ...serving, [region]: state } })).whole;
   assert.deepEqual(
     [
-      without('membership', 'repairing'),
-      without('leadership', 'electing'),
-      without('naming', 'publishing'),
-      without('service', 'withdrawn'),
-      without('service', 'silent'),
-      without('storage', 'unavailable'),
+      isHealthyWith('membership', 'repairing'),
+      isHealthyWith('leadership', 'electing'),
+      isHealthyWith('naming', 'publishing'),
+      isHealthyWith('service', 'withdrawn'),
+      isHealthyWith('service', 'silent'),
+      isHealthyWith('storage', 'unavailable'),
     ],
     [false, false, false, false, false, false],
   );
-  assert.equal(without('session', 'subscribing'), false, 'no master can be reached');
-  assert.equal(without('naming', 'auditing'), true, 'names are only compared');
+  assert.equal(isHealthyWith('session', 'subscribing'), false, 'no master can be reached');
+  assert.equal(isHealthyWith('naming', 'auditing'), true, 'an audit of the hostnames is routine');
   assert.equal(facts(snapshotOf({ reports, healthy, exposed: { epoch: 4, container: 'c-s1-g1-i1' } })).whole, false);
   assert.equal(facts(snapshotOf({ reports, healthy, size: 4 })).whole, false);
   const before = facts(snapshotOf({}, {}, 'takingCharge'));
   assert.deepEqual([before.whole, before.state, before.storage, before.daemons[0]?.leads], [false, 'takingCharge', 'unknown', false]);
 });
 
-test('since when a container is where it is starts anew when it moves, and with its successor', () => {
-  const clock = handClock(1_000);
+test("a container's sinceMs is reset when its state changes or it is replaced", () => {
+  const clock = manualClock(1_000);
   const facts = make(clock);
   const since = (snapshot: ClusterSnapshot): number | undefined => facts(snapshot).containers['1']?.sinceMs;
   assert.equal(since(snapshotOf()), 1_000);
-  clock.wind(500);
+  clock.advance(500);
   assert.equal(since(snapshotOf()), 1_000);
   const moved = { 'container-1': child('x:2', { alive: { member: 'follower' } }) };
   assert.equal(since(snapshotOf({}, moved)), 1_500);
-  clock.wind(500);
+  clock.advance(500);
   const successor = { ...report(1, 'member'), taskId: 'c-s1-g1-i2' };
   assert.equal(since(snapshotOf({ reports: { 1: successor } }, moved)), 2_000);
 });
 
-test('an agent that made an offer is known, though nothing runs on it', () => {
+test('an agent that sent an offer is listed even if it runs no container', () => {
   const facts = make();
   const offer = { offerId: 'o', agentId: 'agent-9', hostname: 'host-9', cpusMillis: 1, memMillis: 1, attributes: {} };
   assert.deepEqual(facts(snapshotOf(), [{ type: 'other' }, { type: 'offers.received', offers: [offer] }]).agents['agent-9'], {
@@ -184,6 +184,6 @@ test('an agent that made an offer is known, though nothing runs on it', () => {
   assert.deepEqual(facts(snapshotOf()).agents['agent-9'], { hostname: 'host-9' }, 'it stays known');
 });
 
-test('a state path says every region', () => {
+test('a state path includes every parallel region', () => {
   assert.equal(statePath({ a: { b: 'c', d: {} }, e: 'f' }), 'a.b.c; a.d; e.f');
 });

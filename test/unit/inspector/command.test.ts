@@ -13,23 +13,23 @@ import { createRecorder } from '#inspector/recording.ts';
 import { startDemo } from '../../../src/cli/demo/start.ts';
 import { startLab } from '../../../src/cli/lab/live-lab.ts';
 import { protocols } from '../../../src/labs/labs.ts';
-import { handClock, isFrame, openViewer, realClock } from './parts.ts';
+import { manualClock, isFrame, openViewer, realClock } from './parts.ts';
 
 const main = resolve(import.meta.dirname, '../../../src/cli/main.ts');
 const machine = createMachine({ id: 'm', initial: 'a', states: { a: { on: { go: 'b' } }, b: {} } });
 
 interface Running {
   readonly child: ChildProcess;
-  readonly told: { readonly url: string; readonly programUrl: string };
+  readonly urls: { readonly url: string; readonly programUrl: string };
 }
 
 async function inspect(...args: string[]): Promise<Running> {
   const child = spawn(process.execPath, [main, 'inspect', ...args, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
   const [line] = (await once(child.stdout ?? assert.fail(), 'data')) as [Buffer];
-  return { child, told: JSON.parse(String(line)) as Running['told'] };
+  return { child, urls: JSON.parse(String(line)) as Running['urls'] };
 }
 
-async function end(child: ChildProcess): Promise<unknown> {
+async function stop(child: ChildProcess): Promise<unknown> {
   child.kill('SIGTERM');
   const [status] = (await once(child, 'exit')) as [number | null];
   return status;
@@ -38,30 +38,30 @@ async function end(child: ChildProcess): Promise<unknown> {
 const feedUrl = (url: string): string => `${url.replace(/^http/, 'ws').replace(/\?.*/, '')}feed`;
 const bearer = (url: string): Record<string, string> => ({ authorization: `Bearer ${new URL(url).searchParams.get('token')}` });
 
-test('regent inspect FILE opens a recording without a cluster: all of it, and nothing that could be sent', async () => {
-  const recorder = createRecorder({ clock: handClock(), title: 'a run', source: 'simulation', seed: '7' });
+test('regent inspect FILE serves a complete recording, read-only and without a cluster', async () => {
+  const recorder = createRecorder({ clock: manualClock(), title: 'a run', source: 'simulation', seed: '7' });
   const actor = createActor(machine, { id: 'root', inspect: recorder.inspect });
   actor.start();
   actor.send({ type: 'go' });
   const path = join(mkdtempSync(join(tmpdir(), 'inspector-command-')), 'run.inspector.jsonl.gz');
   await recorder.write(path);
-  const { child, told } = await inspect(path);
-  const viewer = await openViewer(feedUrl(told.url), bearer(told.url));
+  const { child, urls } = await inspect(path);
+  const viewer = await openViewer(feedUrl(urls.url), bearer(urls.url));
   const frame = await viewer.until(isFrame);
   const [hello] = viewer.messages;
   assert.ok(hello?.type === 'hello');
   assert.deepEqual([hello.live, hello.control, hello.source, hello.title, hello.run], [false, false, 'simulation', 'a run', '7']);
   assert.equal(frame.actors[0]?.snapshot.value, 'b');
-  const response = await fetch(new URL('/recording', told.url), { headers: bearer(told.url) });
+  const response = await fetch(new URL('/recording', urls.url), { headers: bearer(urls.url) });
   assert.equal((await response.text()).trimEnd().split('\n').length, 3 + recorder.feed.state.seq);
   await viewer.close();
-  assert.equal(await end(child), 0);
+  assert.equal(await stop(child), 0);
 });
 
 test('regent inspect --programs watches programs that connect to the address that it prints', async () => {
-  const { child, told } = await inspect('--programs');
-  const viewer = await openViewer(feedUrl(told.url), bearer(told.url));
-  const inspector = createWebSocketInspector({ url: told.programUrl });
+  const { child, urls } = await inspect('--programs');
+  const viewer = await openViewer(feedUrl(urls.url), bearer(urls.url));
+  const inspector = createWebSocketInspector({ url: urls.programUrl });
   const actor = createActor(machine, { id: 'theirs', inspect: inspector.inspect });
   actor.start();
   const made = await viewer.until(
@@ -72,22 +72,22 @@ test('regent inspect --programs watches programs that connect to the address tha
   inspector.stop();
   actor.stop();
   await viewer.close();
-  assert.equal(await end(child), 0);
+  assert.equal(await stop(child), 0);
 });
 
-test('the programs of docs/inspector.md are seen at the address that it names', async () => {
+test('the example program in docs/inspector.md appears in the inspector', async () => {
   const root = resolve(import.meta.dirname, '../../..');
   const programs = [...readFileSync(join(root, 'docs/inspector.md'), 'utf8').matchAll(/```ts\n([^]*?)```/g)].map(([, text = '']) => text);
   assert.equal(programs.length, 1);
-  const { child, told } = await inspect('--programs');
-  const viewer = await openViewer(feedUrl(told.url), bearer(told.url));
-  const begin = "import { createActor, createMachine } from 'xstate';\nconst machine = createMachine({ id: 'mine' });\n";
+  const { child, urls } = await inspect('--programs');
+  const viewer = await openViewer(feedUrl(urls.url), bearer(urls.url));
+  const preamble = "import { createActor, createMachine } from 'xstate';\nconst machine = createMachine({ id: 'mine' });\n";
   for (const [index, text] of programs.entries()) {
-    // Of our own client there is no build here: a test of the package has one.
+    // Import the client's source, because it is not built here. A package test covers the build.
     const program = text
-      .replace(/ws:[^']*/, told.programUrl)
+      .replace(/ws:[^']*/, urls.programUrl)
       .replace("'xstate-inspector'", `'${root}/packages/inspector/src/client/node.ts'`);
-    const running = spawn(process.execPath, ['--input-type=module', '--eval', `${begin}${program}`], { cwd: root, stdio: 'inherit' });
+    const running = spawn(process.execPath, ['--input-type=module', '--eval', `${preamble}${program}`], { cwd: root, stdio: 'inherit' });
     await viewer.until(
       (message) =>
         message.type === 'events' &&
@@ -97,10 +97,10 @@ test('the programs of docs/inspector.md are seen at the address that it names', 
     if (running.exitCode === null && running.kill()) await once(running, 'exit');
   }
   await viewer.close();
-  assert.equal(await end(child), 0);
+  assert.equal(await stop(child), 0);
 });
 
-test('who comes without the token is told the command that has printed the address', async () => {
+test('a request without a valid token gets a 401 that names the command that printed the URL', async () => {
   const scenario = protocols[0]?.scenarios[0] ?? assert.fail();
   for (const [command, server] of [
     ['./regent demo', await startDemo({ speed: 0, size: 3, seed: 1, port: 0 })],
@@ -115,7 +115,7 @@ test('who comes without the token is told the command that has printed the addre
   }
 });
 
-test('a file that is not there, and an address that is none, are wrong arguments', async () => {
+test('a missing file or an invalid --watch address exits with code 2', async () => {
   for (const args of [['/nowhere/run.inspector.jsonl.gz'], ['--watch', 'http://127.0.0.1:1']]) {
     const child = spawn(process.execPath, [main, 'inspect', ...args], { stdio: 'ignore' });
     const [status] = (await once(child, 'exit')) as [number | null];
@@ -123,13 +123,13 @@ test('a file that is not there, and an address that is none, are wrong arguments
   }
 });
 
-test('an inspector whose port is taken leaves its program alone, tells it once, and serves when the port is free', async () => {
+test('if its port is in use, the inspector warns once, leaves the program running and listens when the port is free', async () => {
   const other = createServer();
   other.listen(0, '127.0.0.1');
   await once(other, 'listening');
   const { port } = other.address() as AddressInfo;
-  const clock = handClock();
-  const troubles: string[] = [];
+  const clock = manualClock();
+  const warnings: string[] = [];
   const inspector = attachInspector({
     clock,
     run: 'r',
@@ -139,12 +139,12 @@ test('an inspector whose port is taken leaves its program alone, tells it once, 
     secrets: [],
     control: null,
     pageFolder: null,
-    onTrouble: (message) => troubles.push(message),
+    onTrouble: (message) => warnings.push(message),
   });
   const actor = createActor(machine, { inspect: inspector.inspect });
   actor.start();
   assert.equal(await inspector.serve('127.0.0.1', port), null);
-  clock.wind(2_000);
+  clock.advance(2_000);
   await new Promise((done) => realClock.after(50, () => done(undefined)));
   assert.equal(inspector.address(), null);
   actor.send({ type: 'go' });
@@ -152,11 +152,11 @@ test('an inspector whose port is taken leaves its program alone, tells it once, 
   other.close();
   await once(other, 'close');
   while (inspector.address() === null) {
-    clock.wind(2_000);
+    clock.advance(2_000);
     await new Promise(setImmediate);
   }
   assert.equal(inspector.address(), `http://127.0.0.1:${port}/`);
-  assert.deepEqual(troubles, [`the inspector cannot listen on 127.0.0.1:${port}, retrying`]);
+  assert.deepEqual(warnings, [`the inspector cannot listen on 127.0.0.1:${port}, retrying`]);
   await inspector.close();
 });
 

@@ -1,7 +1,4 @@
-/**
- * What may be sent to the daemon's statecharts from outside: each event that they take has a shape, and one without its fields reaches
- * none.
- */
+/** The schemas of the events that the inspector may send to the daemon's statecharts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, type AnyStateMachine } from 'xstate';
@@ -30,7 +27,7 @@ const machines: readonly AnyStateMachine[] = [
   storageMachine,
 ];
 
-test('every event that a statechart takes from others has a schema, but for those that end or reconfigure the cluster', () => {
+test('every external event of a statechart has a schema, except those that tear down or reconfigure the cluster', () => {
   const taken = new Set(machines.flatMap((machine) => machine.events).filter((type) => !/^xstate\.|\*/.test(type)));
   assert.deepEqual(
     [...taken]
@@ -51,7 +48,7 @@ test('every event that a statechart takes from others has a schema, but for thos
   );
 });
 
-test('the cluster goes on when it is sent an event without its fields, and no event of the inspector ends it', () => {
+test('the inspector refuses cluster.tearDown and any event that lacks a required field', () => {
   const { feed, redactor } = watch(realClock);
   const cluster = createActor(clusterMachine.provide({ actors: { guardRoute: fromCallback(() => {}) } }), {
     input: { name: 'a', size: 3, need: { cpusMillis: 1, memMillis: 1 }, image: 'node', onQuorumLoss: 'auto' },

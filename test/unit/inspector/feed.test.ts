@@ -7,7 +7,7 @@ import { clusterIn, type ClusterFacts } from '../../../src/inspector/facts.ts';
 import type { FeedEvent, KeyFrame } from '#inspector/feed-format.ts';
 import { createRedactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
-import { handClock, makeFeed, run, watch } from './parts.ts';
+import { manualClock, makeFeed, run, watch } from './parts.ts';
 
 const lamp = setup({
   types: {
@@ -55,8 +55,8 @@ const ofType = <T extends FeedEvent['type']>(events: readonly FeedEvent[], type:
   events.filter((event): event is Extract<FeedEvent, { type: T }> => event.type === type);
 const last = <T>(list: readonly T[]): T => list.at(-1) ?? assert.fail('the list is empty');
 
-test('a transition is told with its source, event, place and guard, beside what it changed and the event that caused it', () => {
-  const clock = handClock();
+test('a transition is reported with its source, event, index, guard, changes and cause', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const actor = run(lamp, watched, clock);
   actor.send({ type: 'press', by: 'me' });
@@ -73,8 +73,8 @@ test('a transition is told with its source, event, place and guard, beside what 
   assert.deepEqual(watched.troubles, []);
 });
 
-test('guards are told with what they said where one said no, also in a machine made from another one, and what was emitted is told', () => {
-  const clock = handClock();
+test('emitted events are reported, and so are guard results if a guard failed, also after provide()', () => {
+  const clock = manualClock();
   const isNever = (): boolean => false;
   const door = setup({
     types: { emitted: {} as { type: 'never' } | { type: 'opened'; by: string } },
@@ -101,8 +101,8 @@ test('guards are told with what they said where one said no, also in a machine m
   }
 });
 
-test('a machine asks its guards as without an inspector: inherited ones, those put in their place, and for nothing but a question', () => {
-  const clock = handClock();
+test('inherited and replaced guards still work under inspection, and calls from can() are not reported', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const inherited = Object.create({ isOpen: () => false }) as { isOpen: () => boolean };
   const door = createMachine(
@@ -122,8 +122,8 @@ test('a machine asks its guards as without an inspector: inherited ones, those p
   assert.equal(last(ofType(watched.events, '@xstate.snapshot')).asked, undefined);
 });
 
-test('a root whose transition threw is told as such, though XState inspects nothing of it', () => {
-  const clock = handClock();
+test('a root actor whose transition throws is reported as failed, although XState sends no inspection event', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const fragile = createMachine({
     on: {
@@ -138,25 +138,25 @@ test('a root whose transition threw is told as such, though XState inspects noth
   actor.subscribe({ error: () => {} });
   actor.start();
   actor.send({ type: 'break' });
-  clock.wind(1_000);
+  clock.advance(1_000);
   const { snapshot } = watched.feed.state.actors.get(actor.sessionId) ?? assert.fail();
   assert.deepEqual([snapshot.status, snapshot.error], ['error', { '@type': 'Error', message: 'broken' }]);
 });
 
-test('an event that is ignored is told as one that took no transition', () => {
-  const clock = handClock();
+test('an ignored event is reported with no transitions and no changes', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   run(lamp, watched, clock).send({ type: 'nothing' });
   const { taken, changes, eventType } = last(ofType(watched.events, '@xstate.snapshot'));
   assert.deepEqual({ taken, changes, eventType }, { taken: [], changes: [], eventType: 'nothing' });
 });
 
-test('a timer is told with its due time; it is gone when it has run out and when its state is left', () => {
-  const clock = handClock();
+test('a timer is reported with its due time, and removed when it fires or its state is exited', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const actor = run(lamp, watched, clock);
   const timers = () => Object.values(watched.feed.state.actors.get(actor.sessionId)?.timers ?? {});
-  clock.wind(100);
+  clock.advance(100);
   actor.send({ type: 'press', by: 'me' });
   assert.deepEqual(timers(), [
     { id: 'xstate.after.500.lamp.lit', eventType: 'xstate.after.500.lamp.lit', delayMs: 500, dueMs: clock.now() + 500 },
@@ -165,15 +165,15 @@ test('a timer is told with its due time; it is gone when it has run out and when
   assert.deepEqual(timers(), []);
   actor.send({ type: 'press', by: 'me' });
   assert.equal(timers().length, 1);
-  clock.wind(500);
+  clock.advance(500);
   assert.deepEqual(timers(), []);
   const fired = last(ofType(watched.events, '@xstate.event'));
   assert.equal(fired.timerId, 'xstate.after.500.lamp.lit');
   assert.equal(actor.getSnapshot().value, 'dark');
 });
 
-test('a decision is linked to the event that it was decided on, through the actors that passed it on', () => {
-  const clock = handClock();
+test('a decision is linked to the event that caused it, even if a parent actor forwarded it', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const actor = run(parent, watched, clock);
   actor.send({ type: 'start' });
@@ -192,14 +192,14 @@ test('a decision is linked to the event that it was decided on, through the acto
   assert.equal(second.sessionId, ref?.sessionId);
 });
 
-test('an actor is told with its parent, its slot and its machine, which is told once', () => {
-  const clock = handClock();
+test('an actor is reported with its parent and src, and each machine definition is reported once', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const actor = run(parent, watched, clock);
   run(parent, watched, clock);
   actor.send({ type: 'start' });
-  const made = ofType(watched.events, '@xstate.actor');
-  const of = (name: string) => made.find((event) => event.name === name);
+  const created = ofType(watched.events, '@xstate.actor');
+  const of = (name: string) => created.find((event) => event.name === name);
   assert.equal(of('root')?.kind, 'machine');
   assert.equal(of('child')?.parentId, actor.sessionId);
   assert.equal(of('child')?.src, 'child');
@@ -208,8 +208,8 @@ test('an actor is told with its parent, its slot and its machine, which is told 
   assert.equal(watched.feed.definition(of('child')?.definitionId ?? '')?.machineId, 'child');
 });
 
-test('an effect leaves the state when it ends, a machine stays to be looked at', async () => {
-  const clock = handClock();
+test("the feed's state drops a finished effect but retains a stopped machine", async () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const actor = run(parent, watched, clock);
   actor.send({ type: 'start' });
@@ -221,22 +221,22 @@ test('an effect leaves the state when it ends, a machine stays to be looked at',
   assert.deepEqual(names(), ['root stopped', 'child stopped']);
 });
 
-test('an actor that was made and stopped before it started does not stay', () => {
-  const clock = handClock();
+test("an actor that is stopped before it starts is dropped from the feed's state", () => {
+  const clock = manualClock();
   const watched = watch(clock);
-  const hasty = setup({ actors: { work: fromPromise(() => Promise.resolve(1)) } }).createMachine({
+  const transient = setup({ actors: { work: fromPromise(() => Promise.resolve(1)) } }).createMachine({
     initial: 'here',
     states: { here: { on: { go: 'passing' } }, passing: { invoke: { id: 'never', src: 'work' }, always: 'there' }, there: {} },
   });
-  run(hasty, watched, clock).send({ type: 'go' });
+  run(transient, watched, clock).send({ type: 'go' });
   assert.deepEqual(
     [...watched.feed.state.actors.values()].map(({ name }) => name),
     ['root'],
   );
 });
 
-test('a machine that throws is told as failed, and the inspector does not fail with it', () => {
-  const clock = handClock();
+test('a child machine that throws is reported as failed, without an error in the inspector', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const faulty = setup({ types: { events: {} as { type: 'go' } } }).createMachine({
     id: 'faulty',
@@ -256,15 +256,15 @@ test('a machine that throws is told as failed, and the inspector does not fail w
   const actor = run(outer, watched, clock);
   const inner = (actor.getSnapshot().children as Record<string, { sessionId: string; send: (event: { type: 'go' }) => void }>)['inner'];
   inner?.send({ type: 'go' });
-  const told = watched.feed.state.actors.get(inner?.sessionId ?? '');
-  assert.equal(told?.snapshot.status, 'error');
-  assert.deepEqual(told?.snapshot.error, { '@type': 'Error', message: 'no' });
+  const reported = watched.feed.state.actors.get(inner?.sessionId ?? '');
+  assert.equal(reported?.snapshot.status, 'error');
+  assert.deepEqual(reported?.snapshot.error, { '@type': 'Error', message: 'no' });
   assert.equal(actor.getSnapshot().value, 'failed');
   assert.deepEqual(watched.troubles, []);
 });
 
-test('a context that cannot be read and a reader that fails reach neither the machine nor its other readers', () => {
-  const clock = handClock();
+test('a throwing context getter and a throwing feed reader do not affect the machine', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   watched.feed.read(
     () => {
@@ -291,8 +291,8 @@ test('a context that cannot be read and a reader that fails reach neither the ma
   assert.ok(watched.troubles.length > 0);
 });
 
-test('the ring keeps at least what it should, forgets what is older, and knows how far back it goes', () => {
-  const feed = makeFeed(handClock(), { keep: 3_000 });
+test('the ring buffer retains the configured minimum of events, drops older ones and reports its oldest position', () => {
+  const feed = makeFeed(manualClock(), { keep: 3_000 });
   for (let n = 0; n < 10_000; n += 1) feed.append({ type: '@inspector.decision', sentence: `decision ${n}` });
   assert.equal(feed.state.seq, 10_000);
   const kept = [...(feed.textsAfter(feed.oldestSeq()) ?? [])];
@@ -305,8 +305,8 @@ test('the ring keeps at least what it should, forgets what is older, and knows h
   assert.equal((JSON.parse(kept[0] ?? '') as FeedEvent).seq, feed.oldestSeq() + 1);
 });
 
-test('every moment in the ring can be gone back to, and is the same as it was then', () => {
-  const clock = handClock();
+test('the state at any retained position can be reconstructed exactly', () => {
+  const clock = manualClock();
   const watched = watch(clock, { keep: 2_000 });
   const frames = new Map<number, KeyFrame>();
   watched.feed.read(
@@ -316,7 +316,7 @@ test('every moment in the ring can be gone back to, and is the same as it was th
   const actor = run(lamp, watched, clock);
   for (let n = 0; n < 2_500; n += 1) {
     actor.send({ type: 'press', by: `${n}` });
-    if (n % 7 === 0) clock.wind(600);
+    if (n % 7 === 0) clock.advance(600);
   }
   const { feed } = watched;
   assert.ok(feed.oldestSeq() > 0);
@@ -327,7 +327,7 @@ test('every moment in the ring can be gone back to, and is the same as it was th
     assert.deepEqual(feed.frameAt(seq), frame);
   }
   assert.ok(seen > 15);
-  // The page does the same with what it fetched.
+  // Replay the events from the oldest frame, as the page does.
   const state = stateOf(structuredClone(feed.frameAt(feed.oldestSeq()) ?? assert.fail()));
   for (const text of feed.textsAfter(feed.oldestSeq()) ?? []) applyEvent(state, JSON.parse(text) as FeedEvent);
   assert.deepEqual(structuredClone(frameOf(state)), structuredClone(frameOf(feed.state)));
@@ -366,8 +366,8 @@ const owner = setup({
   on: { news: { actions: assign({ news: ({ event }) => event.rounds }) }, work: {} },
 });
 
-test('old routine events make room for others; no other event is lost, and every state is as it was', async () => {
-  const clock = handClock();
+test('compaction drops old routine events, but retains all other events and the state at each segment boundary', async () => {
+  const clock = manualClock();
   const watched = watch(clock, { keep: 8_000, routine: ['poller'] });
   const { feed } = watched;
   const frames: KeyFrame[] = [];
@@ -378,38 +378,38 @@ test('old routine events make room for others; no other event is lost, and every
   const actor = run(owner, watched, clock);
   for (let round = 0; round < 2_500; round += 1) {
     await new Promise(setImmediate);
-    clock.wind(10);
+    clock.advance(10);
     if (round % 10 === 0) actor.send({ type: 'work' });
   }
-  const told = watched.events;
+  const allEvents = watched.events;
   const kept = [...(feed.textsAfter(feed.oldestSeq()) ?? [])].map((text) => JSON.parse(text) as FeedEvent);
-  assert.equal(feed.oldestSeq(), 0, 'all of it fits: the ring would have held the newest 8,000 only');
-  assert.ok(told.length > 15_000 && kept.length < 8_000, `${kept.length} of ${told.length}`);
+  assert.equal(feed.oldestSeq(), 0, 'the whole run fits; without compaction, only the newest 8,000 events would');
+  assert.ok(allEvents.length > 15_000 && kept.length < 8_000, `${kept.length} of ${allEvents.length}`);
   const isOwners = (event: FeedEvent): boolean => 'sessionId' in event && event.sessionId === actor.sessionId;
-  // The texts are compared: a difference of thousands of events is nothing to print.
+  // Compare as JSON, because deepEqual would print a diff of thousands of events.
   const same = (a: readonly FeedEvent[], b: readonly FeedEvent[]): boolean => JSON.stringify(a) === JSON.stringify(b);
-  assert.ok(same(kept.filter(isOwners), told.filter(isOwners)), 'what is not routine is kept');
-  assert.ok(same(kept.slice(-5_000), told.slice(-5_000)), 'of the newest everything is kept');
-  // The poller's event that had a consequence is there to be looked at.
+  assert.ok(same(kept.filter(isOwners), allEvents.filter(isOwners)), 'non-routine events are retained');
+  assert.ok(same(kept.slice(-5_000), allEvents.slice(-5_000)), 'recent events are not compacted');
+  // A routine event is retained if it caused a non-routine one.
   const news = kept.find((event) => event.type === '@xstate.event' && event.event.type === 'news');
   assert.ok(news?.type === '@xstate.event' && kept.some(({ seq }) => seq === news.causeSeq));
 
-  // Where a segment ends, the state is exactly what it was, read from the ring or replayed from its beginning.
+  // At each segment boundary the state is exact, whether it is read from the ring buffer or replayed from the start.
   const state = stateOf(feed.frameAt(0) ?? assert.fail());
-  const essence = ({ actors, facts }: KeyFrame): unknown =>
+  const comparable = ({ actors, facts }: KeyFrame): unknown =>
     JSON.parse(JSON.stringify({ facts, actors: actors.map(({ sinceMs: _since, ...rest }) => rest) }));
   const unseen = [...frames];
   for (const event of kept) {
     while (unseen[0] !== undefined && unseen[0].seq < event.seq)
-      assert.deepEqual(essence(frameOf(state)), essence(unseen.shift() as KeyFrame));
+      assert.deepEqual(comparable(frameOf(state)), comparable(unseen.shift() as KeyFrame));
     applyEvent(state, event);
   }
   assert.ok(unseen.length < 3);
-  for (const frame of frames) assert.deepEqual(essence(feed.frameAt(frame.seq) ?? assert.fail()), essence(frame));
+  for (const frame of frames) assert.deepEqual(comparable(feed.frameAt(frame.seq) ?? assert.fail()), comparable(frame));
 });
 
-test('an actor with a large context takes no history away from the others', () => {
-  const clock = handClock();
+test('an actor with a large context does not evict the events of other actors', () => {
+  const clock = manualClock();
   const textsOf = (round: number): string[] => Array.from({ length: 40 }, (_, index) => `${round}.${index}`.padEnd(1_000, '.'));
   const large = setup({ types: { context: {} as { texts: string[] }, events: {} as { type: 'grow'; round: number } } }).createMachine({
     context: { texts: [] },
@@ -419,13 +419,13 @@ test('an actor with a large context takes no history away from the others', () =
   const { feed } = watched;
   const [loud, quiet] = [run(large, watched, clock), run(lamp, watched, clock)];
   for (let round = 0; round < 300; round += 1) {
-    clock.wind(50);
+    clock.advance(50);
     loud.send({ type: 'grow', round });
     quiet.send({ type: 'nothing' });
   }
   assert.equal(feed.goesOnFrom(feed.state.seq), true);
-  const isOpen = Array.from({ length: 100 }, (_, index) => feed.goesOnFrom(feed.oldestSeq() + index));
-  assert.ok(isOpen[0] === true && isOpen.includes(false), 'of old events some are left out');
+  const canResume = Array.from({ length: 100 }, (_, index) => feed.goesOnFrom(feed.oldestSeq() + index));
+  assert.ok(canResume[0] === true && canResume.includes(false), 'old segments are compacted');
   const texts = [...(feed.textsAfter(feed.oldestSeq()) ?? [])];
   const kept = texts.map((text) => JSON.parse(text) as FeedEvent);
   assert.ok(texts.reduce((sum, text) => sum + text.length, 0) < 1_100_000);
@@ -437,13 +437,13 @@ test('an actor with a large context takes no history away from the others', () =
   assert.deepEqual(snapshotsOf(frameOf(state)), snapshotsOf(frameOf(feed.state)));
 });
 
-test('facts of the cluster are asked for once for many events, and told as differences', () => {
-  const clock = handClock();
+test('cluster facts are computed once per batch of events', () => {
+  const clock = manualClock();
   const feed = makeFeed(clock);
-  let asked = 0;
+  let calls = 0;
   let count = 0;
   const facts = (events: readonly unknown[]): ClusterFacts => {
-    asked += 1;
+    calls += 1;
     count += events.length;
     return { name: 'c', waitingFor: [`${count} events`] } as unknown as ClusterFacts;
   };
@@ -461,19 +461,19 @@ test('facts of the cluster are asked for once for many events, and told as diffe
   const actor = createActor(lamp, { id: 'root', inspect: source.inspect, clock: { setTimeout: () => 0, clearTimeout: () => {} } });
   actor.start();
   for (let n = 0; n < 5; n += 1) actor.send({ type: 'press', by: 'me' });
-  assert.deepEqual([asked, feed.state.facts], [0, null]);
-  clock.wind(20);
-  assert.deepEqual([asked, clusterIn(feed.state)?.waitingFor], [1, ['6 events']]);
-  clock.wind(1_000);
-  assert.equal(asked, 1);
+  assert.deepEqual([calls, feed.state.facts], [0, null]);
+  clock.advance(20);
+  assert.deepEqual([calls, clusterIn(feed.state)?.waitingFor], [1, ['6 events']]);
+  clock.advance(1_000);
+  assert.equal(calls, 1);
   actor.send({ type: 'press', by: 'me' });
-  clock.wind(20);
+  clock.advance(20);
   assert.deepEqual(feed.state.facts, { name: 'c', waitingFor: ['7 events'] });
   assert.deepEqual(troubles, []);
 });
 
-test('what a decision was made of is told before it, however lately the facts were told', () => {
-  const clock = handClock();
+test('pending facts are reported before a decision, without waiting for the batch interval', () => {
+  const clock = manualClock();
   const feed = makeFeed(clock);
   const events: FeedEvent[] = [];
   feed.read(

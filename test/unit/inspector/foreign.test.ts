@@ -47,7 +47,7 @@ const kettle = setup({
   },
 });
 
-test('an XState 5 program with @statelyai/inspect is another root, with its machines, events and states', async () => {
+test('an XState 5 program that uses @statelyai/inspect appears as a root actor, with its machines, events and states', async () => {
   const inspector = createWebSocketInspector({ url: server.programUrl });
   const actor = createActor(kettle, { inspect: inspector.inspect, id: 'my-kettle' });
   actor.start();
@@ -67,7 +67,7 @@ test('an XState 5 program with @statelyai/inspect is another root, with its mach
     ),
   );
 
-  // Its chart is that of the machine itself, but for what has no name in JSON.
+  // The received definition matches the machine's own, except for inline functions, which have no name in JSON.
   const shape = ({ id, type, transitions, states, description, invokes }: StateDefinition): object => ({
     id,
     type,
@@ -85,10 +85,10 @@ test('an XState 5 program with @statelyai/inspect is another root, with its mach
   actor.stop();
 });
 
-test('hundreds of actors that come and go leave nothing behind, also where the last event comes after the end', async () => {
+test('hundreds of short-lived actors are all reported as stopped, even if an event arrives after the stop', async () => {
   const inspector = createWebSocketInspector({ url: server.programUrl });
   const worker = createMachine({ id: 'worker', initial: 'busy', states: { busy: {} } });
-  // A machine without states of its own is one, too.
+  // A machine without child states must still be recognized as a machine.
   const boss = setup({ types: { events: {} as { type: 'hire' | 'fire'; who: string } }, actors: { worker } }).createMachine({
     id: 'boss',
     on: {
@@ -97,7 +97,7 @@ test('hundreds of actors that come and go leave nothing behind, also where the l
     },
   });
   const actor = createActor(boss, { id: 'the-boss', inspect: inspector.inspect }).start();
-  // Before it is connected it keeps few.
+  // Wait for the connection, because @statelyai/inspect buffers only a limited number of events until then.
   await until(() => named('the-boss') !== undefined);
   for (let k = 0; k < 200; k += 1) {
     const who = k % 2 === 0 ? 'the-same-again' : `worker-${k}`;
@@ -118,7 +118,7 @@ test('hundreds of actors that come and go leave nothing behind, also where the l
   actor.stop();
 });
 
-test('a context of megabytes is shown as far as it is kept, and the program stays', async () => {
+test('a context of several megabytes does not disconnect the program', async () => {
   const inspector = createWebSocketInspector({ url: server.programUrl });
   const heap = createMachine({
     id: 'heap',
@@ -133,7 +133,7 @@ test('a context of megabytes is shown as far as it is kept, and the program stay
   actor.stop();
 });
 
-test('what a program says without a machine of its own is shown, too', async () => {
+test('an actor that a program reports manually, without a machine, is shown as an effect', async () => {
   const inspector = createWebSocketInspector({ url: server.programUrl });
   inspector.actor('till', { status: 'active', context: { sum: 1 } });
   inspector.event('till', { type: 'coin', worth: 2 }, { source: 'customer' });
@@ -143,7 +143,7 @@ test('what a program says without a machine of its own is shown, too', async () 
   inspector.stop();
 });
 
-test('a chart that its sender cut is drawn with all the rest, an actor that was never started and one that threw are told as such', async () => {
+test('a definition that the sender truncated keeps its transitions, and unstarted and failed actors are reported as such', async () => {
   const inspector = createWebSocketInspector({ url: server.programUrl });
   const deep = createMachine({
     id: 'deep',
@@ -186,7 +186,7 @@ test('a chart that its sender cut is drawn with all the rest, an actor that was 
   other.stop();
 });
 
-test('a program without the token is let in nowhere, and one that speaks otherwise is let go', async () => {
+test('a program without the token is rejected, and one that sends an invalid message is disconnected', async () => {
   for (const url of [
     `ws://127.0.0.1:${server.port}/inspect/wrong`,
     `ws://127.0.0.1:${server.port}/inspect/`,
@@ -205,7 +205,7 @@ test('a program without the token is let in nowhere, and one that speaks otherwi
   }
 });
 
-test('a recording takes in no program, and there are never more connections than places', async () => {
+test('the server of a recording accepts no programs, and limits the number of connections', async () => {
   const recording = await startInspector({
     feed,
     clock: realClock,
@@ -230,29 +230,29 @@ test('a recording takes in no program, and there are never more connections than
   await recording.close();
 });
 
-test('hostile messages of a program change nothing but what is shown of it', async () => {
+test('malicious messages from a program neither pollute prototypes nor leak the token', async () => {
   const socket = new WebSocket(server.programUrl);
   await new Promise((resolve) => socket.once('open', resolve));
-  const say = (message: object): void => socket.send(JSON.stringify(message));
+  const send = (message: object): void => socket.send(JSON.stringify(message));
   const deep: Record<string, unknown> = {};
   let at = deep;
   for (let n = 0; n < 200; n += 1) at = at['x'] = {} as Record<string, unknown>;
-  say({
+  send({
     type: '@xstate.actor',
     sessionId: 'evil',
     name: '__proto__',
     definition: '{"states":{"a":{"on":{"x":"nowhere"}},"b":"[Object]"},"initial":"a"}',
     snapshot: { status: 'active', value: 'a', context: JSON.parse('{"__proto__":{"polluted":true}}') as object },
   });
-  say({
+  send({
     type: '@xstate.actor',
     sessionId: 'evil2',
     name: 'twisted',
     definition: '{"states":{"a":{}},"type":"nonsense","initial":{}}',
     snapshot: { status: 'odd', context: deep },
   });
-  say({ type: '@xstate.event', sessionId: 'evil', event: 'not an object' });
-  say({
+  send({ type: '@xstate.event', sessionId: 'evil', event: 'not an object' });
+  send({
     type: '@xstate.snapshot',
     sessionId: 'last',
     snapshot: { status: 'active', context: { [token]: `the token is ${token}` } },
@@ -261,7 +261,7 @@ test('hostile messages of a program change nothing but what is shown of it', asy
   await until(() => watched.events.some((event) => event.type === '@xstate.snapshot' && event.sessionId.endsWith('/last')));
   assert.equal(({} as { polluted?: boolean }).polluted, undefined);
   assert.ok(!JSON.stringify(watched.events).includes(token));
-  // Its states are shown, and so is where one leads that was not told.
+  // The declared states are shown, with a placeholder for the undeclared target.
   const shown = feed.definition(named('__proto__')?.definitionId ?? '')?.root.states ?? [];
   assert.deepEqual(
     shown.map(({ key, tags }) => [key, tags]),
@@ -274,23 +274,22 @@ test('hostile messages of a program change nothing but what is shown of it', asy
   socket.close();
 });
 
-test('a viewer of @statelyai/inspect is shown what we watch: what is there, and what follows, with whole snapshots', async () => {
+test('a @statelyai/inspect receiver gets the existing actors, then each event with a full snapshot', async () => {
   const actor = run(kettle, watched, realClock);
   const received: StatelyInspectionEvent[] = [];
-  // What it says of itself leaves the test's output alone.
   const receiver = createWebSocketReceiver({ server: server.statelyUrl });
-  let look = (): void => {};
+  let check = (): void => {};
   const subscription = receiver.subscribe((event) => {
     received.push(event);
-    look();
+    check();
   });
   const seen = (find: (event: StatelyInspectionEvent) => boolean): Promise<StatelyInspectionEvent> =>
     new Promise((resolve) => {
-      look = () => {
+      check = () => {
         const found = received.find(find);
         if (found !== undefined) resolve(found);
       };
-      look();
+      check();
     });
   const first = await seen((event) => event.type === '@xstate.actor' && event.sessionId === actor.sessionId);
   assert.ok(first.type === '@xstate.actor');

@@ -1,4 +1,4 @@
-/** What the client does to the program that it inspects, and what it lets out of it. */
+/** The client must neither disturb the inspected program nor leak its hidden data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assign, createActor, createMachine, emit, fromPromise, setup, type AnyActorLogic } from 'xstate';
@@ -74,7 +74,7 @@ test('an event costs a bounded number of bytes, whatever it carries, and the res
   }
 });
 
-test('an endless value is read only so far, a getter is never called, and a cycle is named', () => {
+test('reading an infinite value is bounded, getters are never called, and cycles are marked', () => {
   let reads = 0;
   const endless = (): object =>
     new Proxy(
@@ -99,7 +99,7 @@ test('an endless value is read only so far, a getter is never called, and a cycl
   assert.equal(value.count, 1);
 });
 
-test('the client of a remote API is not called, and neither is a getter of an error or of toJSON', () => {
+test("serialization calls neither an RPC proxy, nor an error's getters, nor a toJSON getter", () => {
   const calls: string[] = [];
   // As in Comlink and tRPC, every member is a remote procedure.
   const remote = (path: string, target: object = () => undefined): object =>
@@ -115,7 +115,7 @@ test('the client of a remote API is not called, and neither is a getter of an er
   assert.deepEqual(plain(new DOMException('too late', 'AbortError')), { '@type': 'AbortError', message: 'too late' });
 });
 
-test('many large collections are read only so far', () => {
+test('reading many large collections is bounded', () => {
   let reads = 0;
   class Counted extends Map<number, number> {
     override *[Symbol.iterator](): MapIterator<[number, number]> {
@@ -126,7 +126,7 @@ test('many large collections are read only so far', () => {
   assert.ok(reads < 100_000, `${reads} reads`);
 });
 
-test('of the result of a guard, only its truth is sent', () => {
+test("a guard's result is sent as a boolean", () => {
   const user: Record<string, unknown> = { photo: 'x'.repeat(1_000_000) };
   user['self'] = user;
   const machine = setup({ guards: { isPaid: () => 918_273 as never, hasUser: () => user as never, isAdmin: () => undefined as never } });
@@ -206,7 +206,7 @@ test('a key is also hidden in a decision, as the name of an error, as a number i
   }
 });
 
-test('a context that is changed in place is shown as it is now', () => {
+test('a context that is mutated in place is shown with its current value', () => {
   const context = { items: [1], seen: new Map<string, number>(), inner: { count: 0 } };
   const change = (): void => {
     context.items.push(2);

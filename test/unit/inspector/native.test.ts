@@ -1,4 +1,4 @@
-/** Programs with our own client, and what becomes of what they tell. */
+/** The native client, and how the feed reads its messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, createMachine, sendTo } from 'xstate';
@@ -35,14 +35,14 @@ function clockOf(virtual: VirtualClock): Clock {
   };
 }
 
-function pass(virtual: VirtualClock, ms: number): void {
+function advance(virtual: VirtualClock, ms: number): void {
   const end = virtual.now() + ms;
   while (virtual.step(end));
 }
 
 const newFeed = (clock: Clock): Feed => createFeed({ clock, run: 'r', title: 't', source: 'programs' });
 
-/** A program and an inspector, with the wire between them in the test's hand. */
+/** A client and a feed, joined by a fake connection that the test controls through `wire`. */
 function connected(): {
   readonly virtual: VirtualClock;
   readonly client: ReturnType<typeof createClient>;
@@ -68,14 +68,14 @@ function connected(): {
 
 const valueOf = (feed: Feed, sessionId: string): unknown => feed.state.actors.get(sessionId)?.snapshot.value;
 
-test('what a program does before it is connected, and after, is in the feed: actors, causes, transitions, timers', () => {
+test('the feed has the actors, causes, transitions and timers from before and after the client connects', () => {
   const { virtual, client, feed, wire } = connected();
   const actor = createActor(house, { inspect: client.inspect, clock: virtual });
   actor.start();
   actor.send({ type: 'evening' });
   assert.equal(feed.state.actors.size, 0);
   wire.opened();
-  pass(virtual, 100);
+  advance(virtual, 100);
   const [root, child] = [...feed.state.actors.values()];
   assert.ok(root !== undefined && child !== undefined);
   assert.deepEqual([child.parentId, child.name], [root.sessionId, 'lamp']);
@@ -88,65 +88,65 @@ test('what a program does before it is connected, and after, is in the feed: act
   );
   const evening = events.find(({ event }) => event?.type === 'evening');
   assert.equal(events.find(({ event }) => event?.type === 'press')?.causeSeq, evening?.seq);
-  pass(virtual, 2_000);
+  advance(virtual, 2_000);
   assert.equal(valueOf(feed, child.sessionId), 'off');
   assert.equal(client.isBusy(), false);
 });
 
-test('a connection that was refused at first loses nothing, and an address that is none does no harm', () => {
+test('nothing is lost if the first connection is refused, and an invalid URL does not throw', () => {
   const { virtual, client, feed, wire } = connected();
   const actor = createActor(lamp, { inspect: client.inspect, clock: virtual });
   actor.start();
   wire.ended();
-  pass(virtual, 600);
+  advance(virtual, 600);
   wire.opened();
-  pass(virtual, 100);
+  advance(virtual, 100);
   assert.deepEqual([feed.state.actors.size, valueOf(feed, 'p2/x:0') ?? [...feed.state.actors.values()][0]?.snapshot.value], [1, 'off']);
-  const harmless = createClient({}, clockOf(virtual), () => {
+  const misconfigured = createClient({}, clockOf(virtual), () => {
     throw new Error('Invalid URL');
   });
-  createActor(lamp, { inspect: harmless.inspect, clock: virtual }).start();
-  pass(virtual, 5_000);
+  createActor(lamp, { inspect: misconfigured.inspect, clock: virtual }).start();
+  advance(virtual, 5_000);
 });
 
-test('an inspector that a busy machine takes seconds to connect to is told all that happened meanwhile', () => {
+test('events are buffered while a connection takes seconds to open', () => {
   const { virtual, client, feed, wire } = connected();
   const actor = createActor(lamp, { inspect: client.inspect, clock: virtual });
   actor.start();
   actor.send({ type: 'press' });
-  pass(virtual, 4_000);
-  assert.equal(client.isBusy(), true, 'a program that ends now waits for it');
+  advance(virtual, 4_000);
+  assert.equal(client.isBusy(), true, 'a program that exits now waits for the connection');
   wire.opened();
-  pass(virtual, 100);
-  const told = [...(feed.textsAfter(0) ?? [])].map((text) => JSON.parse(text) as { event?: { type: string } });
-  assert.ok(told.some(({ event }) => event?.type === 'press'));
+  advance(virtual, 100);
+  const events = [...(feed.textsAfter(0) ?? [])].map((text) => JSON.parse(text) as { event?: { type: string } });
+  assert.ok(events.some(({ event }) => event?.type === 'press'));
 });
 
-test('a connection that broke, or whose other end does not read, begins anew with what there is then', () => {
+test('the client reconnects with the current state if the connection breaks or the server stops reading', () => {
   const { virtual, client, feed, wire } = connected();
   const actor = createActor(lamp, { inspect: client.inspect, clock: virtual });
   actor.start();
   wire.opened();
-  pass(virtual, 100);
+  advance(virtual, 100);
   wire.ended();
   actor.send({ type: 'press' });
-  pass(virtual, 600);
+  advance(virtual, 600);
   assert.equal(wire.dials, 2);
   wire.opened();
-  pass(virtual, 100);
+  advance(virtual, 100);
   const again = [...feed.state.actors.values()].find(({ programId }) => programId === 'p2');
   assert.equal(again?.snapshot.value, 'on');
   assert.equal(Object.keys(again?.timers ?? {}).length, 1);
   actor.send({ type: 'press' });
-  pass(virtual, 100);
+  advance(virtual, 100);
   const last = JSON.parse([...(feed.textsAfter(feed.state.seq - 2) ?? [])][0] ?? '') as { event?: { type: string }; causeSeq?: number };
-  assert.deepEqual([last.event?.type, last.causeSeq], ['press', undefined], 'what came from outside has no cause');
+  assert.deepEqual([last.event?.type, last.causeSeq], ['press', undefined], 'an external event has no cause');
   wire.waiting = 100 * 1024 * 1024;
-  pass(virtual, 2_000);
+  advance(virtual, 2_000);
   assert.equal(wire.dials, 3);
 });
 
-test('lines that are not as the format says are left out, and spoil nothing', () => {
+test('malformed lines are ignored and do not corrupt the feed', () => {
   const feed = newFeed(clockOf(new VirtualClock()));
   const { read } = watchNative(feed, createRedactor(), { id: 'p1', kind: 'native', label: 'x' });
   const actor = { type: '@xstate.actor', sessionId: 'a', rootId: 'a', name: 'a', kind: 'machine', definitionId: 'd' };

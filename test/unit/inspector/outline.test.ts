@@ -1,4 +1,4 @@
-/** What the statechart view opens on. */
+/** The initial view of a statechart: its outline, or its folded states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';

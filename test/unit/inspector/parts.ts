@@ -1,4 +1,4 @@
-/** What the inspector's tests share: a clock that is wound by hand, and a feed of a machine that runs. */
+/** Helpers for the inspector's tests: a manual clock, a feed of a running machine, and a WebSocket viewer. */
 import { createActor, type AnyStateMachine } from 'xstate';
 import { WebSocket } from 'ws';
 import type { Clock } from '#inspector/clock.ts';
@@ -10,12 +10,12 @@ import { createXStateSource, type XStateSource } from '#inspector/xstate-source.
 
 export { realClock } from '#inspector/real-clock.ts';
 
-export interface HandClock extends Clock {
-  /** Runs what is due within so many milliseconds, in order. */
-  wind(ms: number): void;
+export interface ManualClock extends Clock {
+  /** Advances the time and runs the timers that become due, in order. */
+  advance(ms: number): void;
 }
 
-export function handClock(startMs = 1_000_000): HandClock {
+export function manualClock(startMs = 1_000_000): ManualClock {
   let nowMs = startMs;
   let timers: { dueMs: number; run: () => void }[] = [];
   return {
@@ -25,7 +25,7 @@ export function handClock(startMs = 1_000_000): HandClock {
       timers.push(timer);
       return () => void (timers = timers.filter((other) => other !== timer));
     },
-    wind: (ms) => {
+    advance: (ms) => {
       const endMs = nowMs + ms;
       for (;;) {
         const [next] = timers.filter(({ dueMs }) => dueMs <= endMs).sort((a, b) => a.dueMs - b.dueMs);
@@ -73,7 +73,7 @@ export function watch(
   return { feed, source, events, troubles, redactor };
 }
 
-/** Starts a machine on the hand clock, watched. */
+/** Starts a machine on `clock`, inspected by the given source. */
 export function run<M extends AnyStateMachine>(machine: M, { source }: Watch, clock: Clock) {
   const actor = createActor(machine, {
     id: 'root',
@@ -85,11 +85,11 @@ export function run<M extends AnyStateMachine>(machine: M, { source }: Watch, cl
   return actor;
 }
 
-/** A viewer over a real socket; what came is in `messages`. */
+/** A viewer on a real WebSocket. `messages` holds everything that it has received. */
 export interface Viewer {
   readonly socket: WebSocket;
   readonly messages: ServerMessage[];
-  /** Resolves with the first message, come or to come, that `find` wants. */
+  /** Resolves with the first message, past or future, that `find` accepts. */
   until<M extends ServerMessage>(find: (message: ServerMessage) => M | undefined | false): Promise<M>;
   close(): Promise<void>;
 }
@@ -100,7 +100,7 @@ export function openViewer(url: string, headers: Record<string, string> = {}): P
   const waiting: (() => void)[] = [];
   socket.on('message', (data: Buffer) => {
     messages.push(JSON.parse(String(data)) as ServerMessage);
-    for (const look of waiting.splice(0)) look();
+    for (const check of waiting.splice(0)) check();
   });
   const viewer: Viewer = {
     socket,
@@ -108,14 +108,14 @@ export function openViewer(url: string, headers: Record<string, string> = {}): P
     until: (find) =>
       new Promise((resolve) => {
         let next = 0;
-        const look = (): void => {
+        const check = (): void => {
           for (; next < messages.length; next += 1) {
             const found = find(messages[next] as ServerMessage);
             if (found !== undefined && found !== false) return resolve(found);
           }
-          waiting.push(look);
+          waiting.push(check);
         };
-        look();
+        check();
       }),
     close: () =>
       new Promise((resolve) => {
@@ -133,19 +133,22 @@ export function openViewer(url: string, headers: Record<string, string> = {}): P
 
 export const isFrame = (message: ServerMessage): KeyFrame | undefined => (message.type === 'frame' ? message : undefined);
 
-/** What `look` finds in the feed as it is, or else at the first event at which it finds anything, however soon that is over. */
-export function reached<T>(feed: Feed, look: () => T): Promise<NonNullable<T>> {
+/**
+ * Resolves with the first result of `check` other than null, undefined or false. It checks now and after every event, so it cannot miss a
+ * transient state.
+ */
+export function reached<T>(feed: Feed, check: () => T): Promise<NonNullable<T>> {
   return new Promise((resolve) => {
-    const isThere = (): boolean => {
-      const found = look();
-      const is = found !== null && found !== undefined && found !== false;
-      if (is) resolve(found);
-      return is;
+    const tryResolve = (): boolean => {
+      const found = check();
+      const isFound = found !== null && found !== undefined && found !== false;
+      if (isFound) resolve(found);
+      return isFound;
     };
-    if (isThere()) return;
+    if (tryResolve()) return;
     const stop = feed.read(
       () => {
-        if (isThere()) stop();
+        if (tryResolve()) stop();
       },
       () => {},
     );

@@ -1,11 +1,11 @@
-/** Actors as React's StrictMode has them: made twice, and each that is started is ended and begun again. */
+/** Actors under React's StrictMode, which creates each one twice, and stops and restarts the one that it starts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, createMachine, fromCallback, type AnyActorRef } from 'xstate';
 import { frameOf } from '#inspector/feed-state.ts';
 import { rootLanes } from '#inspector/web/model/lanes.ts';
 import { Store } from '#inspector/web/model/store.ts';
-import { handClock, watch, type Watch } from './parts.ts';
+import { manualClock, watch, type Watch } from './parts.ts';
 
 const field = createMachine({
   id: 'field',
@@ -14,18 +14,18 @@ const field = createMachine({
   states: { one: { on: { next: 'two' } }, two: {} },
 });
 
-interface Inner {
+interface ActorInternals {
   _processingStatus: number;
   _snapshot: unknown;
 }
 
-/** What `useActor` of @xstate/react 5 does where StrictMode runs its effects twice. */
-function beginAgain(root: AnyActorRef): void {
+/** Imitates `useActor` of @xstate/react 5 when StrictMode runs its effects twice. */
+function restart(root: AnyActorRef): void {
   const all = [root, ...Object.values(root.getSnapshot().children as Record<string, AnyActorRef>)];
   const snapshots = all.map((actor) => actor.getSnapshot() as unknown);
   root.stop();
   for (const [index, actor] of all.entries())
-    Object.assign(actor as unknown as Inner, { _processingStatus: 0, _snapshot: snapshots[index] });
+    Object.assign(actor as unknown as ActorInternals, { _processingStatus: 0, _snapshot: snapshots[index] });
   root.start();
 }
 
@@ -39,11 +39,11 @@ function storeOf({ feed }: Watch): Store {
   return store;
 }
 
-test('each goes on being shown as what it is, however many there are, with its children', () => {
-  const watched = watch(handClock());
+test('restarted actors are still shown with their current state and children', () => {
+  const watched = watch(manualClock());
   const store = storeOf(watched);
   const actors = Array.from({ length: 60 }, () => createActor(field, { inspect: watched.source.inspect }).start());
-  for (const actor of actors) beginAgain(actor);
+  for (const actor of actors) restart(actor);
   for (const actor of actors) actor.send({ type: 'next' });
   for (const { sessionId } of actors) {
     assert.equal(watched.feed.state.actors.get(sessionId)?.snapshot.value, 'two');
@@ -53,21 +53,21 @@ test('each goes on being shown as what it is, however many there are, with its c
   assert.deepEqual(watched.troubles, []);
 });
 
-test('those that are never started, and those whose program has left, are in no lane as if they ran', () => {
-  const clock = handClock();
+test('an actor that never started has no lane, and a lane ends when its program disconnects', () => {
+  const clock = manualClock();
   const watched = watch(clock);
   const store = storeOf(watched);
   createActor(field, { inspect: watched.source.inspect });
   createActor(field, { inspect: watched.source.inspect }).start();
-  clock.wind(1_000);
+  clock.advance(1_000);
   const endOf = (): number | null | undefined => rootLanes(store)[0]?.spans.at(-1)?.endMs;
   assert.deepEqual([rootLanes(store).map(({ spans }) => spans.at(-1)?.word), endOf()], [['One'], null]);
   watched.feed.append({ type: '@inspector.left', programId: 'main' });
   assert.equal(endOf(), clock.now());
 });
 
-test('one whose first context throws is shown with its error, also beside others', () => {
-  const watched = watch(handClock());
+test('an actor whose initial context throws is shown with its error, even after another actor starts', () => {
+  const watched = watch(manualClock());
   const broken = createMachine({
     context: () => {
       throw new Error('no context');

@@ -8,7 +8,7 @@ import { createActor, setup } from 'xstate';
 import { createRecorder, openRecording, recordingLines, recordingOf } from '#inspector/recording.ts';
 import { feedVersion } from '#inspector/feed-format.ts';
 import { frameOf } from '#inspector/feed-state.ts';
-import { handClock } from './parts.ts';
+import { manualClock } from './parts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'inspector-recording-'));
 const clicker = setup({ types: { events: {} as { type: 'click' } } }).createMachine({
@@ -18,7 +18,7 @@ const clicker = setup({ types: { events: {} as { type: 'click' } } }).createMach
 });
 
 function record(): { recorder: ReturnType<typeof createRecorder>; clicks: (count: number) => void } {
-  const clock = handClock(5_000);
+  const clock = manualClock(5_000);
   const recorder = createRecorder({ clock, title: 'seed 42', source: 'simulation', seed: '42', keep: 1_000 });
   const actor = createActor(clicker, {
     id: 'clicker',
@@ -31,13 +31,13 @@ function record(): { recorder: ReturnType<typeof createRecorder>; clicks: (count
     clicks: (count) => {
       for (let n = 0; n < count; n += 1) {
         actor.send({ type: 'click' });
-        clock.wind(100);
+        clock.advance(100);
       }
     },
   };
 }
 
-test('a recorded run is written with its seed and its own time, and opened again it is the same', async () => {
+test('a recording retains its seed, virtual time and states when it is written and reopened', async () => {
   const { recorder, clicks } = record();
   clicks(1_000);
   const path = join(folder, 'run.inspector.jsonl.gz');
@@ -55,16 +55,16 @@ test('a recorded run is written with its seed and its own time, and opened again
   assert.deepEqual(recordingOf(feed), recordingOf(recorder.feed));
 });
 
-test('the same run is recorded as the same file, so that a difference says something', () => {
+test('identical runs produce identical recordings, so that they can be diffed', () => {
   const [a, b] = [record(), record()];
   a.clicks(20);
   b.clicks(20);
-  // Session ids count up in the process.
+  // Session ids come from a process-wide counter, so they differ between the runs.
   const text = (file: Buffer): string => String(gunzipSync(file)).replaceAll(/x:\d+/g, 'x:n');
   assert.equal(text(recordingOf(a.recorder.feed)), text(recordingOf(b.recorder.feed)));
 });
 
-test('a moment, and a part of a recording, are recordings, too', async () => {
+test('a single frame or a range of events can be exported and opened as a recording', async () => {
   const { recorder, clicks } = record();
   clicks(10);
   for (const [fromSeq, toSeq] of [
@@ -78,12 +78,12 @@ test('a moment, and a part of a recording, are recordings, too', async () => {
   }
 });
 
-test('a file that is no recording says what is wrong with it, and where', async () => {
+test('opening an invalid recording reports the problem and its line', async () => {
   const { recorder, clicks } = record();
   clicks(3);
   const lines = String(gunzipSync(recordingOf(recorder.feed))).split('\n');
   const packed = gzipSync(lines.join('\n'));
-  const cases: [name: string, content: string | Buffer, says: RegExp][] = [
+  const cases: [name: string, content: string | Buffer, message: RegExp][] = [
     ['words.jsonl', 'hello', /words\.jsonl cannot be opened: line 1: invalid JSON$/],
     ['noise.jsonl', Buffer.from([7, 27, 255, 10, 0]), /noise\.jsonl cannot be opened: line 1: invalid JSON$/],
     ['other.jsonl', '{"type":"other"}\n', /header is missing/],
@@ -99,16 +99,16 @@ test('a file that is no recording says what is wrong with it, and where', async 
     ['odd-event.jsonl', [...lines.slice(0, -1), '{"type":"@xstate.event","seq":"5"}'].join('\n'), /line \d+: the event is out of order$/],
     ['odd-state.jsonl', `${lines[0]}\n{"type":"frame"}`, /line 2: a field is missing$/],
   ];
-  for (const [name, content, says] of cases) {
+  for (const [name, content, message] of cases) {
     const path = join(folder, name);
     writeFileSync(path, content);
     await assert.rejects(openRecording(path), (error: Error & { next?: string }) => {
-      assert.match(error.message, says);
+      assert.match(error.message, message);
       assert.match(error.next ?? '', /\.$/);
       return true;
     });
   }
-  // A file that stays open would take the process down as soon as it is forgotten.
+  // A leaked file handle would crash the process when it is garbage-collected.
   const isOpen = (fd: string): boolean => {
     try {
       return readlinkSync(`/proc/self/fd/${fd}`).startsWith(folder);
@@ -116,25 +116,25 @@ test('a file that is no recording says what is wrong with it, and where', async 
       return false;
     }
   };
-  const openOnes = (): readonly string[] => (existsSync('/proc/self/fd') ? readdirSync('/proc/self/fd').filter(isOpen) : []);
-  for (let looks = 0; looks < 100 && openOnes().length > 0; looks += 1) await new Promise((resolve) => setTimeout(resolve, 20));
-  assert.deepEqual(openOnes(), []);
+  const openFiles = (): readonly string[] => (existsSync('/proc/self/fd') ? readdirSync('/proc/self/fd').filter(isOpen) : []);
+  for (let attempt = 0; attempt < 100 && openFiles().length > 0; attempt += 1) await new Promise((resolve) => setTimeout(resolve, 20));
+  assert.deepEqual(openFiles(), []);
   await assert.rejects(openRecording(join(folder, 'nowhere')), /nowhere cannot be opened: there is no such file$/);
   await assert.rejects(openRecording(folder), /cannot be opened: it is a folder$/);
 
-  // Of a recording that was copied only in part, the part is shown.
+  // With a warning callback, a truncated recording opens up to its last complete line.
   for (const [name, content] of [
     ['cut.jsonl.gz', packed.subarray(0, packed.length - 20)],
     ['cut.jsonl', lines.join('\n').slice(0, -30)],
   ] as const) {
-    const told: string[] = [];
+    const warnings: string[] = [];
     writeFileSync(join(folder, name), content);
-    const opened = await openRecording(join(folder, name), (says) => told.push(says));
-    assert.match(told.join(), /is truncated after line \d+; showing/);
+    const opened = await openRecording(join(folder, name), (message) => warnings.push(message));
+    assert.match(warnings.join(), /is truncated after line \d+; showing/);
     assert.ok(opened.state.seq > 0 && opened.state.seq < recorder.feed.state.seq, `${name}: ${opened.state.seq}`);
   }
 
-  // The name says nothing.
+  // Compression is detected from the content, not from the file name.
   const misnamed = join(folder, 'packed-though-not-by-name.jsonl');
   writeFileSync(misnamed, packed);
   assert.equal((await openRecording(misnamed)).state.seq, recorder.feed.state.seq);

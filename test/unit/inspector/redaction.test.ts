@@ -1,4 +1,4 @@
-/** Secrets are planted wherever one could be, and everything that leaves is looked at. */
+/** Puts secrets everywhere that a program could hold one, and searches all of the inspector's output for them. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
@@ -18,10 +18,10 @@ const keyBody = 'b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAMwAAAAt
 const privateKey = `-----BEGIN OPENSSH PRIVATE KEY-----\n${keyBody}\nc2gtZWQyNTUxOQAAACBcontents\n-----END OPENSSH PRIVATE KEY-----\n`;
 const controlToken = 'b7a6958473625140f0e1d2c3b4a59687';
 const known = [token, controlToken, jupyterToken, cookieSecret, privateKey];
-/** Secrets that were not registered: only their keys or their looks give them away. */
+/** Unregistered secrets, which can be detected only by their key or their format. */
 const password = 'correct-horse-battery-staple';
-const strangerKey = `-----BEGIN RSA PRIVATE KEY-----\nMIIEowIBAAKCAQEAstrangerstranger\n-----END RSA PRIVATE KEY-----`;
-/** What must be found nowhere. */
+const unregisteredKey = `-----BEGIN RSA PRIVATE KEY-----\nMIIEowIBAAKCAQEAstrangerstranger\n-----END RSA PRIVATE KEY-----`;
+/** Strings that must not appear in any output. */
 const traces = [
   token,
   jupyterToken,
@@ -53,7 +53,7 @@ before(async () => {
 });
 after(() => server.close());
 
-/** Every way in which one of them may be carried. */
+/** The secrets in every encoding and container type. */
 const planted = {
   plainly: jupyterToken,
   inText: `http://127.0.0.1:8888/lab?token=${jupyterToken}&x=1`,
@@ -64,7 +64,7 @@ const planted = {
   asKey: { [`key ${jupyterToken}`]: 1 },
   key: privateKey,
   oneLine: JSON.stringify({ k: privateKey }),
-  strangers: strangerKey,
+  strangers: unregisteredKey,
   password,
   apiKey: password,
   credentials: { user: 'me', inner: [password] },
@@ -125,19 +125,19 @@ const careless = setup({
   },
 });
 
-test('no secret leaves: not by context, event, input, output, error, decision, definition, name, control or another program', async () => {
+test('no secret leaks through a context, event, input, output, error, decision, definition, name, control or remote program', async () => {
   const viewer = await openViewer(`ws://127.0.0.1:${server.port}/feed`, { authorization: `Bearer ${controlToken}` });
-  const heard: string[] = [];
-  viewer.socket.on('message', (data: Buffer) => heard.push(String(data)));
-  const theirs = new WebSocket(server.statelyUrl);
-  theirs.on('message', (data: Buffer) => heard.push(String(data)));
-  await new Promise((resolve) => theirs.once('open', resolve));
+  const received: string[] = [];
+  viewer.socket.on('message', (data: Buffer) => received.push(String(data)));
+  const statelySocket = new WebSocket(server.statelyUrl);
+  statelySocket.on('message', (data: Buffer) => received.push(String(data)));
+  await new Promise((resolve) => statelySocket.once('open', resolve));
 
   const actor = createActor(careless, { id: `actor-${jupyterToken}`, inspect: watched.source.inspect });
   actor.subscribe({ error: () => {} });
   actor.start();
   for (const [key, value] of Object.entries(planted)) actor.send({ type: 'tell', what: { [key]: value }, nested: { planted } });
-  // Of these, the value alone is enough.
+  // A registered secret is recognized by its value alone.
   for (const what of known) actor.send({ type: 'tell', what });
   actor.send({ type: 'work' });
   await new Promise(setImmediate);
@@ -172,24 +172,24 @@ test('no secret leaves: not by context, event, input, output, error, decision, d
   const again = await openViewer(`ws://127.0.0.1:${server.port}/feed`, { authorization: `Bearer ${token}` });
   await again.until(isFrame);
   const everything = [
-    ...heard,
+    ...received,
     ...again.messages.map((message) => JSON.stringify(message)),
     String(gunzipSync(recordingOf(watched.feed))),
   ].join('\n');
-  assert.ok(everything.length > 100_000, 'there was much to look at');
+  assert.ok(everything.length > 100_000, 'the output was captured');
   for (const trace of traces) {
     const place = everything.indexOf(trace);
-    assert.ok(place < 0, `"${trace}" has left: …${everything.slice(Math.max(0, place - 200), place + 60)}`);
+    assert.ok(place < 0, `"${trace}" leaked: …${everything.slice(Math.max(0, place - 200), place + 60)}`);
   }
-  assert.ok(everything.includes(redacted) && everything.includes('I decide on'), 'the rest is told');
+  assert.ok(everything.includes(redacted) && everything.includes('I decide on'), 'the surrounding text is retained');
   assert.deepEqual(watched.troubles, []);
   inspector.stop();
-  theirs.close();
+  statelySocket.close();
   await again.close();
   await viewer.close();
 });
 
-test('what is no secret stays as it is', () => {
+test('values that are not secrets are unchanged', () => {
   const { plain, text } = createRedactor(known);
   const harmless = {
     keepsJupyter: true,
@@ -206,7 +206,7 @@ test('what is no secret stays as it is', () => {
   assert.equal(text('the token of etcd was refused'), 'the token of etcd was refused');
 });
 
-test('large, deep and twisted values are cut, and none of them is waited for', () => {
+test('large values are truncated, and cyclic or non-JSON values are serialized', () => {
   const { plain } = createRedactor();
   const cycle: Record<string, unknown> = {};
   cycle['me'] = cycle;
@@ -226,7 +226,7 @@ test('large, deep and twisted values are cut, and none of them is waited for', (
   assert.ok(result.includes('"nan":"NaN"') && result.includes('"big":"1n"') && !result.includes('nothing'));
 });
 
-test('names, numbers and words that only sound like secrets stay; what is assigned, sent in a header or looks random goes', () => {
+test('words that only resemble secrets are kept; assigned values, header credentials and random-looking tokens are redacted', () => {
   const { plain, text, names, knowing } = createRedactor();
   const harmless = {
     tokenCount: 7,
@@ -256,12 +256,12 @@ test('names, numbers and words that only sound like secrets stay; what is assign
     'token:3f9a1c77aa',
   ])
     assert.ok(text(secret).includes(redacted), text(secret));
-  const told = knowing({ hide: ['iban'], show: ['password'] });
-  assert.deepEqual(told.plain({ iban: 'DE1', password: 'no secret' }), { iban: redacted, password: 'no secret' });
-  assert.deepEqual(told.plain({ secret: /DE1/ }), { secret: redacted });
+  const customized = knowing({ hide: ['iban'], show: ['password'] });
+  assert.deepEqual(customized.plain({ iban: 'DE1', password: 'no secret' }), { iban: redacted, password: 'no secret' });
+  assert.deepEqual(customized.plain({ secret: /DE1/ }), { secret: redacted });
 });
 
-test('what JSON has no word for reads well', () => {
+test('values that JSON cannot represent get a readable form', () => {
   class Point {
     readonly x = 1;
   }

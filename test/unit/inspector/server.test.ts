@@ -12,7 +12,7 @@ import { createControls } from '#inspector/control.ts';
 import type { FeedEvent, RecordingLine } from '#inspector/feed-format.ts';
 import { isInspector } from '#inspector/home.ts';
 import { startInspector, type InspectorServer } from '#inspector/server.ts';
-import { handClock, isFrame, openViewer, realClock, run, watch } from './parts.ts';
+import { manualClock, isFrame, openViewer, realClock, run, watch } from './parts.ts';
 import { makeCertificate } from '../../../src/adapters/tls/own-certificate.ts';
 
 const token = 'a-token-of-some-length';
@@ -96,7 +96,7 @@ async function cookie(): Promise<string> {
 
 const bearer = { authorization: `Bearer ${token}` };
 
-test('the server proves that it knows the token, and what it answers to any nonce opens nothing', async () => {
+test('the server proves that it knows the token, and no proof is valid as a cookie', async () => {
   const [name = ''] = (await cookie()).split('=');
   assert.equal(await isInspector(server.url, token), true);
   assert.equal(await isInspector(server.url, controlToken), false);
@@ -111,7 +111,7 @@ test('the server proves that it knows the token, and what it answers to any nonc
   }
 });
 
-test('the token is exchanged for a cookie and leaves the address; nothing is shown without one of them', async () => {
+test('the token is exchanged for a cookie and removed from the URL; a request with neither gets 401', async () => {
   const { status, headers } = await get(`/?token=${token}`);
   assert.equal(status, 303);
   assert.equal(headers['location'], '/');
@@ -128,7 +128,7 @@ test('the token is exchanged for a cookie and leaves the address; nothing is sho
   assert.equal((await get('/?token=nonsense')).status, 401);
 });
 
-test('a name that was made to point here, a foreign page and a foreign method get nothing', async () => {
+test('DNS rebinding, cross-origin requests and POST are rejected', async () => {
   assert.equal((await get('/', { ...bearer, host: `evil.example:${server.port}` })).status, 421);
   assert.equal((await get('/', { ...bearer, host: 'localhost.evil.example' })).status, 421);
   const cookies = { cookie: await cookie() };
@@ -143,11 +143,11 @@ test('a name that was made to point here, a foreign page and a foreign method ge
   await own.close();
 });
 
-test("the page may load only this server's files; compressed ones go out as they are, and none outside its folder", async () => {
+test('the page is served with security and cache headers, and no file outside its folder is served', async () => {
   const page = await get('/', bearer);
   assert.match(String(page.headers['content-security-policy']), /^default-src 'none'; script-src 'self'; worker-src 'self'/);
   assert.equal(page.headers['cache-control'], 'no-cache');
-  assert.equal(page.headers['cross-origin-opener-policy'], undefined, 'to a browser that trusts us only');
+  assert.equal(page.headers['cross-origin-opener-policy'], undefined, 'sent only in a secure context');
   assert.equal((await get('/', { ...bearer, 'sec-fetch-site': 'none' })).headers['cross-origin-opener-policy'], 'same-origin');
   const script = await get('/assets/main-abcdef12.js', bearer);
   assert.match(String(script.headers['cache-control']), /immutable/);
@@ -156,7 +156,7 @@ test("the page may load only this server's files; compressed ones go out as they
   }
 });
 
-test('a client gets what it can read: brotli, or gzip, or neither where it names neither or refuses them', async () => {
+test('Accept-Encoding selects brotli, gzip or no compression', async () => {
   const bodies = {
     br: (body: Buffer) => brotliDecompressSync(body),
     gzip: (body: Buffer) => gunzipSync(body),
@@ -174,19 +174,19 @@ test('a client gets what it can read: brotli, or gzip, or neither where it names
     ['x-br', 'none', 'plain'],
     [null, 'none', 'plain'],
   ] as const) {
-    const wish = accepted === null ? {} : { 'accept-encoding': accepted };
-    const script = await get('/assets/main-abcdef12.js', { ...bearer, ...wish });
+    const acceptHeader = accepted === null ? {} : { 'accept-encoding': accepted };
+    const script = await get('/assets/main-abcdef12.js', { ...bearer, ...acceptHeader });
     assert.equal(script.headers['content-encoding'] ?? 'none', encoding, String(accepted));
     assert.equal(String(bodies[encoding](script.body)), text, String(accepted));
     assert.match(String(script.headers['vary']), /accept-encoding/);
-    const recording = await get(`/recording?at=${watched.feed.state.seq}`, { ...bearer, ...wish });
-    const isPacked = encoding === 'gzip' || (accepted?.includes('gzip') === true && !accepted.includes('gzip;q=0')) || accepted === '*';
-    assert.equal(recording.headers['content-encoding'] ?? 'none', isPacked ? 'gzip' : 'none', String(accepted));
-    assert.match(String(isPacked ? gunzipSync(recording.body) : recording.body), /^\{"type":"recording"/);
+    const recording = await get(`/recording?at=${watched.feed.state.seq}`, { ...bearer, ...acceptHeader });
+    const isGzipped = encoding === 'gzip' || (accepted?.includes('gzip') === true && !accepted.includes('gzip;q=0')) || accepted === '*';
+    assert.equal(recording.headers['content-encoding'] ?? 'none', isGzipped ? 'gzip' : 'none', String(accepted));
+    assert.match(String(isGzipped ? gunzipSync(recording.body) : recording.body), /^\{"type":"recording"/);
   }
 });
 
-test('a viewer gets hello, machines, the state, and what follows', async () => {
+test('a viewer receives hello, the definitions, the current state and then each event', async () => {
   const viewer = await openViewer(`ws://${host}/feed`, bearer);
   const frame = await viewer.until(isFrame);
   assert.deepEqual(
@@ -205,7 +205,7 @@ test('a viewer gets hello, machines, the state, and what follows', async () => {
   await viewer.close();
 });
 
-test('a port that ssh -L forwards leads here, with its WebSocket; so does a name that was given, and TLS', async () => {
+test('the server accepts a port forwarded by ssh -L, also for its WebSocket, and a configured host name over TLS', async () => {
   const cookies = { cookie: await cookie() };
   for (const forwarded of ['localhost:9000', '127.0.0.1:1', '[::1]:9000', '10.1.2.3']) {
     assert.equal((await get('/', { ...cookies, host: forwarded })).status, 200, forwarded);
@@ -228,7 +228,7 @@ test('a port that ssh -L forwards leads here, with its WebSocket; so does a name
   try {
     const { pathname, search, origin } = new URL(secure.url);
     assert.equal(origin, `https://127.0.0.1:${secure.port}`);
-    const question = secureRequest({
+    const outgoing = secureRequest({
       host: '127.0.0.1',
       port: secure.port,
       path: `${pathname}${search}`,
@@ -237,7 +237,7 @@ test('a port that ssh -L forwards leads here, with its WebSocket; so does a name
       ca: readFileSync(authority),
       agent: false,
     }).end();
-    const [answer] = (await once(question, 'response')) as [IncomingMessage];
+    const [answer] = (await once(outgoing, 'response')) as [IncomingMessage];
     answer.resume();
     assert.equal(answer.statusCode, 303);
     assert.match(String(answer.headers['set-cookie']), /HttpOnly; SameSite=Strict;.*; Secure$/);
@@ -248,8 +248,8 @@ test('a port that ssh -L forwards leads here, with its WebSocket; so does a name
   }
 });
 
-test('a viewer hears that the program lives, though nothing happens; one that asks on and on and reads nothing is hung up on', async () => {
-  const clock = handClock();
+test('an idle feed sends heartbeats, and a viewer that keeps sending requests without reading is disconnected', async () => {
+  const clock = manualClock();
   const quiet = await startInspector({
     feed: watched.feed,
     clock,
@@ -262,25 +262,25 @@ test('a viewer hears that the program lives, though nothing happens; one that as
   const viewer = await openViewer(`ws://127.0.0.1:${quiet.port}/feed`, bearer);
   await viewer.until(isFrame);
   for (const seconds of [2, 4]) {
-    clock.wind(2_000);
+    clock.advance(2_000);
     const { nowMs } = await viewer.until((message) => message.type === 'beat' && message.nowMs >= 1_000_000 + seconds * 1_000 && message);
     assert.equal(nowMs, 1_000_000 + seconds * 1_000);
   }
   viewer.socket.pause();
-  const question = JSON.stringify({ type: 'control.list', id: 'x'.repeat(60_000), sessionId: 's' });
-  const gone = new Promise((resolve) => viewer.socket.once('error', resolve).once('close', resolve));
+  const outgoing = JSON.stringify({ type: 'control.list', id: 'x'.repeat(60_000), sessionId: 's' });
+  const closed = new Promise((resolve) => viewer.socket.once('error', resolve).once('close', resolve));
   while (viewer.socket.readyState === viewer.socket.OPEN) {
-    // A busy server takes them slowly. While some are on their way, the viewer hears of its end.
-    if (viewer.socket.bufferedAmount < 8 * 1024 * 1024) for (let n = 0; n < 100; n += 1) viewer.socket.send(question, () => {});
+    // Limit the send buffer, since a busy server reads slowly. Keep writing, because a failed write reveals the disconnect.
+    if (viewer.socket.bufferedAmount < 8 * 1024 * 1024) for (let n = 0; n < 100; n += 1) viewer.socket.send(outgoing, () => {});
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
-  // A socket that is not read from never says that it is closed.
+  // A paused socket never emits `close`.
   viewer.socket.resume();
-  await gone;
+  await closed;
   await quiet.close();
 });
 
-test('a viewer that comes again goes on after the last event that it knows, and begins anew where it cannot', async () => {
+test('a reconnecting viewer resumes after its last event, or starts from a new frame if it cannot', async () => {
   const since = watched.feed.state.seq;
   const toggle = (): void => actor.send({ type: actor.getSnapshot().value === 'shut' ? 'open' : 'shut' });
   for (let n = 0; n < 5; n += 1) toggle();
@@ -296,20 +296,20 @@ test('a viewer that comes again goes on after the last event that it knows, and 
   );
   await again.close();
   for (const query of [`run=another&since=${since}`, `run=run-1&since=${since + 1_000_000}`, 'run=run-1&since=-1', 'since=1']) {
-    const anew = await openViewer(`ws://${host}/feed?${query}`, bearer);
-    await anew.until(isFrame);
-    assert.equal(anew.messages[0]?.type === 'hello' && anew.messages[0].resumed, false, query);
-    await anew.close();
+    const fresh = await openViewer(`ws://${host}/feed?${query}`, bearer);
+    await fresh.until(isFrame);
+    assert.equal(fresh.messages[0]?.type === 'hello' && fresh.messages[0].resumed, false, query);
+    await fresh.close();
   }
 });
 
-test('a viewer that reads too slowly is told how much was left out and goes on from the state of then', async () => {
+test('a slow viewer is notified of the skipped events and continues from a new frame', async () => {
   const viewer = await openViewer(`ws://${host}/feed`, bearer);
   await viewer.until(isFrame);
   const before = watched.feed.state.seq;
   viewer.socket.pause();
   const long = 'x'.repeat(4_000);
-  // More than the kernel and the bound together hold, in several batches.
+  // Send more than the kernel's socket buffers and the server's limit hold together.
   for (let batch = 0; batch < 30; batch += 1) {
     for (let n = 0; n < 200; n += 1) watched.feed.append({ type: '@inspector.decision', sentence: `${batch} ${n} ${long}` });
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -319,9 +319,9 @@ test('a viewer that reads too slowly is told how much was left out and goes on f
   const frames: number[] = [];
   await viewer.until((message) => message.type === 'frame' && (frames.push(message.seq), frames.length === 2) && message);
   assert.equal(skipped.count, skipped.toSeq - skipped.fromSeq + 1);
-  assert.ok(skipped.count > 1_000, `${skipped.count} were left out`);
+  assert.ok(skipped.count > 1_000, `${skipped.count} were skipped`);
   assert.equal(frames[1], skipped.toSeq);
-  // Nothing is missing but what it was told of.
+  // Every event before the reported gap was delivered.
   const seen = viewer.messages.flatMap((message) => (message.type === 'events' ? message.events.map(({ seq }) => seq) : []));
   assert.deepEqual(
     seen,
@@ -333,7 +333,7 @@ test('a viewer that reads too slowly is told how much was left out and goes on f
   await viewer.close();
 });
 
-test('a recording is a header, the machines, a state and the events after it; of a moment, that state only', async () => {
+test('a recording has a header, the definitions, a frame and the later events; with ?at= it ends at the frame', async () => {
   const { oldestSeq, newestSeq } = { oldestSeq: watched.feed.oldestSeq(), newestSeq: watched.feed.state.seq };
   const whole = await get('/recording?download', bearer);
   assert.match(String(whole.headers['content-disposition']), /test-\d+\.inspector\.jsonl\.gz/);
@@ -359,7 +359,7 @@ test('a recording is a header, the machines, a state and the events after it; of
   assert.equal((await get(`/recording?at=${newestSeq + 1}`, bearer)).status, 404);
 });
 
-test('nothing can be sent to an actor unless that was allowed at the start', async () => {
+test('events cannot be sent to an actor unless the server was started with control enabled', async () => {
   const viewer = await openViewer(`ws://${host}/feed`, bearer);
   const { value } = actor.getSnapshot();
   viewer.socket.send(JSON.stringify({ type: 'control.ask', id: '1', sessionId: actor.sessionId, event: { type: 'open' } }));
@@ -369,7 +369,7 @@ test('nothing can be sent to an actor unless that was allowed at the start', asy
   await viewer.close();
 });
 
-test('a viewer with the token for looking cannot act, whatever the daemon allows to others', async () => {
+test('the view token gives read-only access, even if control is enabled', async () => {
   const viewer = await openViewer(`ws://127.0.0.1:${withControl.port}/feed`, bearer);
   assert.equal((await viewer.until((message) => message.type === 'hello' && message)).control, false);
   viewer.socket.send(JSON.stringify({ type: 'control.ask', id: '1', sessionId: actor.sessionId, event: { type: 'open' } }));
@@ -387,7 +387,7 @@ test('a viewer with the token for looking cannot act, whatever the daemon allows
   }
 });
 
-test('where it is allowed, a confirmed event is sent if the statechart takes it, and the feed tells of it', async () => {
+test('with the control token, a confirmed event is sent if the statechart accepts it, and is logged in the feed', async () => {
   const viewer = await openViewer(`ws://127.0.0.1:${withControl.port}/feed`, { authorization: `Bearer ${controlToken}` });
   const { sessionId } = actor;
   let id = 0;
@@ -427,11 +427,11 @@ test('where it is allowed, a confirmed event is sent if the statechart takes it,
   assert.equal(
     (await ask({ type: 'control.confirmed', confirmation: confirm.confirmation })).type,
     'control.refused',
-    'a confirmation is good once',
+    'a confirmation can be used only once',
   );
-  const told = watched.events.filter((event) => event.type === '@inspector.control');
+  const controlEvents = watched.events.filter((event) => event.type === '@inspector.control');
   assert.deepEqual(
-    told.map(({ outcome, sentence }) => [outcome, sentence]),
+    controlEvents.map(({ outcome, sentence }) => [outcome, sentence]),
     [['sent', '"open" was sent to root from the inspector']],
   );
 
@@ -441,7 +441,7 @@ test('where it is allowed, a confirmed event is sent if the statechart takes it,
   assert.equal(
     (await ask({ type: 'control.confirmed', confirmation: late.confirmation })).type,
     'control.refused',
-    'it has moved on since',
+    'the actor changed state before the confirmation',
   );
   await viewer.close();
 });

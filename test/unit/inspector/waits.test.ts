@@ -1,4 +1,4 @@
-/** What `status` says that is waited for: read off snapshots, in the words that stand on the states. */
+/** The waits that `status` prints, which come from the labels of the active states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitsOf } from '../../../src/inspector/waits.ts';
@@ -9,7 +9,7 @@ const part = (meta: Readonly<Record<string, unknown>>, context: unknown = {}) =>
 const words = (waitsFor: string) => ({ name: 'x', waitsFor, operator: `Look at ${waitsFor}.` });
 const nameOf = (slot: number): string => `n-${slot}`;
 
-test('each wait is told with its reason and with what an operator does, what all wait for first', () => {
+test("each wait is listed with its reason and the operator's next step, the Mesos subscription first", () => {
   const snapshot = {
     getMeta: () => ({}),
     children: {
@@ -29,7 +29,7 @@ test('each wait is told with its reason and with what an operator does, what all
   ]);
 });
 
-test('of a state in a state the inner one is told, and nothing where nothing is waited for', () => {
+test('only the innermost waiting state is listed, and nothing if no state waits', () => {
   const inner = part({ 'gateway.ending': words('it to end'), 'gateway.ending.fencing': words('Mesos to end it') });
   assert.deepEqual(waitsOf({ children: { gateway: inner } }, nameOf), [
     'the Jupyter route waits for Mesos to end it. Look at Mesos to end it.',

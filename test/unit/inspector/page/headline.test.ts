@@ -23,7 +23,7 @@ const container = (slot: number, more: Partial<ContainerFacts> = {}): ContainerF
   why: '',
   ...more,
 });
-const whole: ClusterFacts = {
+const healthyCluster: ClusterFacts = {
   name: 'n',
   size: 3,
   state: '',
@@ -40,94 +40,108 @@ const whole: ClusterFacts = {
   waitingFor: [],
   blockers: [],
 };
-const silent = { role: 'follower', memberId: null, raftTerm: null, healthy: false, lag: null } as const;
+const unresponsive = { role: 'follower', memberId: null, raftTerm: null, healthy: false, lag: null } as const;
 
-test('a whole cluster is called whole, with the container that serves it', () => {
-  assert.deepEqual(headlineOf(whole, true), {
+test('the headline of a healthy cluster names the container that serves Jupyter', () => {
+  assert.deepEqual(headlineOf(healthyCluster, true), {
     tone: 'good',
     title: 'Healthy',
     why: '3 containers, all members of etcd; n-0 leads and serves Jupyter.',
   });
 });
 
-test('all is not told whole while a member is silent, the storage is away, or no master is heard', () => {
-  for (const [facts, said, wanted] of [
-    [{ ...whole, containers: { ...whole.containers, 1: container(1, { etcd: silent }) } }, 'etcd in n-1 is unresponsive', 'busy'],
-    [{ ...whole, storage: 'unavailable' }, 'The shared storage is unavailable', 'bad'],
-    [{ ...whole, masters: { ...whole.masters, state: 'connected.subscribed.heartbeatMissed' } }, 'The Mesos master is unreachable', 'busy'],
+test('the headline reports an unresponsive member, unavailable storage and an unreachable master', () => {
+  for (const [facts, expectedTitle, expectedTone] of [
     [
-      { ...whole, masters: { ...whole.masters, state: 'searching' }, storage: 'unavailable' },
+      { ...healthyCluster, containers: { ...healthyCluster.containers, 1: container(1, { etcd: unresponsive }) } },
+      'etcd in n-1 is unresponsive',
+      'busy',
+    ],
+    [{ ...healthyCluster, storage: 'unavailable' }, 'The shared storage is unavailable', 'bad'],
+    [
+      { ...healthyCluster, masters: { ...healthyCluster.masters, state: 'connected.subscribed.heartbeatMissed' } },
+      'The Mesos master is unreachable',
+      'busy',
+    ],
+    [
+      { ...healthyCluster, masters: { ...healthyCluster.masters, state: 'searching' }, storage: 'unavailable' },
       'The shared storage is unavailable · The Mesos master is unreachable',
       'bad',
     ],
   ] as const) {
     const { tone, title, why } = headlineOf(facts, true);
-    assert.equal(title, said);
-    assert.equal(tone, wanted);
+    assert.equal(title, expectedTitle);
+    assert.equal(tone, expectedTone);
     assert.match(why, /n-0 leads and serves Jupyter\. \w/);
   }
-  assert.deepEqual(standingOf(container(1, { etcd: silent })), { tone: 'busy', word: 'Follower, unresponsive' });
+  assert.deepEqual(standingOf(container(1, { etcd: unresponsive })), { tone: 'busy', word: 'Follower, unresponsive' });
 });
 
-test('all is not told whole while clients outside get no answer, whatever the daemon knows', () => {
+test('the headline reports a gateway that fails its probe, even if the daemon considers the cluster healthy', () => {
   const gateway = { address: '10.0.0.1:8888', answers: true, sinceMs: 0, why: '' };
-  assert.equal(headlineOf({ ...whole, gateways: [gateway] }, true).title, 'Healthy');
-  const silent = { ...whole, gateways: [gateway, { ...gateway, address: '10.0.0.2:8888', answers: false, why: 'connection refused' }] };
-  assert.deepEqual(headlineOf(silent, true), {
+  assert.equal(headlineOf({ ...healthyCluster, gateways: [gateway] }, true).title, 'Healthy');
+  const unresponsive = {
+    ...healthyCluster,
+    gateways: [gateway, { ...gateway, address: '10.0.0.2:8888', answers: false, why: 'connection refused' }],
+  };
+  assert.deepEqual(headlineOf(unresponsive, true), {
     tone: 'bad',
     title: 'Jupyter is unreachable',
     why: '10.0.0.2:8888: connection refused.',
   });
-  assert.equal(headlineOf({ ...silent, whole: false }, true).tone, 'bad');
-  assert.match(headlineOf(silent, false).why, /Jupyter is unreachable; repairs resume/);
+  assert.equal(headlineOf({ ...unresponsive, whole: false }, true).tone, 'bad');
+  assert.match(headlineOf(unresponsive, false).why, /Jupyter is unreachable; repairs resume/);
 });
 
-test('while it settles it says what it is at', () => {
-  const settling = {
-    ...whole,
+test('the headline of a converging cluster lists what it waits for', () => {
+  const converging = {
+    ...healthyCluster,
     whole: false,
     waits: ["etcd's member list to match the running containers", 'the containers to take the new hosts table'],
   };
-  assert.deepEqual(headlineOf({ ...settling, containers: { ...whole.containers, 1: container(1, { etcd: silent }) } }, true), {
-    tone: 'busy',
-    title: 'etcd in n-1 is unresponsive',
-    why: "waiting for etcd's member list to match the running containers · waiting for the containers to take the new hosts table",
-  });
+  assert.deepEqual(
+    headlineOf({ ...converging, containers: { ...healthyCluster.containers, 1: container(1, { etcd: unresponsive }) } }, true),
+    {
+      tone: 'busy',
+      title: 'etcd in n-1 is unresponsive',
+      why: "waiting for etcd's member list to match the running containers · waiting for the containers to take the new hosts table",
+    },
+  );
 });
 
-test('nothing is said twice', () => {
-  const settling = {
-    ...whole,
+test('the explanation does not repeat the title', () => {
+  const converging = {
+    ...healthyCluster,
     whole: false,
     state: 'serving.membership.whole',
     waitingFor: ['etcd in n-1 is unresponsive or has no leader'],
-    containers: { ...whole.containers, 1: container(1, { etcd: silent }) },
+    containers: { ...healthyCluster.containers, 1: container(1, { etcd: unresponsive }) },
   };
-  assert.deepEqual(headlineOf(settling, true), {
+  assert.deepEqual(headlineOf(converging, true), {
     tone: 'busy',
     title: 'etcd in n-1 is unresponsive',
     why: 'The other members keep serving. It is replaced unless it recovers.',
   });
-  assert.equal(headlineOf({ ...settling, containers: whole.containers, waitingFor: [] }, true).title, 'Converging');
+  assert.equal(headlineOf({ ...converging, containers: healthyCluster.containers, waitingFor: [] }, true).title, 'Converging');
 });
 
-test('the container that served Jupyter when the leader was lost from sight is no follower', () => {
-  assert.deepEqual(standingOf(container(0, { etcd: { ...silent, healthy: true } })), { tone: 'busy', word: 'Hosting Jupyter' });
+test('the Jupyter host is not labelled a follower while the leader is unknown', () => {
+  assert.deepEqual(standingOf(container(0, { etcd: { ...unresponsive, healthy: true } })), { tone: 'busy', word: 'Hosting Jupyter' });
 });
 
-test('what is lost is told with what it waits for; without a daemon nothing is told as true', () => {
+test('the headline shows what a lost container waits for, and claims no health without an active daemon', () => {
   const facts = {
-    ...whole,
+    ...healthyCluster,
     whole: false,
-    containers: { ...whole.containers, 1: container(1, { phase: 'lost', state: 'replacing', words: containerLabels.replacing }) },
+    containers: { ...healthyCluster.containers, 1: container(1, { phase: 'lost', state: 'replacing', words: containerLabels.replacing }) },
   };
   assert.deepEqual(headlineOf(facts, true), {
     tone: 'bad',
     title: '2 of 3 containers are members',
     why: 'n-1: lost, being replaced, waiting for the infra etcd to delete its record',
   });
-  assert.equal(headlineOf(whole, false).title, 'No daemon is active');
-  assert.equal(headlineOf({ ...whole, containers: {} }, false).title, 'This daemon is not active');
+  assert.equal(headlineOf(healthyCluster, false).title, 'No daemon is active');
+  assert.equal(headlineOf({ ...healthyCluster, containers: {} }, false).title, 'This daemon is not active');
 });
 
 test('the kernels of a container are counted, with those that are busy', () => {

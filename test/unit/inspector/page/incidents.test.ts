@@ -1,4 +1,4 @@
-/** One fault is one row: what was done, what came of it and when, and what it cost. */
+/** Each fault becomes one incident, with its cause, timeline and downtime. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveWorld } from '../../../../src/cli/demo/live-world.ts';
@@ -9,7 +9,7 @@ import { sayActorAt, sayNamed } from '../../../../src/inspector/web/names.ts';
 import { sayTime } from '#inspector/web/model/say.ts';
 import { Store } from '#inspector/web/model/store.ts';
 
-test('a killed leader is one incident: fault, loss, election, exposure, whole, with the silence outside', async () => {
+test('a killed leader is one incident, with its steps from fault to recovery and its downtime', async () => {
   const world = new LiveWorld({ name: 'demo', seed: 3, size: 3, speed: 0 });
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
@@ -20,7 +20,7 @@ test('a killed leader is one incident: fault, loss, election, exposure, whole, w
   try {
     world.begin();
     await world.pass(60_000);
-    assert.deepEqual(incidentsOf(store), [], 'forming is no incident');
+    assert.deepEqual(incidentsOf(store), [], 'bootstrap is not an incident');
     world.strike('kill-leader');
     await world.pass(60_000);
     const incidents = incidentsOf(store);
@@ -28,12 +28,12 @@ test('a killed leader is one incident: fault, loss, election, exposure, whole, w
     const { steps, startMs, endMs, silentMs, cause, seq, failures, lag } = incidents[0] ?? assert.fail();
     // The election does not wait for Mesos to report the loss.
     assert.match(steps.map(({ what }) => what).join(), /^fault,(lost,elected|elected,lost),exposed,whole$/);
-    assert.ok(silentMs > 0 && silentMs < (endMs ?? 0) - startMs, `${silentMs} ms of silence`);
+    assert.ok(silentMs > 0 && silentMs < (endMs ?? 0) - startMs, `${silentMs} ms of downtime`);
     assert.ok(failures > 0 && lag >= 0, `${failures} failures, ${lag} entries behind`);
     const fault = store.entries.at(store.positionOf(seq));
     assert.ok(fault?.type === '@inspector.decision' && fault.sentence.endsWith(cause));
 
-    // It led, and was called so; its successor has another name now.
+    // At the time of the fault the container had the leader's hostname. Its replacement has a different one.
     const slot = /-s(\d+)-/.exec(cause)?.[1] ?? '';
     assert.equal(sayNamed(store, fault), `fault: SIGKILL to the leader demo-0 (s${slot}-i1)`);
     assert.equal(sayActorAt(store, `container-${slot}`, store.positionOf(seq)), `demo-0 (s${slot}-i1)`);

@@ -1,4 +1,4 @@
-/** What the strip of time shows: even activity looks even, and each thing that lasts has its lane. */
+/** The timeline: its activity graph and its lanes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';
@@ -11,7 +11,7 @@ import { LiveWorld } from '../../../../src/cli/demo/live-world.ts';
 import type { ClusterFacts } from '../../../../src/inspector/facts.ts';
 import { lanesOf } from '../../../../src/inspector/web/lanes.ts';
 
-test('what comes at the same rate is drawn at the same height, whatever part of time is shown', () => {
+test('a constant event rate is drawn at a nearly constant height at every zoom level', () => {
   for (const everyColumns of [0.3, 0.7, 1, 1.3, 1.9, 2.6, 3.3, 4]) {
     const counts = Array.from({ length: 300 }, () => 0);
     for (let at = 0; at < 300; at += everyColumns) counts[Math.floor(at)] = (counts[Math.floor(at)] ?? 0) + 1;
@@ -24,7 +24,7 @@ test('what comes at the same rate is drawn at the same height, whatever part of 
 
 const span = (startMs: number, endMs: number | null, word: string, tone: Span['tone'] = 'good'): Span => ({ startMs, endMs, word, tone });
 
-test('of the lanes only the part of time that is shown is drawn, and what is too short to be seen is one block with its like', () => {
+test('spans are clipped to the visible range, and adjacent spans that are too short to see are merged', () => {
   const spans = [span(0, 100, 'before'), span(200, 600, 'begins earlier'), span(600, null, 'goes on')];
   assert.deepEqual(
     blocksOf(spans, 400, 800, 1_000, 0.01).map(({ from, to, word }) => [from, to, word]),
@@ -33,28 +33,28 @@ test('of the lanes only the part of time that is shown is drawn, and what is too
       [0.5, 1, 'goes on'],
     ],
   );
-  const restless = Array.from({ length: 1_000 }, (_, k) => span(k, k + 1, k % 2 === 0 ? 'on' : 'off'));
+  const flapping = Array.from({ length: 1_000 }, (_, k) => span(k, k + 1, k % 2 === 0 ? 'on' : 'off'));
   assert.deepEqual(
-    blocksOf(restless, 0, 1_000, 1_000, 0.01).map(({ from, to, word }) => [from, to, word]),
+    blocksOf(flapping, 0, 1_000, 1_000, 0.01).map(({ from, to, word }) => [from, to, word]),
     [[0, 1, 'many changes']],
   );
-  const mishap = [span(0, 500, 'well'), span(500, 501, 'leaving'), span(501, 502, 'lost', 'bad'), span(502, 1_000, 'well')];
+  const briefFailure = [span(0, 500, 'well'), span(500, 501, 'leaving'), span(501, 502, 'lost', 'bad'), span(502, 1_000, 'well')];
   assert.deepEqual(
-    blocksOf(mishap, 0, 1_000, 1_000, 0.01).map(({ word, tone }) => `${word} ${tone}`),
+    blocksOf(briefFailure, 0, 1_000, 1_000, 0.01).map(({ word, tone }) => `${word} ${tone}`),
     ['well good', 'lost bad', 'well good'],
   );
 });
 
-test('each root machine has a lane with its states; those of one name share it, one after the other or as a number', () => {
+test('each root machine has a lane; machines of the same name share one, which shows a count while they overlap', () => {
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
   const events: FeedEvent[] = [];
   const add = (event: object): void => void events.push({ seq: events.length + 1, atMs: (events.length + 1) * 10, ...event } as FeedEvent);
-  const born = (sessionId: string, name: string, definitionId?: string): void =>
+  const addActor = (sessionId: string, name: string, definitionId?: string): void =>
     add({ type: '@xstate.actor', sessionId, rootId: sessionId, programId: 'p', name, kind: 'machine', definitionId });
   const job = definitionOf(createMachine({ id: 'job' }));
   store.definitions.set(job.id, job);
-  const moved = (sessionId: string, value: string, status = 'active'): void =>
+  const addSnapshot = (sessionId: string, value: string, status = 'active'): void =>
     add({
       type: '@xstate.snapshot',
       sessionId,
@@ -66,22 +66,22 @@ test('each root machine has a lane with its states; those of one name share it, 
       ],
       taken: [],
     });
-  born('a', 'lamp');
-  moved('a', 'red');
-  moved('a', 'green');
-  moved('a', 'green', 'done');
-  born('b', 'lamp');
-  moved('b', 'red');
+  addActor('a', 'lamp');
+  addSnapshot('a', 'red');
+  addSnapshot('a', 'green');
+  addSnapshot('a', 'green', 'done');
+  addActor('b', 'lamp');
+  addSnapshot('b', 'red');
   for (const [sessionId, name] of [
     ['c', 'x:2'],
     ['d', 'x:3'],
   ] as const) {
-    born(sessionId, name, job.id);
-    moved(sessionId, 'busy');
+    addActor(sessionId, name, job.id);
+    addSnapshot(sessionId, 'busy');
   }
   for (const event of events) store.add(event);
-  const said = Object.fromEntries(rootLanes(store).map(({ name, spans }) => [name, spans.map(({ word }) => word).filter(Boolean)]));
-  assert.deepEqual(said, { lamp: ['Red', 'Green', 'Red'], job: ['1 running', '2 running'] });
+  const labelsByLane = Object.fromEntries(rootLanes(store).map(({ name, spans }) => [name, spans.map(({ word }) => word).filter(Boolean)]));
+  assert.deepEqual(labelsByLane, { lamp: ['Red', 'Green', 'Red'], job: ['1 running', '2 running'] });
   assert.deepEqual(sayRoots(store, store.positionAt(30)), ['lamp: Green']);
 });
 
@@ -102,27 +102,31 @@ test('a cluster has lanes for its incidents, leader, term, epoch and containers'
     const labels = [...lanes.keys()].slice(4).toSorted();
     assert.deepEqual([...lanes.keys()].slice(0, 4), ['Incidents', 'Leader', 'Term', 'Epoch']);
     assert.match(labels.join(), /^demo-0 \(s\d-i1\),demo-1 \(s\d-i\d\),demo-2 \(s\d-i\d\)$/);
-    const wordsOf = (name: string): string[] => lanes.get(name)?.map(({ word }) => word) ?? [];
-    assert.equal(wordsOf('Incidents').length, 1);
-    assert.match(wordsOf('Incidents')[0] ?? '', /^SIGKILL to the leader demo-0/);
+    const labelsOf = (name: string): string[] => lanes.get(name)?.map(({ word }) => word) ?? [];
+    assert.equal(labelsOf('Incidents').length, 1);
+    assert.match(labelsOf('Incidents')[0] ?? '', /^SIGKILL to the leader demo-0/);
     // The simulator decides which of the two orders below this is.
-    const [before, after, ...later] = wordsOf('Leader').filter((word) => word !== 'no leader');
+    const [before, after, ...later] = labelsOf('Leader').filter((word) => word !== 'no leader');
     assert.deepEqual([after, later], [labels[0], []]);
-    assert.ok(before !== after && wordsOf('Incidents')[0]?.endsWith(before ?? '?'), 'the lane names the leader that was killed');
-    const terms = wordsOf('Term').map(Number);
+    assert.ok(before !== after && labelsOf('Incidents')[0]?.endsWith(before ?? '?'), 'the lane names the leader that was killed');
+    const terms = labelsOf('Term').map(Number);
     assert.ok(terms.length >= 2 && terms.every((term, k) => k === 0 || term > (terms[k - 1] ?? 0)), terms.join());
-    assert.ok(wordsOf('Epoch').length >= 2);
-    const lives = labels.flatMap(wordsOf);
+    assert.ok(labelsOf('Epoch').length >= 2);
+    const containerLabels = labels.flatMap(labelsOf);
     assert.ok(
-      lives.some((word) => word.startsWith(`${before}: `)),
-      `it had another name before: ${lives.join()}`,
+      containerLabels.some((word) => word.startsWith(`${before}: `)),
+      `a lane shows the earlier hostname: ${containerLabels.join()}`,
     );
     world.strike('freeze-gateway');
     await world.pass(1_000);
-    assert.equal(lanesOf(store).find(({ name }) => name === 'Faults')?.spans.length, 1, 'what lasts is in a lane of its own');
+    assert.equal(lanesOf(store).find(({ name }) => name === 'Faults')?.spans.length, 1, 'an ongoing fault has its own lane');
     for (const spans of lanes.values()) {
       for (const [k, { startMs }] of spans.entries()) assert.ok(k === 0 || startMs >= (spans[k - 1]?.endMs ?? Infinity));
-      assert.equal(spans.at(-1)?.endMs ?? null, spans === lanes.get('Incidents') ? spans.at(-1)?.endMs : null, 'what is so goes on');
+      assert.equal(
+        spans.at(-1)?.endMs ?? null,
+        spans === lanes.get('Incidents') ? spans.at(-1)?.endMs : null,
+        'the last span is still open',
+      );
     }
   } finally {
     world.end();

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { explain, meanings, partsOf } from '../../../../src/inspector/web/meanings.ts';
 
-test('words that a newcomer may not know are found in what the page says, and each is in the glossary', () => {
+test("technical terms are detected in the page's text, and each is in the glossary", () => {
   assert.deepEqual(partsOf('learner, term 3, no lag'), ['', 'learner', ', ', 'term', ' 3, no lag']);
   assert.equal(explain('demo-0 (slot 1)'), meanings['slot']);
   assert.equal(explain('Epoch'), meanings['epoch']);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recall, remember } from '#inspector/web/memory.ts';
 
-test('what a browser keeps is known at the next visit; one that keeps nothing does no harm', (context) => {
+test('preferences persist in localStorage, and disabled storage causes no error', (context) => {
   const before = Object.getOwnPropertyDescriptor(globalThis, 'localStorage') ?? {};
   context.after(() => Object.defineProperty(globalThis, 'localStorage', before));
   const kept = new Map<string, string>();

@@ -10,10 +10,10 @@ import { Store } from '#inspector/web/model/store.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { law } from '../../laws.ts';
 
-const begin: KeyFrame = { type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] };
+const emptyFrame: KeyFrame = { type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] };
 
-/** A machine and what happens to it, one event a millisecond. */
-function born(seq: number, sessionId: string, parentId?: string): FeedEvent {
+/** The event for a new machine actor. In these fixtures, an event's time in milliseconds equals its sequence number. */
+function actorEvent(seq: number, sessionId: string, parentId?: string): FeedEvent {
   return {
     type: '@xstate.actor',
     seq,
@@ -26,7 +26,7 @@ function born(seq: number, sessionId: string, parentId?: string): FeedEvent {
     kind: 'machine',
   };
 }
-function moved(seq: number, sessionId: string, value: string, status: 'active' | 'done' = 'active'): FeedEvent {
+function snapshotEvent(seq: number, sessionId: string, value: string, status: 'active' | 'done' = 'active'): FeedEvent {
   return {
     type: '@xstate.snapshot',
     seq,
@@ -40,7 +40,7 @@ function moved(seq: number, sessionId: string, value: string, status: 'active' |
 }
 
 law(
-  'a history gives what held at a position, also after it forgot what cannot be asked for any more',
+  'a history returns the value at a position, also after older entries are pruned',
   fc.property(fc.array(fc.nat(50), { minLength: 1 }), fc.nat(60), (steps, forget) => {
     const history = new History<number>();
     let position = 0;
@@ -57,7 +57,7 @@ law(
 );
 
 law(
-  'a ring keeps the last entries under the positions that they always had',
+  'a ring buffer retains the newest entries at their original positions',
   fc.property(fc.integer({ min: 1, max: 20 }), fc.nat(80), (capacity, count) => {
     const ring = new Ring<number>(capacity);
     for (let n = 0; n < count; n += 1) ring.push(n);
@@ -77,10 +77,10 @@ const change = fc.record({
   value: fc.constantFrom('a', 'b', 'c'),
 });
 law(
-  "at every moment each actor is what the feed's own state says it was then",
+  "the store and the feed agree on each actor's state at every position",
   fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
     const store = new Store();
-    store.frame(begin, 0);
+    store.frame(emptyFrame, 0);
     const state = emptyState();
     const then: ReadonlyMap<string, ActorState>[] = [];
     let seq = 0;
@@ -89,7 +89,7 @@ law(
       const known = state.actors.get(id);
       if (kind === 'begins' ? known !== undefined : known?.snapshot.status !== 'active') continue;
       seq += 1;
-      const event = kind === 'begins' ? born(seq, id) : moved(seq, id, value, kind === 'ends' ? 'done' : 'active');
+      const event = kind === 'begins' ? actorEvent(seq, id) : snapshotEvent(seq, id, value, kind === 'ends' ? 'done' : 'active');
       store.add(event);
       applyEvent(state, event);
       then.push(new Map(state.actors));
@@ -103,47 +103,47 @@ law(
   }),
 );
 
-test('what lies before the ring is forgotten: memory stays where it is, however long it goes on', () => {
+test('actors that stopped before the oldest retained event are pruned, so memory is bounded', () => {
   const store = new Store();
-  store.frame(begin, 0);
+  store.frame(emptyFrame, 0);
   let seq = 0;
   const next = (make: (seq: number) => FeedEvent): void => store.add(make(++seq));
-  next((n) => born(n, 'root'));
+  next((n) => actorEvent(n, 'root'));
   for (let k = 0; k < 15_000; k += 1) {
     // Each child lives for three events, as an effect does.
-    next((n) => born(n, `child-${k}`, 'root'));
-    next((n) => moved(n, `child-${k}`, 'a'));
-    next((n) => moved(n, `child-${k}`, 'b', 'done'));
+    next((n) => actorEvent(n, `child-${k}`, 'root'));
+    next((n) => snapshotEvent(n, `child-${k}`, 'a'));
+    next((n) => snapshotEvent(n, `child-${k}`, 'b', 'done'));
   }
   assert.equal(store.entries.size, ringSize);
   assert.ok(store.tracks.size < ringSize / 2, `${store.tracks.size} actors`);
   assert.ok((store.tracks.get('root')?.children.length ?? 0) < ringSize / 2);
   const oldest = store.entries.at(store.entries.first);
   assert.ok(oldest !== undefined);
-  assert.equal(store.stateAt('root', store.entries.first)?.name, 'root', 'an actor that lives on is known at the oldest moment, too');
+  assert.equal(store.stateAt('root', store.entries.first)?.name, 'root', 'a long-lived actor still has a state at the oldest position');
 });
 
-test('a frame after a gap says what is missing, which actors are new and which are gone', () => {
+test('a frame after a gap is marked as a failure, adds the new actors and stops the missing ones', () => {
   const store = new Store();
-  store.frame(begin, 0);
-  store.add(born(1, 'a'));
-  store.add(born(2, 'b'));
+  store.frame(emptyFrame, 0);
+  store.add(actorEvent(1, 'a'));
+  store.add(actorEvent(2, 'b'));
   const state = emptyState();
-  for (const event of [born(1, 'a'), moved(7, 'a', 'x'), born(8, 'c')]) applyEvent(state, event);
+  for (const event of [actorEvent(1, 'a'), snapshotEvent(7, 'a', 'x'), actorEvent(8, 'c')]) applyEvent(state, event);
   store.frame({ ...frameOf(state), seq: 10, atMs: 10 }, 8);
   assert.equal(store.isFailure(store.entries.at(store.last) ?? assert.fail()), true);
   assert.equal(store.stateAt('a', store.last)?.snapshot.value, 'x');
   assert.equal(store.isAlive(store.tracks.get('b') ?? assert.fail(), store.last), false);
   assert.equal(store.isAlive(store.tracks.get('c') ?? assert.fail(), store.last), true);
   assert.equal(store.stateAt('c', store.last - 1), undefined);
-  store.add(moved(9, 'a', 'late'));
-  assert.equal(store.stateAt('a', store.last)?.snapshot.value, 'x', 'what the frame has already is not taken twice');
+  store.add(snapshotEvent(9, 'a', 'late'));
+  assert.equal(store.stateAt('a', store.last)?.snapshot.value, 'x', 'an event older than the frame is ignored');
 });
 
-test('since when a state has been active counts over moves elsewhere', () => {
+test("a state's entry time is unaffected by transitions in another region", () => {
   const store = new Store();
-  store.frame(begin, 0);
-  store.add(born(1, 'a'));
+  store.frame(emptyFrame, 0);
+  store.add(actorEvent(1, 'a'));
   const value = (seq: number, left: string, right: string): void =>
     store.add({
       type: '@xstate.snapshot',
@@ -162,11 +162,11 @@ test('since when a state has been active counts over moves elsewhere', () => {
   assert.equal(store.sinceMs('a', isOn, store.last), 20);
 });
 
-test('the last event that did something is found behind those that were ignored since', () => {
+test('lastMoved skips ignored events and returns the last one that took a transition', () => {
   const store = new Store();
-  store.frame(begin, 0);
-  store.add(born(1, 'a'));
-  const told = (seq: number, eventType: string, taken: boolean): void =>
+  store.frame(emptyFrame, 0);
+  store.add(actorEvent(1, 'a'));
+  const addSnapshot = (seq: number, eventType: string, taken: boolean): void =>
     store.add({
       type: '@xstate.snapshot',
       seq,
@@ -178,21 +178,21 @@ test('the last event that did something is found behind those that were ignored 
       taken: taken ? [{ source: 'm', event: eventType, index: 0, targets: ['m.b'] }] : [],
     });
   assert.equal(store.lastMoved('a', store.last), null);
-  told(2, 'go', true);
-  for (let seq = 3; seq < 10; seq += 1) told(seq, 'go.again', false);
+  addSnapshot(2, 'go', true);
+  for (let seq = 3; seq < 10; seq += 1) addSnapshot(seq, 'go.again', false);
   assert.equal(store.lastMoved('a', store.last)?.eventType, 'go');
   assert.equal(store.lastMoved('a', store.positionOf(1)), null);
 });
 
-test('every event tells what it changed: the message, what its receiver made of it, the end of an effect, new facts', () => {
+test('changedBy returns the before and after of a message, a snapshot, a finished effect and a facts update', () => {
   const store = new Store(new Map(), 10);
-  store.frame(begin, 0);
-  store.add(born(1, 'a'));
-  store.add(moved(2, 'a', 'idle'));
+  store.frame(emptyFrame, 0);
+  store.add(actorEvent(1, 'a'));
+  store.add(snapshotEvent(2, 'a', 'idle'));
   store.add({ type: '@xstate.event', seq: 3, atMs: 3, sessionId: 'a', rootId: 'root', event: { type: 'go' } });
-  store.add({ ...moved(4, 'a', 'busy'), causeSeq: 3 } as FeedEvent);
-  store.add({ ...born(5, 'task', 'a'), kind: 'effect' } as FeedEvent);
-  store.add(moved(6, 'task', 'over', 'done'));
+  store.add({ ...snapshotEvent(4, 'a', 'busy'), causeSeq: 3 } as FeedEvent);
+  store.add({ ...actorEvent(5, 'task', 'a'), kind: 'effect' } as FeedEvent);
+  store.add(snapshotEvent(6, 'task', 'over', 'done'));
   store.add({ type: '@inspector.facts', seq: 7, atMs: 7, changes: [[['size'], 3]] });
   store.add({ type: '@inspector.facts', seq: 8, atMs: 8, changes: [[['size'], 5]] });
   const changed = (seq: number): unknown => changedBy(store, store.positionOf(seq));
@@ -202,26 +202,26 @@ test('every event tells what it changed: the message, what its receiver made of 
   assert.deepEqual(changed(6), { before: { status: 'active' }, after: { status: 'done', value: 'over' } });
   assert.deepEqual(changed(8), { before: { size: 3 }, after: { size: 5 } });
   assert.equal(changed(5), null);
-  store.add(born(9, 'b'));
-  for (let seq = 10; seq <= 13; seq += 1) store.add(moved(seq, 'b', String(seq)));
+  store.add(actorEvent(9, 'b'));
+  for (let seq = 10; seq <= 13; seq += 1) store.add(snapshotEvent(seq, 'b', String(seq)));
   assert.equal(store.entries.at(store.entries.first)?.seq, 4);
-  assert.equal(changed(4), null, 'what was before is not kept any more');
+  assert.equal(changed(4), null, 'the previous state is no longer retained');
 });
 
-test('an event is found by its number as long as it is kept, and no other in its place', () => {
+test('an event is found by its sequence number only while it is retained', () => {
   const store = new Store(new Map(), 10);
-  store.frame(begin, 0);
-  store.add(born(1, 'a'));
-  for (let seq = 2; seq <= 20; seq += 1) store.add(moved(seq, 'a', String(seq)));
+  store.frame(emptyFrame, 0);
+  store.add(actorEvent(1, 'a'));
+  for (let seq = 2; seq <= 20; seq += 1) store.add(snapshotEvent(seq, 'a', String(seq)));
   assert.equal(store.eventOf(15)?.seq, 15);
   assert.equal(store.eventOf(3), undefined);
   assert.equal(store.eventOf(99), undefined);
   assert.equal(store.eventOf(undefined), undefined);
 });
 
-test('a recording that is longer than the ring is kept as a whole', () => {
+test('a store with a larger capacity retains all of a long recording', () => {
   const store = new Store(new Map(), 25_000);
-  store.frame(begin, 0);
+  store.frame(emptyFrame, 0);
   for (let seq = 1; seq < 25_000; seq += 1) store.add({ type: '@inspector.decision', seq, atMs: seq, sentence: 'it goes on' });
   assert.equal(store.entries.at(store.entries.first + 1)?.seq, 1);
   assert.equal(store.positionOf(1), 1);
@@ -229,20 +229,20 @@ test('a recording that is longer than the ring is kept as a whole', () => {
   assert.equal(store.entries.size, 25_000);
 });
 
-test('decisions outlive the ring: a page that was open all night still tells the last ones', () => {
+test('the event log retains the latest decisions after they have left the ring buffer', () => {
   const store = new Store(new Map(), 100);
-  store.frame(begin, 0);
-  const said = (): string[] => storyOf(store).map(({ line }) => ('sentence' in line ? line.sentence : ''));
+  store.frame(emptyFrame, 0);
+  const sentences = (): string[] => storyOf(store).map(({ line }) => ('sentence' in line ? line.sentence : ''));
   for (let seq = 1; seq <= 1_000; seq += 1) {
     store.add(
       seq % 10 === 1 && seq < 800
         ? { type: '@inspector.decision', seq, atMs: seq, sentence: `decision ${seq}` }
-        : moved(seq, 'a', String(seq)),
+        : snapshotEvent(seq, 'a', String(seq)),
     );
-    if (seq % 7 === 0) said();
+    if (seq % 7 === 0) sentences();
   }
-  const told = said();
-  assert.equal(told.length, 50);
-  assert.equal(told.at(-1), 'decision 791');
+  const logged = sentences();
+  assert.equal(logged.length, 50);
+  assert.equal(logged.at(-1), 'decision 791');
   assert.ok(storyOf(store).every(({ position }) => position === -1));
 });

@@ -16,7 +16,7 @@ import { Store } from '#inspector/web/model/store.ts';
 import { activePaths, leafPaths, sameValue } from '#inspector/web/model/values.ts';
 import { possibleNext, sayEventType, waitingOf } from '#inspector/web/model/waiting.ts';
 import { law } from '../../laws.ts';
-import { handClock, watch } from '../parts.ts';
+import { manualClock, watch } from '../parts.ts';
 
 const text = fc.option(fc.string({ minLength: 1 }), { nil: null });
 
@@ -39,18 +39,18 @@ const place: fc.Arbitrary<Place> = fc.record(
   plain,
 );
 law(
-  'every place in the page has a link that leads back to it',
+  'every place in the page survives a round trip through its URL fragment',
   fc.property(place, (here) => assert.deepEqual(parsePlace(sayPlace(here)), here)),
 );
 
-test('a broken link leads to the first view, now', () => {
+test('an invalid URL fragment opens the default view at the live position', () => {
   for (const hash of ['', '#', '#at=-3', '#at=1e9', '#at=%%', '#&&&=']) {
     const { view, moment } = parsePlace(hash);
     assert.deepEqual({ view, moment }, { view: null, moment: null }, hash);
   }
 });
 
-test('what a place says of one run is not shown of another: moment, pinned moment, incident, zoom', () => {
+test("a link's position, pin, incident and zoom are dropped if it is opened on another run", () => {
   for (const hash of ['#at=7', '#pin=7', '#incident=7', '#from=1&to=2']) {
     const here = placeIn(parsePlace(`${hash}&view=chart&actor=a`), 'one');
     assert.equal(here.run, 'one', hash);
@@ -60,7 +60,7 @@ test('what a place says of one run is not shown of another: moment, pinned momen
   assert.equal(placeIn(parsePlace('#view=chart'), 'one').run, null);
 });
 
-test('durations are as people say them', () => {
+test('durations, ages and times are formatted for reading', () => {
   assert.deepEqual([0, 999, 1_000, 3_240, 10_000, 59_400, 60_000, 70_000, 3_600_000, 3_720_000].map(sayDuration), [
     '0 ms',
     '999 ms',
@@ -77,7 +77,7 @@ test('durations are as people say them', () => {
   assert.match(sayTime(1_700_000_000_007), /^\d\d:\d\d:\d\d\.007$/);
 });
 
-test('paths of a state value: all, and the innermost', () => {
+test('activePaths lists every path of a state value, and leafPaths only the innermost', () => {
   const value = { serving: { life: 'running', session: { connected: 'hearing' } } };
   assert.deepEqual(activePaths(value), [
     'serving',
@@ -141,7 +141,7 @@ const actor: ActorState = {
   timers: { t: { id: 't', eventType: 'xstate.after.500.m.a', delayMs: 500, dueMs: 700 } },
 };
 
-test("what could happen next: the innermost state's first, the delay with the timer that will end it; nothing once it has ended", () => {
+test('possible transitions are listed innermost first, delayed ones with their timer, and none for a finished actor', () => {
   const next = possibleNext(machine, actor);
   assert.deepEqual(
     next.map(({ state, transition, timer }) => [state.key, transition.event, timer?.dueMs ?? null]),
@@ -152,10 +152,10 @@ test("what could happen next: the innermost state's first, the delay with the ti
     ],
   );
   assert.deepEqual(possibleNext(machine, { ...actor, snapshot: { status: 'done', value: 'b' } }), []);
-  // Of a program that tells nothing of its timers they are reckoned from when the state was entered.
-  const reckoned = possibleNext(machine, { ...actor, timers: {} }, (path) => (path === 'a' ? 300 : null));
+  // If a program reports no timers, they are estimated from the state's entry time.
+  const estimated = possibleNext(machine, { ...actor, timers: {} }, (path) => (path === 'a' ? 300 : null));
   assert.deepEqual(
-    reckoned.map(({ timer, isReckoned }) => [timer?.dueMs ?? null, isReckoned]),
+    estimated.map(({ timer, isReckoned }) => [timer?.dueMs ?? null, isReckoned]),
     [
       [null, false],
       [800, true],
@@ -165,8 +165,8 @@ test("what could happen next: the innermost state's first, the delay with the ti
   assert.deepEqual(waitingOf(machine, actor), { doing: ['fetch'], events: ['go'], timer: actor.timers['t'] });
 });
 
-test("XState's own events are told in words", () => {
-  const said = {
+test("XState's built-in event types get readable labels", () => {
+  const labels = {
     'xstate.done.actor.fetch': 'fetch is done',
     'xstate.error.actor.fetch': 'fetch failed',
     'xstate.init': 'start',
@@ -178,7 +178,7 @@ test("XState's own events are told in words", () => {
     'done.invoke.fetch': 'fetch is done',
     'error.platform.fetch': 'fetch failed',
   };
-  for (const [type, words] of Object.entries(said)) assert.equal(sayEventType(type), words);
+  for (const [type, words] of Object.entries(labels)) assert.equal(sayEventType(type), words);
 });
 
 test('the event of a constant named delay shows its duration, unless two versions of the machine disagree', () => {
@@ -199,7 +199,7 @@ const message = (seq: number, from: string, to: string, type: string, more: obje
   sourceId: from,
   event: { type, ...more },
 });
-const born = (seq: number, sessionId: string): FeedEvent => ({
+const actorEvent = (seq: number, sessionId: string): FeedEvent => ({
   type: '@xstate.actor',
   seq,
   atMs: seq * 10,
@@ -211,7 +211,7 @@ const born = (seq: number, sessionId: string): FeedEvent => ({
   kind: 'machine',
 });
 
-test('a failure is an error that was told or a state in which something is wrong, whatever things are called', () => {
+test('a failure is an XState error event or an entry into a state with a bad tone, regardless of event names', () => {
   const isBad = (type: string, more: object = {}): boolean => isFailure(message(1, 'a', 'b', type, more));
   for (const type of ['xstate.error.actor.x', 'error.platform.x', 'xstate.promise.reject']) assert.ok(isBad(type), type);
   for (const type of ['leader.lost', 'form.failed', 'error', 'lost.luggage.found', 'xstate.done.actor.x']) assert.ok(!isBad(type), type);
@@ -220,8 +220,8 @@ test('a failure is an error that was told or a state in which something is wrong
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
   const trouble = leaf('b', { words: { name: 'lost', tone: 'bad' } });
   store.definitions.set('m1', { ...machine, root: { ...machine.root, states: [leaf('a'), trouble] } });
-  store.add({ ...born(1, 'x'), definitionId: 'm1' } as FeedEvent);
-  const moves = (seq: number, value: string): void => {
+  store.add({ ...actorEvent(1, 'x'), definitionId: 'm1' } as FeedEvent);
+  const addTransition = (seq: number, value: string): void => {
     store.add(message(seq, 'a', 'x', 'news'));
     store.add({ type: '@inspector.decision', seq: seq + 1, atMs: seq, sessionId: 'x', causeSeq: seq, sentence: 'x goes on' });
     store.add({
@@ -236,29 +236,29 @@ test('a failure is an error that was told or a state in which something is wrong
       taken: [],
     });
   };
-  moves(2, 'a');
-  moves(5, 'b');
+  addTransition(2, 'a');
+  addTransition(5, 'b');
   const marked = Array.from({ length: 7 }, (_, k) => store.isFailure(store.entries.at(store.positionOf(k + 1)) ?? assert.fail()));
-  assert.deepEqual(marked, [false, false, false, false, true, true, false], 'the news that brought it there, and what was decided on them');
-  // What a child decided is told once its parent has passed it on.
+  assert.deepEqual(marked, [false, false, false, false, true, true, false], 'the triggering event and its decision are marked');
+  // A child's decision arrives after its snapshot, because the parent forwards it.
   store.add({ type: '@inspector.decision', seq: 8, atMs: 8, sessionId: 'x', causeSeq: 5, sentence: 'x is lost' });
   assert.ok(store.isFailure(store.entries.at(store.last) ?? assert.fail()));
 });
 
-test('what fails again and again for the same reason is marked once and counted, until it goes well or the reason is another', () => {
+test('a repeated failure is marked once and counted, until the actor succeeds or the error changes', () => {
   const log = new FailureLog();
   let seq = 0;
-  const happens = (type: string, more: object = {}, to = 'b'): FeedEvent => message(++seq, 'a', to, type, more);
+  const nextMessage = (type: string, more: object = {}, to = 'b'): FeedEvent => message(++seq, 'a', to, type, more);
   const marks = (event: FeedEvent): boolean => log.isNew(event);
-  const first = happens('xstate.error.actor.list', { error: { message: 'no quorum' } });
+  const first = nextMessage('xstate.error.actor.list', { error: { message: 'no quorum' } });
   assert.ok(marks(first));
-  for (let n = 0; n < 30; n += 1) assert.ok(!marks(happens('xstate.error.actor.list', { error: { message: 'no quorum' } })));
+  for (let n = 0; n < 30; n += 1) assert.ok(!marks(nextMessage('xstate.error.actor.list', { error: { message: 'no quorum' } })));
   assert.equal(log.againOf(first), 30);
-  assert.ok(marks(happens('xstate.error.actor.list', { error: { message: 'unreachable' } })), 'another reason');
-  assert.ok(!marks(happens('xstate.error.actor.list', { error: { message: 'no quorum' } })), 'the former reason, among others');
-  assert.ok(marks(happens('xstate.error.actor.list', { error: { message: 'no quorum' } }, 'c')), "another's failure");
-  assert.ok(!marks(happens('xstate.done.actor.list')), 'it goes well');
-  assert.ok(marks(happens('xstate.error.actor.list', { error: { message: 'no quorum' } })), 'and fails again');
+  assert.ok(marks(nextMessage('xstate.error.actor.list', { error: { message: 'unreachable' } })), 'a different error');
+  assert.ok(!marks(nextMessage('xstate.error.actor.list', { error: { message: 'no quorum' } })), 'the earlier error again');
+  assert.ok(marks(nextMessage('xstate.error.actor.list', { error: { message: 'no quorum' } }, 'c')), 'the same error in another actor');
+  assert.ok(!marks(nextMessage('xstate.done.actor.list')), 'a success');
+  assert.ok(marks(nextMessage('xstate.error.actor.list', { error: { message: 'no quorum' } })), 'a failure after the success');
 
   const say = (sentence: string): FeedEvent => ({ type: '@inspector.decision', seq: ++seq, atMs: seq, sessionId: 'b', sentence });
   assert.deepEqual(
@@ -267,11 +267,11 @@ test('what fails again and again for the same reason is marked once and counted,
   );
 });
 
-test('what goes round and round is shown once and counted, until something else happens', () => {
+test('a repeating cycle of messages is collapsed and counted until a different message arrives', () => {
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
   const sequence = new Sequence(store, () => true, false);
-  for (const [index, id] of ['a', 'b'].entries()) store.add(born(index + 1, id));
+  for (const [index, id] of ['a', 'b'].entries()) store.add(actorEvent(index + 1, id));
   let seq = 1_000;
   const round = (...types: string[]): void => {
     seq += 1_000;
@@ -305,7 +305,7 @@ test('what goes round and round is shown once and counted, until something else 
       'end ×1',
     ],
   );
-  // Positions still grow, and no time is lost.
+  // Collapsing preserves the order of the rows and the total idle time.
   const positions = sequence.rows.map(({ position }) => position);
   assert.deepEqual(
     positions,
@@ -315,7 +315,7 @@ test('what goes round and round is shown once and counted, until something else 
   assert.ok(idleMs > 33 * 9_900, `${idleMs}`);
 });
 
-test("namesakes of two programs have a lifeline each; those of Regent's daemons, one after the other, share one", () => {
+test('actors of the same name get a lifeline per program, but successive Regent daemons share one', () => {
   const linesOf = (kind: 'native' | 'xstate5'): readonly string[] => {
     const store = new Store();
     store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
@@ -341,11 +341,11 @@ test("namesakes of two programs have a lifeline each; those of Regent's daemons,
   assert.deepEqual(linesOf('native'), ['lamp', 'outside']);
 });
 
-test('a sequence has alike messages as one row, idle time folded, no more lifelines than can be followed, and is read once', () => {
+test('a sequence diagram merges identical messages, folds idle time, limits its lifelines and reads each event once', () => {
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
   const sequence = new Sequence(store, () => true, false);
-  for (const [index, id] of ['a', 'b'].entries()) store.add(born(index + 1, id));
+  for (const [index, id] of ['a', 'b'].entries()) store.add(actorEvent(index + 1, id));
   store.add(message(3, 'a', 'b', 'hello'));
   store.add(message(4, 'a', 'b', 'hello'));
   store.add(message(5, 'b', 'a', 'answer'));
@@ -363,7 +363,7 @@ test('a sequence has alike messages as one row, idle time folded, no more lifeli
     ),
     ['a→b hello 2', 'b→a answer 1', 'idle 9950', 'a→b hello 1'],
   );
-  // What its receiver ignored is left out, one of several, too; a failure stays.
+  // An ignored message is omitted, even from a merged row, unless it is a failure.
   const ignored = (seq: number, causeSeq: number): FeedEvent => ({
     type: '@xstate.snapshot',
     seq,
@@ -386,14 +386,14 @@ test('a sequence has alike messages as one row, idle time folded, no more lifeli
     sequence.rows.slice(3).map((row) => (row.kind === 'message' ? `${row.event.event.type} ${row.count}` : row.kind)),
     ['hello 1', 'xstate.error.actor.task 1'],
   );
-  const whole = new Sequence(store, () => true, true);
-  whole.read();
+  const unfiltered = new Sequence(store, () => true, true);
+  unfiltered.read();
   assert.deepEqual(
-    whole.rows.slice(-3).map((row) => (row.kind === 'message' ? `${row.event.event.type} ${row.count}` : row.kind)),
+    unfiltered.rows.slice(-3).map((row) => (row.kind === 'message' ? `${row.event.event.type} ${row.count}` : row.kind)),
     ['hello 2', 'leader.gained 1', 'xstate.error.actor.task 1'],
   );
   for (let k = 0; k < 30; k += 1) {
-    store.add(born(2_000 + 2 * k, `actor-${k}`));
+    store.add(actorEvent(2_000 + 2 * k, `actor-${k}`));
     store.add(message(2_001 + 2 * k, 'a', `actor-${k}`, 'hello'));
   }
   sequence.read();
@@ -403,7 +403,7 @@ test('a sequence has alike messages as one row, idle time folded, no more lifeli
   assert.equal(sequence.indexAt(store.last), sequence.rows.length - 1);
 });
 
-test('a time that is searched is the last one of that name, also where midnight lies between', () => {
+test('a search for a time of day finds its latest occurrence, also across midnight', () => {
   const store = new Store();
   const midnightMs = new Date(2026, 5, 2).getTime();
   const begin = { type: 'frame', seq: 0, atMs: midnightMs - 600_000, programs: [], actors: [], facts: null, decisions: [] } as const;
@@ -414,11 +414,11 @@ test('a time that is searched is the last one of that name, also where midnight 
   assert.deepEqual(found('23:55'), [['Time', 5]]);
   assert.deepEqual(found('0:05'), [['Time', 15]]);
   assert.deepEqual(found('00:05:30'), [['Time', 15]]);
-  assert.deepEqual(found('12:00'), [], 'so far back nothing is kept');
+  assert.deepEqual(found('12:00'), [], 'that time is before the oldest retained event');
 });
 
-test('a promise without a machine is found like a machine, also when it has ended, with what it returned', async () => {
-  const clock = handClock();
+test('the search finds a root promise actor, and its output after it has resolved', async () => {
+  const clock = manualClock();
   const { source, events } = watch(clock);
   const load = createActor(
     fromPromise(() => Promise.resolve({ pages: 7 })),
@@ -426,24 +426,24 @@ test('a promise without a machine is found like a machine, also when it has ende
   ).start();
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
-  const look = (): unknown => {
+  const search = (): unknown => {
     for (const event of events) store.add(event);
     const [found] = find(store, 'load');
     const state = standAt(store, found?.actor ?? '', store.last);
     return [found?.kind, found?.note, state && conditionOf(state, store.programs.last ?? []).word, state?.snapshot.output];
   };
-  assert.deepEqual(look(), ['Actor', 'effect', null, undefined]);
+  assert.deepEqual(search(), ['Actor', 'effect', null, undefined]);
   await toPromise(load);
-  assert.deepEqual(look(), ['Actor', 'stopped', 'done', { pages: 7 }]);
+  assert.deepEqual(search(), ['Actor', 'stopped', 'done', { pages: 7 }]);
 });
 
-test('a state that is searched is led to itself, and unfolded where it is inside of a folded one', () => {
+test('the search finds a nested state, and revealing it unfolds its ancestors', () => {
   const store = new Store();
   store.frame({ type: 'frame', seq: 0, atMs: 0, programs: [], actors: [], facts: null, decisions: [] }, 0);
   const outer = leaf('outer', { id: 'm.outer', states: [leaf('inner', { id: 'm.outer.inner' })] });
   const definition = { ...machine, root: { ...machine.root, states: [outer, leaf('other', { id: 'm.other' })] } };
   store.definitions.set('m1', definition);
-  store.add({ ...born(1, 'x'), definitionId: 'm1' } as FeedEvent);
+  store.add({ ...actorEvent(1, 'x'), definitionId: 'm1' } as FeedEvent);
   const [state] = find(store, 'inner');
   assert.deepEqual([state?.actor, state?.state], ['x', 'm.outer.inner']);
   const opening = { folded: new Set(['m.outer', 'm.other']), isOverview: true };
