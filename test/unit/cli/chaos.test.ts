@@ -101,7 +101,7 @@ describe('a chaos round', () => {
       return Promise.reject(new Error('the connection broke'));
     };
     const { failed } = await round(cluster, 'exhaust-memory');
-    assert.deepEqual(failed, ['the reported reason does not match memory: TASK_FAILED']);
+    assert.deepEqual(failed, ['the reported reason does not match memory|Command exited with status 70: TASK_FAILED']);
   });
 
   test('fails if the hostnames of unaffected containers change', async () => {

@@ -23,18 +23,25 @@ const resourcesOf = (part: Part, changes: Partial<Deployment> = {}): Resources =
   part.resources({ deployment: deploymentOf(changes), host: hostOf(2), paths, secrets });
 
 function restartedBy(changes: Partial<Deployment>): readonly string[] {
-  const definition = ({ files = [], units = [] }: Resources): string =>
-    JSON.stringify(units.map(({ text, restartOn = [] }) => [text, restartOn.map((key) => files.find(({ path }) => path === key) ?? key)]));
-  return [firewall, mesh, infraEtcd, storage, share, daemon, gateway]
-    .filter((part) => definition(resourcesOf(part)) !== definition(resourcesOf(part, changes)))
-    .map(({ name }) => name);
+  const definitions = ({ files = [], units = [] }: Resources): ReadonlyMap<string, string> =>
+    new Map(
+      units.map(({ name, text, restartOn = [] }) => [
+        name.replaceAll(/^regent-lab-|\.service$/g, ''),
+        JSON.stringify([text, restartOn.map((key) => files.find(({ path }) => path === key) ?? key)]),
+      ]),
+    );
+  return [firewall, mesh, infraEtcd, storage, share, daemon, gateway].flatMap((part) => {
+    const [before, after] = [definitions(resourcesOf(part)), definitions(resourcesOf(part, changes))];
+    return [...new Set([...before.keys(), ...after.keys()])].filter((unit) => before.get(unit) !== after.get(unit));
+  });
 }
 
 test('no change of hosts, size or version restarts the mesh, the storage or the gateway', () => {
   assert.deepEqual(restartedBy({ hosts: everyHost.hosts }), []);
   assert.deepEqual(restartedBy({ values: { nodes: '5', mem: '2048', 'ssh-user': 'admin' } }), []);
   assert.deepEqual(restartedBy({ hosts: [hostOf(1), hostOf(2), hostOf(4, 3)] }), ['daemon']);
-  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'daemon']);
+  // The unit `bricks` is only the supervisor. The brick belongs to glusterd's unit, and keeps running.
+  assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'bricks', 'daemon']);
 });
 
 test("the mesh's packets fit the smallest link", () => {
