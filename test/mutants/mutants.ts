@@ -1,16 +1,16 @@
 /**
- * Planted faults, each of a kind that an engineer could make. They are applied in tests only; the places are exact, so that a stale one is
- * found.
+ * Hand-written mutants that model realistic mistakes. They are applied only in tests. Each must match the source exactly, so that a
+ * stale mutant is detected.
  */
 export interface Mutant {
-  /** A few words, with dashes. */
+  /** A short, unique name in kebab case. */
   readonly name: string;
   readonly file: string;
   /** Occurs exactly once in the file, unless `offset` locates it. */
   readonly from: string;
   readonly offset?: number;
   readonly to: string;
-  /** What is wrong with it. */
+  /** The defect that the mutant introduces. */
   readonly what: string;
 }
 
@@ -28,7 +28,7 @@ const machine = (file: string, name: string, what: string, from: string, to: str
   to,
   what,
 });
-/** A part of a statechart that is in a file beside it. */
+/** A mutant in a helper module of a statechart. */
 const part = (file: string, name: string, what: string, from: string, to: string): Mutant => ({
   name,
   file: `src/machines/${file}.ts`,
@@ -44,7 +44,7 @@ const actors = (file: string, name: string, what: string, from: string, to: stri
   what,
 });
 
-/** A file of a room that speaks to something outside. */
+/** A mutant in a module that communicates with an external system. `path` is relative to src/. */
 const outward = (path: string, name: string, what: string, from: string, to: string): Mutant => ({
   name,
   file: `src/${path}.ts`,

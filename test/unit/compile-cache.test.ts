@@ -1,4 +1,4 @@
-/** A program that has compiled begins anew, so that it does not keep the memory which compiling took. */
+/** A program restarts after it compiles its sources, to release the memory used by compilation. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('a program begins anew where its files were compiled, also where they have only changed since the last time', () => {
+test('a program restarts if the compile cache was empty or stale, and not on a cache hit', () => {
   const folder = mkdtempSync(join(tmpdir(), 'regent-cache-'));
   const program = join(folder, 'program.ts');
   const source = join(import.meta.dirname, '../../src/util/compile-cache.ts');

@@ -1,4 +1,4 @@
-/** That planted faults of test/mutants can still be planted: code that moved takes its mutants along. It is told here, where it costs nothing. */
+/** Checks that the mutants in test/mutants still apply to the source, so that a stale one is found without a mutation run. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { testsOf } from '../mutants/test-map.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-test('every mutant has a name of its own and a place that is there, once', () => {
+test('every mutant has a unique name, changes exactly one location and has tests', () => {
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
   const wrong = mutants.flatMap((mutant) => {
     const source = readFileSync(join(root, mutant.file), 'utf8');
@@ -26,7 +26,7 @@ test('every mutant has a name of its own and a place that is there, once', () =>
   assert.deepEqual(wrong, []);
 });
 
-test('a mutant whose place is gone, or there twice, is refused', () => {
+test('a mutant whose target text is missing or ambiguous is rejected', () => {
   const mutant = { name: 'stale', file: '', from: 'x', to: 'y', what: '' };
   assert.throws(() => plant(mutant, 'abc'), /stale/);
   assert.throws(() => plant(mutant, 'x and x'), /stale/);

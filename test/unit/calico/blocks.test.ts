@@ -58,7 +58,7 @@ function check(block: Block): void {
 
 describe('IPAM blocks', () => {
   law(
-    'whatever is assigned and released, each address is free or has one owner',
+    'after any sequence of assignments and releases, each address is free or has one owner',
     fc.property(steps, (given) => {
       let block = emptyBlock(cidr, 'agent1', numbering);
       const owners = new Map<number, string>();

@@ -183,7 +183,7 @@ describe('a CNI call', () => {
   const anything = fc.oneof(fc.jsonValue(), fc.constantFrom(null, '', 0, [], {}));
   const keys = fc.constantFrom(...Object.keys(config));
   law(
-    'whatever stands in a config, it is read or refused as CNI refuses',
+    'any config is either parsed or rejected with a CNI error code',
     fc.property(
       fc.dictionary(keys, anything),
       fc.dictionary(fc.constantFrom(...Object.keys(environment)), fc.string()),
@@ -203,7 +203,7 @@ describe('a CNI call', () => {
   );
 
   law(
-    'whatever comes in as text, it is read or refused as CNI refuses',
+    'arbitrary text input is rejected with a CNI error code',
     fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (text) => {
       assert.ok([1, 4, 6, 7].includes(refusal(() => readCall(environment, text))[0]));
     }),

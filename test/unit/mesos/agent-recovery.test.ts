@@ -1,4 +1,4 @@
-/** An agent that was killed in the middle of a launch, and started again on the same work directory. */
+/** Recovery of an agent that is killed during a launch and restarted with the same work directory. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ const info: Message = {
 };
 const forever = (): Promise<never> => new Promise(() => undefined);
 
-/** An agent's tasks over a Docker engine and a network of which one step never ends; what they tell and what was removed. */
+/** Creates `Tasks` with fake Docker and CNI, in which the `hanging` step never completes. Records status updates and removals. */
 function agentOf(
   workDir: string,
   hanging: 'start' | 'add' | 'nothing',
@@ -80,7 +80,7 @@ async function until(holds: () => boolean): Promise<void> {
   }
 }
 
-describe('an agent that was killed in a launch', () => {
+describe('an agent restarted after it was killed during a launch', () => {
   let workDir = '';
   beforeEach(() => {
     workDir = mkdtempSync(join(tmpdir(), 'regent-agent-'));
@@ -88,7 +88,7 @@ describe('an agent that was killed in a launch', () => {
   afterEach(() => rmSync(workDir, { recursive: true }));
 
   for (const hanging of ['start', 'add'] as const) {
-    test(`ends the task whose container may have no network, and takes the container away (${hanging})`, async () => {
+    test(`fails a task whose network setup may be incomplete and removes its container (${hanging})`, async () => {
       const engine = new Map<string, object>();
       const killed = agentOf(workDir, hanging, { engine });
       killed.tasks.launch(framework, info);
@@ -97,7 +97,7 @@ describe('an agent that was killed in a launch', () => {
       await again.tasks.recover();
       await until(() => again.removed.length === 2);
       assert.deepEqual(again.removed, ['the network', 'd1']);
-      // The update before it was not taken yet.
+      // The task is still listed because its status updates are unacknowledged.
       assert.deepEqual(
         again.tasks.running.map(({ state }) => state),
         ['TASK_FAILED'],
@@ -105,7 +105,7 @@ describe('an agent that was killed in a launch', () => {
     });
   }
 
-  test('goes on with a task that runs', async () => {
+  test('recovers a running task', async () => {
     const killed = agentOf(workDir, 'nothing');
     killed.tasks.launch(framework, info);
     await until(() => killed.tasks.running[0]?.state === 'TASK_RUNNING');
@@ -114,7 +114,7 @@ describe('an agent that was killed in a launch', () => {
     assert.deepEqual([again.removed, again.tasks.running.map(({ state }) => state)], [[], ['TASK_RUNNING']]);
   });
 
-  test('takes containers away with their network though it lost its folder', async () => {
+  test('removes containers and releases their networks even if its work directory was lost', async () => {
     const engine = new Map<string, object>();
     const killed = agentOf(workDir, 'nothing', { engine });
     killed.tasks.launch(framework, info);
@@ -128,7 +128,7 @@ describe('an agent that was killed in a launch', () => {
   });
 });
 
-describe('a network that is not given back at once', () => {
+describe('a failed network release (CNI DEL)', () => {
   let workDir = '';
   beforeEach(() => {
     workDir = mkdtempSync(join(tmpdir(), 'regent-agent-'));
@@ -138,7 +138,7 @@ describe('a network that is not given back at once', () => {
   const endOf = async (agent: ReturnType<typeof agentOf>): Promise<void> => {
     agent.tasks.launch(framework, info);
     await until(() => agent.tasks.running[0]?.state === 'TASK_FAILED');
-    // Taken by its framework, so that nothing but the removal is left of the task.
+    // Acknowledge every status update, so that only the pending removal remains.
     for (;;) {
       const [task] = agent.tasks.running;
       if (task === undefined) return;
@@ -146,7 +146,7 @@ describe('a network that is not given back at once', () => {
     }
   };
 
-  test('is given back as soon as that can be done, and its container goes at once', async (context) => {
+  test('is retried until it succeeds and does not delay the removal of the container', async (context) => {
     context.mock.timers.enable({ apis: ['setTimeout'] });
     const agent = agentOf(workDir, 'nothing', { refusals: ['etcd does not answer', 'etcd does not answer'], fails: 'start' });
     await endOf(agent);
@@ -159,7 +159,7 @@ describe('a network that is not given back at once', () => {
     await until(() => readdirSync(join(workDir, 'removals')).length === 0);
   });
 
-  test('is given back by the agent that comes after', async (context) => {
+  test('is retried after an agent restart', async (context) => {
     context.mock.timers.enable({ apis: ['setTimeout'] });
     const killed = agentOf(workDir, 'nothing', { refusals: ['etcd does not answer'], fails: 'start' });
     await endOf(killed);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { nodeTaskInfo } from '../../../src/domain/task-info.ts';
 import { containerConfig } from '../../../src/embedded/mesos/agent/container-config.ts';
 
-test('the limits of a task reach the engine, and an option that the agent does not know is refused, not left out', () => {
+test('task limits are passed to Docker, and an unknown Docker parameter is rejected', () => {
   const info = nodeTaskInfo({
     taskId: 't',
     clusterName: 'c',

@@ -1,4 +1,4 @@
-/** Maintenance that an operator schedules: what the embedded master says of it, and when the daemon's statecharts are told. */
+/** Scheduled maintenance: the events that the embedded master sends, and when the daemon's statecharts are notified. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toSubscriptionEvents } from '../../../src/adapters/mesos/events.ts';
@@ -11,7 +11,7 @@ const minutesMs = 60_000;
 const startingIn = (ms: number): { start: { nanoseconds: string } } => ({ start: { nanoseconds: `${Math.round(Date.now() + ms)}000000` } });
 
 test(
-  'a framework with tasks on a scheduled machine is asked for it; offers say when it leaves; the operator sees the answer',
+  'scheduling maintenance sends inverse offers for agents with tasks, adds unavailability to offers and reports the response',
   { timeout: 10_000 },
   async () => {
     const master = new Master({
@@ -81,7 +81,7 @@ test(
     });
     assert.deepEqual(answers(), [['ACCEPT'], []]);
 
-    // Its task is still there, so it is asked again; a schedule that is taken back takes that along.
+    // The task is still running, so the master sends another inverse offer. Clearing the schedule rescinds it.
     const again = ((await next('INVERSE_OFFERS'))['inverse_offers'] as { inverse_offers: Message[] }).inverse_offers[0]?.['id'];
     assert.equal(master.scheduleMaintenance({ windows: [] }), null);
     assert.deepEqual((await next('RESCIND_INVERSE_OFFER'))['rescind_inverse_offer'], { inverse_offer_id: again });
@@ -93,7 +93,7 @@ test(
   },
 );
 
-test('maintenance counts from ten minutes before it begins, and not at all where it is called off by then', (t) => {
+test('an inverse offer is deferred until ten minutes before the maintenance and dropped if it is rescinded earlier', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 1_800_000_000_000 });
   const announced: string[] = [];
   const announcer = deferInverseOffers(({ id }) => announced.push(id.value));
@@ -118,7 +118,7 @@ test('maintenance counts from ten minutes before it begins, and not at all where
   assert.deepEqual(announced, ['now']);
   t.mock.timers.tick(2 * minutesMs);
   assert.deepEqual(announced, ['now', 'later']);
-  // Longer than one timer can wait.
+  // 45 days exceeds the maximum delay of `setTimeout`.
   for (let day = 0; day < 44; day += 1) t.mock.timers.tick(24 * 60 * minutesMs);
   assert.deepEqual(announced, ['now', 'later']);
   t.mock.timers.tick(24 * 60 * minutesMs);

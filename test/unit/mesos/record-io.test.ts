@@ -8,7 +8,7 @@ const all = (decoder: RecordDecoder, ...chunks: Uint8Array[]): string[] =>
   chunks.flatMap((chunk) => [...decoder.push(chunk)].map((record) => Buffer.from(record).toString('latin1')));
 
 law(
-  'records come out as they went in, however the stream is cut',
+  'records round-trip for any chunking of the stream',
   fc.property(
     fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 }),
     fc.array(fc.nat({ max: 400 }), { maxLength: 40 }),
@@ -30,7 +30,7 @@ law(
   ),
 );
 
-test('records before a broken one are still handed out', () => {
+test('records that precede a malformed record are still returned', () => {
   const decoder = new RecordDecoder();
   const got: string[] = [];
   assert.throws(() => {
@@ -39,7 +39,7 @@ test('records before a broken one are still handed out', () => {
   assert.deepEqual(got, ['ok', '', 'a']);
 });
 
-test('a stream that ends inside of a record is known', () => {
+test('a stream truncated within a record is detected', () => {
   for (const [text, isBetween] of [
     ['', true],
     ['3', false],
@@ -55,17 +55,17 @@ test('a stream that ends inside of a record is known', () => {
 });
 
 for (const text of ['\n', 'a', '-1\n', ' 1\n', '1 \n', '1\r\n', '0x1\n', `${'9'.repeat(16)}\n`, `${'0'.repeat(16)}\n`]) {
-  test(`${JSON.stringify(text)} is no length`, () => {
+  test(`${JSON.stringify(text)} is rejected as a length prefix`, () => {
     assert.throws(() => all(new RecordDecoder(), Buffer.from(text)), RecordIoError);
   });
 }
 
-test('a record may be as long as allowed, and not a byte longer', () => {
+test('a record of the maximum size is accepted, and a longer one is rejected', () => {
   assert.deepEqual(all(new RecordDecoder(4), Buffer.from('4\nabcd')), ['abcd']);
   assert.throws(() => all(new RecordDecoder(4), Buffer.from('5\n')), /a record of 5 bytes is longer than 4/);
 });
 
-test('an announced length takes no memory before its bytes arrive', () => {
+test('a length prefix allocates no memory before the payload arrives', () => {
   const decoders = Array.from({ length: 64 }, () => new RecordDecoder());
   const before = process.memoryUsage().arrayBuffers;
   for (const decoder of decoders) all(decoder, Buffer.from(`${64 * 1024 * 1024}\nx`));

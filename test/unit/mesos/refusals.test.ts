@@ -1,4 +1,4 @@
-/** What the embedded master refuses, in the words with which a real one (Apache Mesos 1.11) answered the same calls. */
+/** Validation in the embedded master. The expected messages are those that Apache Mesos 1.11 returned for the same calls. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { validateFramework } from '../../../src/embedded/mesos/master/framework-info.ts';
@@ -39,7 +39,7 @@ for (const [framework, why] of [
   [{ failover_timeout: 9_223_372_036 }, null],
   [{ roles: ['a/b', '*'], capabilities: multiRole }, null],
 ] as readonly (readonly [Message, string | null])[]) {
-  test(`a framework ${JSON.stringify(framework)} is ${why === null ? 'taken' : 'refused'}`, () => {
+  test(`a framework ${JSON.stringify(framework)} is ${why === null ? 'accepted' : 'rejected'}`, () => {
     assert.equal(
       validateFramework(framework, [], (id) => id === 'gone'),
       why,
@@ -47,7 +47,7 @@ for (const [framework, why] of [
   });
 }
 
-test('roles may be suppressed from the beginning, if the framework has them', () => {
+test('a framework may suppress only its own roles when it subscribes', () => {
   assert.equal(
     validateFramework({ roles: ['a'], capabilities: multiRole }, ['b'], () => false),
     "Suppressed role 'b' is not contained in the list of roles",
@@ -79,12 +79,16 @@ const available =
 
 for (const [what, wrong, why] of [
   ['an id with a slash', { task_id: { value: 'a/b' } }, "'a/b' contains invalid characters"],
-  ['an id that is taken', { task_id: { value: 'old' } }, 'Task has duplicate ID: old'],
-  ['another agent', { agent_id: { value: 'other' } }, 'Task uses invalid agent other while agent S0 is expected'],
-  ['a negative grace', { kill_policy: { grace_period: { nanoseconds: '-1' } } }, "Task's 'kill_policy.grace_period' must be non-negative"],
-  ['a negative time', { max_completion_time: { nanoseconds: -5 } }, "Task's `max_completion_time` must be non-negative"],
-  ['a check of no type', { check: {} }, "Task uses invalid check: CheckInfo must specify 'type'"],
-  ['a health check of no type', { health_check: {} }, "Task uses invalid health check: HealthCheck must specify 'type'"],
+  ['a duplicate id', { task_id: { value: 'old' } }, 'Task has duplicate ID: old'],
+  ['the wrong agent id', { agent_id: { value: 'other' } }, 'Task uses invalid agent other while agent S0 is expected'],
+  [
+    'a negative grace period',
+    { kill_policy: { grace_period: { nanoseconds: '-1' } } },
+    "Task's 'kill_policy.grace_period' must be non-negative",
+  ],
+  ['a negative maximum completion time', { max_completion_time: { nanoseconds: -5 } }, "Task's `max_completion_time` must be non-negative"],
+  ['a check without a type', { check: {} }, "Task uses invalid check: CheckInfo must specify 'type'"],
+  ['a health check without a type', { health_check: {} }, "Task uses invalid health check: HealthCheck must specify 'type'"],
   [
     'an empty health check',
     { health_check: { type: 'HTTP' } },
@@ -103,7 +107,7 @@ for (const [what, wrong, why] of [
     "Resource 'cpus(allocated: *):-1' is invalid: Invalid scalar resource: value <= 0",
   ],
   [
-    'less than can be counted',
+    'a scalar that rounds to zero',
     { resources: [{ ...cpus, scalar: { value: 0.0001 } }] },
     "Resource 'cpus(allocated: *):0' is invalid: Invalid scalar resource: value <= 0",
   ],
@@ -113,7 +117,7 @@ for (const [what, wrong, why] of [
     "Resource 'cpus(allocated: *):0' is invalid: Invalid scalar resource",
   ],
   [
-    'a range from end to begin',
+    'a reversed range',
     { resources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 9, end: 3 }] } }] },
     "Resource 'ports(allocated: *):[9-3]' is invalid: Invalid ranges resource: begin > end",
   ],
@@ -123,7 +127,7 @@ for (const [what, wrong, why] of [
     `Total resources cpus(allocated: other):0.1 ${available}`,
   ],
   [
-    'more than there is',
+    'more resources than are available',
     { resources: [cpus, { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 3, end: 9 }] } }] },
     `Total resources cpus(allocated: *):0.1; ports(allocated: *):[3-9] ${available}`,
   ],
@@ -133,7 +137,7 @@ for (const [what, wrong, why] of [
     "Task's `CommandInfo` is invalid: Environment variable 'A' of type 'VALUE' must have a value set",
   ],
   [
-    'a secret without one',
+    'a SECRET variable without a secret',
     { command: { value: 'true', environment: { variables: [{ name: 'A', type: 'SECRET' }] } } },
     "Task's `CommandInfo` is invalid: Environment variable 'A' of type 'SECRET' must have a secret set",
   ],
@@ -143,7 +147,7 @@ for (const [what, wrong, why] of [
     "Task's `ContainerInfo` is invalid: DockerInfo 'docker' is not set for DOCKER typed ContainerInfo",
   ],
   [
-    'a volume of nothing',
+    'a volume without a source',
     { container: { type: 'MESOS', volumes: [{ mode: 'RW', container_path: '/a' }] } },
     "Task's `ContainerInfo` is invalid: Invalid volume: Only one of them should be set: 'host_path', 'image' and 'source'",
   ],
@@ -153,16 +157,16 @@ for (const [what, wrong, why] of [
     'Task should have at least one (but not both) of CommandInfo or ExecutorInfo present',
   ],
 ] as readonly (readonly [string, Message, string])[]) {
-  test(`a task with ${what} is refused`, () => {
+  test(`a task with ${what} is rejected`, () => {
     assert.equal(checkTask(task(wrong), launch), why);
   });
 }
 
-test('a task with nothing wrong gets what it needs', () => {
+test('validating a correct task returns its required resources', () => {
   assert.deepEqual(checkTask(task({}), launch), parseResources('cpus:0.1'));
 });
 
-test('a framework that does not know partitions is told TASK_LOST', () => {
+test('a framework that is not partition-aware receives TASK_LOST instead of TASK_UNKNOWN', () => {
   for (const [capabilities, state] of [
     [[], 'TASK_LOST'],
     [[{ type: 'PARTITION_AWARE' }], 'TASK_UNKNOWN'],

@@ -38,7 +38,7 @@ const ports = (...range: (readonly [number | string, number | string])[]): Resou
   ranges: { range: range.map(([begin, end]) => ({ begin, end })) },
 });
 
-/** Few names, roles and numbers, so that they meet. */
+/** The generators use few names, roles and numbers, so that resources often overlap. */
 const metadata: fc.Arbitrary<Partial<Resource>> = fc.constantFrom<Partial<Resource>>(
   {},
   { allocation_info: { role: 'a' } },
@@ -61,7 +61,7 @@ const some: fc.Arbitrary<Resources> = fc.array(fc.oneof(anyScalar, anyPorts, any
 const amounts: fc.Arbitrary<Resources> = fc.array(anyScalar, { maxLength: 8 }).map(resourcesOf);
 
 law(
-  'adding does not depend on the order',
+  'addition is commutative and associative, with the empty set as identity',
   fc.property(some, some, some, (a, b, c) => {
     assert.ok(equals(add(a, b), add(b, a)));
     assert.ok(equals(add(add(a, b), c), add(a, add(b, c))));
@@ -70,7 +70,7 @@ law(
 );
 
 law(
-  'of scalars, what was added can be taken away without a trace',
+  'for scalars, (a + b) - b equals a',
   fc.property(amounts, amounts, (a, b) => {
     assert.deepEqual(toMessages(subtract(add(a, b), b)).length, toMessages(a).length);
     assert.ok(equals(subtract(add(a, b), b), a));
@@ -78,7 +78,7 @@ law(
 );
 
 law(
-  'what was taken away and given back makes the whole again',
+  '(a - b) + b equals a if a contains b, and a - a is empty',
   fc.property(some, some, (a, b) => {
     if (contains(a, b)) assert.ok(equals(add(subtract(a, b), b), a));
     assert.equal(subtract(a, a).size, 0);
@@ -86,7 +86,7 @@ law(
 );
 
 law(
-  'a sum contains its parts, and containing both ways is being equal',
+  'a sum contains its operands, and mutual containment is equality',
   fc.property(some, some, (a, b) => {
     assert.ok(contains(add(a, b), a));
     assert.equal(contains(a, b) && contains(b, a), equals(a, b));
@@ -95,14 +95,14 @@ law(
 );
 
 law(
-  'messages that were written read as the same',
+  'resources round-trip through messages',
   fc.property(some, (a) => {
     assert.ok(equals(resourcesOf(toMessages(a)), a));
   }),
 );
 
 law(
-  'ranges hold what a list of their numbers would hold',
+  'range addition and subtraction match set union and difference',
   fc.property(anyPorts, anyPorts, (a, b) => {
     const numbers = ({ ranges }: Resource): Set<number> =>
       new Set(
@@ -121,7 +121,7 @@ law(
 );
 
 law(
-  'what is taken is part of the whole and as much as was asked for, or there is not as much',
+  'take returns a subset of the requested amount, or null if too little is available',
   fc.property(some, fc.nat({ max: 150_000 }), (a, thousandths) => {
     const taken = take(a, 'cpus', thousandths);
     assert.equal(taken === null, thousandthsOf(a, 'cpus') < thousandths);
@@ -131,7 +131,7 @@ law(
   }),
 );
 
-test('thousandths add up where binary fractions would not', () => {
+test('scalars are added in thousandths, without floating-point error', () => {
   const tenth = resourcesOf([scalar('cpus', 0.1)]);
   const three = add(add(tenth, tenth), tenth);
   assert.ok(equals(three, resourcesOf([scalar('cpus', 0.3)])));
@@ -139,7 +139,7 @@ test('thousandths add up where binary fractions would not', () => {
   assert.ok(equals(resourcesOf([scalar('cpus', 0.0004)]), noResources));
 });
 
-test('all amounts of a name add up to thousandths, whatever role they are reserved for', () => {
+test('thousandthsOf sums a resource across all reservations', () => {
   const resources = resourcesOf([
     scalar('mem', 64.5),
     scalar('mem', 0.25, { reservations: [{ type: 'STATIC', role: 'a' }] }),
@@ -150,7 +150,7 @@ test('all amounts of a name add up to thousandths, whatever role they are reserv
   assert.equal(thousandthsOf(reservedFor(resources, 'a'), 'mem'), 250);
 });
 
-test('a reservation of the old form is the same as one of the refined form', () => {
+test('a reservation in the legacy format equals the same one in the refined format', () => {
   const old = [scalar('cpus', 1, { role: 'a' }), scalar('mem', 1, { role: 'a', reservation: { principal: 'p' } })];
   const refined = [
     scalar('cpus', 1, { reservations: [{ type: 'STATIC', role: 'a' }] }),
@@ -161,7 +161,7 @@ test('a reservation of the old form is the same as one of the refined form', () 
   assert.ok(equals(resourcesOf([scalar('cpus', 1, { role: '*' })]), resourcesOf([scalar('cpus', 1)])));
 });
 
-test('what is reserved or allocated otherwise does not stand in for another', () => {
+test('resources allocated to different roles are not interchangeable', () => {
   const offered = resourcesOf([
     scalar('cpus', 1, { allocation_info: { role: 'a' } }),
     scalar('cpus', 1, { allocation_info: { role: 'b' } }),
@@ -170,20 +170,20 @@ test('what is reserved or allocated otherwise does not stand in for another', ()
   assert.equal(thousandthsOf(allocatedTo(offered, 'b'), 'cpus'), 1000);
 });
 
-test('a persistent volume is whole or not there', () => {
+test('a persistent volume is indivisible', () => {
   const volume = (value: number): Resources => resourcesOf([scalar('disk', value, { disk: { persistence: { id: 'v' } } })]);
   assert.equal(contains(volume(64), volume(32)), false);
   assert.equal(contains(volume(64), volume(64)), true);
   assert.equal(subtract(volume(64), volume(64)).size, 0);
 });
 
-test('ports of 64 bits are exact', () => {
+test('64-bit range bounds keep their precision', () => {
   const all = resourcesOf([ports(['0', '18446744073709551615'])]);
   const left = subtract(all, resourcesOf([ports(['9007199254740993', '9007199254740993'])]));
   assert.deepEqual(toMessages(left), [ports([0, '9007199254740992'], ['9007199254740994', '18446744073709551615'])]);
 });
 
-test('ports are picked from the lowest on', () => {
+test('ports are picked in ascending order', () => {
   assert.deepEqual(firstOf(intervalsOf(resourcesOf([ports([31_000, 31_001], [31_005, 31_010])]), 'ports'), 4), [
     31_000n,
     31_001n,
@@ -193,7 +193,7 @@ test('ports are picked from the lowest on', () => {
   assert.deepEqual(firstOf([], 1), []);
 });
 
-test("resources are read as the agent's flag has them, and the same name adds up", () => {
+test("parseResources accepts the agent's flag syntax and sums repeated names", () => {
   const read = parseResources('cpus:1.5; cpus:0.25;mem : 4096;ports:[31000-31005, 31004-31010,32000];disks:{sdb,sda};');
   assert.deepEqual(toMessages(read), [
     scalar('cpus', 1.75),
@@ -205,12 +205,12 @@ test("resources are read as the agent's flag has them, and the same name adds up
 });
 
 for (const text of ['cpus', 'cpus:', 'cpus:many', 'cpus:-1', ':4', 'ports:[2-1]', 'ports:[a-b]', 'ports:[1-2-3]']) {
-  test(`'${text}' is no resource`, () => {
+  test(`'${text}' is rejected as a resource`, () => {
     assert.throws(() => parseResources(text), ResourceError);
   });
 }
 
-test("resources are written as in the master's sentences", () => {
+test("resources are formatted as in the Mesos master's error messages", () => {
   const to = { allocation_info: { role: 'a' } };
   const described = describeResources([
     { ...ports([1, 2], [4, 4]), ...to },
@@ -228,17 +228,17 @@ for (const broken of [
   { name: 'x', type: 'TEXT' },
   ports([2, 1]),
 ] as Resource[]) {
-  test(`${JSON.stringify(broken)} is refused`, () => {
+  test(`${JSON.stringify(broken)} is rejected`, () => {
     assert.throws(() => resourcesOf([broken]), ResourceError);
   });
 }
 
-test('a resource that cannot be counted costs an offer nothing else', () => {
+test('countableOf skips unsupported or invalid resources and keeps the others', () => {
   const odd: Resource[] = [{ name: 'label', type: 'TEXT' }, scalar('bytes', 1e16), ports([2, 1])];
   assert.ok(equals(countableOf([scalar('cpus', 2), ...odd, scalar('mem', 64)]), resourcesOf([scalar('cpus', 2), scalar('mem', 64)])));
 });
 
-test('recorded offers of one agent: what was launched on is missing from the next one', () => {
+test('the resources of recorded offers round-trip and include memory', () => {
   const offers = recordedEvents('OFFERS').flatMap((event) => (event['offers'] as { offers: { resources: Resource[] }[] }).offers);
   assert.ok(offers.length > 10);
   for (const { resources } of offers) {

@@ -1,4 +1,4 @@
-/** The embedded master and an agent that falls silent though its connection stands, as one behind a broken network does. */
+/** How the embedded master handles an unresponsive agent whose connection stays open, as in a network partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Registration, ToAgent } from '../../../src/embedded/mesos/agent-protocol.ts';
@@ -28,7 +28,7 @@ function makeMaster(): { readonly master: Master; readonly events: Message[]; re
     end: () => undefined,
   });
   const next = async (type: string): Promise<Message> => {
-    // The master's own timers let a process end; a test must not.
+    // The master's timers are unreferenced, so this interval keeps the event loop alive.
     const alive = setInterval(() => undefined, 1_000);
     for (;;) {
       const found = events.find((event) => event['type'] === type);
@@ -42,7 +42,7 @@ function makeMaster(): { readonly master: Master; readonly events: Message[]; re
   return { master, events, next };
 }
 
-test('an agent that answers no ping is lost: its offers are rescinded, and the framework is told', { timeout: 10_000 }, async () => {
+test('an unresponsive agent is marked lost, its offers are rescinded and the framework is notified', { timeout: 10_000 }, async () => {
   const { master, events, next } = makeMaster();
   let isHungUp = false;
   const id = master.agents.register(
@@ -59,13 +59,13 @@ test('an agent that answers no ping is lost: its offers are rescinded, and the f
   assert.ok(isHungUp, 'it would not know that it has to register again');
 });
 
-test('of a master that stood still itself no agent is lost', { timeout: 10_000 }, async () => {
+test('a master whose event loop stalled does not mark agents lost', { timeout: 10_000 }, async () => {
   const { master, events } = makeMaster();
   let pings = 0;
   const { promise: again, resolve } = Promise.withResolvers<void>();
   const id = master.agents.register(registration, (message) => {
     if (message.type !== 'ping') return;
-    // Answers come over the network: after the timers that are due.
+    // Reply after the expired timers have run, as a reply from the network would.
     setImmediate(() => master.agents.heard(id));
     if ((pings += 1) === 10) resolve();
   });
@@ -76,7 +76,7 @@ test('of a master that stood still itself no agent is lost', { timeout: 10_000 }
   assert.ok(events.every(({ type }) => type !== 'FAILURE'));
 });
 
-test('an agent that answers stays, and one that was lost is there again once it registers', { timeout: 10_000 }, async () => {
+test('a responsive agent stays registered, and a lost agent is reachable after it reregisters', { timeout: 10_000 }, async () => {
   const { master, events, next } = makeMaster();
   const pings: ToAgent[] = [];
   const { promise: answeredLongEnough, resolve } = Promise.withResolvers<void>();
