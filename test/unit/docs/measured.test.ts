@@ -1,4 +1,4 @@
-/** The tables of measured figures: each has its benchmark, and what that writes stays a table. */
+/** Checks the benchmark tables in the documentation and the code that writes them. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { cellsOf, withRows } from '../../../bench/pages.ts';
 const root = join(import.meta.dirname, '../../..');
 const marker = /<!-- npm run bench -- (\S+) -->\n\n((?:\|.*\n)*)/g;
 
-test('each table of measured figures has a benchmark, and rows as wide as its heading', () => {
+test('each results table has a benchmark, and its rows have as many columns as its header', () => {
   const tables = globSync(['README*.md', 'docs/**/*.md'], { cwd: root }).flatMap((file) =>
     [...readFileSync(join(root, file), 'utf8').matchAll(marker)].map(([, name = '', table = '']) => ({ file, name, table })),
   );
@@ -59,7 +59,7 @@ test('the performance page shows no thresholds, commit hashes or logs in place o
   assert.doesNotMatch(performancePage, /MISSED|\btarget \d|\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
 });
 
-test("the README's figures are those of the performance page", () => {
+test("the README's figures match the performance page", () => {
   const seconds = (name: string, row: RegExp): string => {
     const [, measured = ''] = tables.get(name)?.find(([what = '']) => row.test(what)) ?? assert.fail(`${name} has no row ${row.source}`);
     return `${(Number.parseFloat(measured) / (measured.includes(' ms') ? 1_000 : 1)).toFixed(1)} s`;

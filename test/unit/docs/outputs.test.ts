@@ -1,6 +1,6 @@
 /**
- * What the documents show as a command's output is what the command prints: a comment before a block names the command, and the block
- * is compared. `REGENT_UPDATE=1` writes the blocks anew.
+ * Checks that command output in the documentation matches the actual output. An HTML comment before each block names the command.
+ * `REGENT_UPDATE=1` regenerates the blocks.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -21,7 +21,7 @@ function outputOf(command: string): string {
 for (const file of globSync(['README*.md', 'docs/**/*.md'], { cwd: root }).toSorted()) {
   const text = readFileSync(join(root, file), 'utf8');
   if (text.match(block) === null) continue;
-  test(`${file} shows what the commands print`, () => {
+  test(`${file} shows the actual command output`, () => {
     const renewed = text.replaceAll(block, (_, command: string) => {
       return `<!-- output of ${command} -->\n\n\`\`\`text\n${outputOf(command)}\n\`\`\`\n`;
     });

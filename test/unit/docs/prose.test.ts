@@ -1,4 +1,4 @@
-/** What no linter checks: sentences name the program or machine that they are about, and lines have at most 140 characters. */
+/** Style checks that the linters do not cover: no vague pronouns, and at most 140 characters per line. */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 const root = join(import.meta.dirname, '../../..');
 const longest = 140;
 
-/** Words that leave open which program, container or person is meant → what says it. */
+/** Maps each vague pronoun to suggested replacements. */
 const instead: Readonly<Record<string, string>> = {
   nobody: 'no daemon, no container, no account',
   whoever: 'the daemon that, the container that, a user who',
@@ -17,11 +17,11 @@ const instead: Readonly<Record<string, string>> = {
 };
 const vague = new RegExp(`\\b(${Object.keys(instead).join('|')})\\b`, 'gi');
 
-/** Lines that cannot be broken: a table's row, a command's output, a regular expression. */
+/** Whether a line cannot be wrapped: a table row, command output or a regular expression. */
 const isWhole = (file: string, line: string, isOutput: boolean): boolean =>
   file.endsWith('.md') ? isOutput || line.startsWith('|') : /^\s*\/.+\/[a-z]*(?:[,;]|\.test\()?$/.test(line);
 
-/** One sentence for each place that needs another wording or a shorter line. */
+/** Returns one message per vague word or overlong line. */
 function faultsIn(file: string, text: string): readonly string[] {
   let isOutput = false;
   return text.split('\n').flatMap((line, index) => {
@@ -37,10 +37,10 @@ function faultsIn(file: string, text: string): readonly string[] {
 
 const isGenerated = (file: string): boolean =>
   /\/generated\/|^docs\/(zh-CN|images)\/|\.(json|ya?ml|svg|proto)$/.test(file) ||
-  // Each change of these has the whole image built anew.
+  // Any change to these files triggers a full image rebuild.
   /^src\/rig\/image\/(customize\.sh|[\w-]+\.txt)$/.test(file);
 
-test('vague words and long lines are found, with place and remedy', () => {
+test('vague words and long lines are reported with a location and a fix', () => {
   const text = ['// Nobody leads.', 'The account `nobody` runs it.', `// ${'x'.repeat(longest)}`, `  /${'x'.repeat(longest)}/,`].join('\n');
   assert.deepEqual(faultsIn('src/x.ts', text), [
     'src/x.ts:1 says "Nobody"; write which is meant: no daemon, no container, no account',
@@ -49,7 +49,7 @@ test('vague words and long lines are found, with place and remedy', () => {
   assert.deepEqual(faultsIn('docs/x.md', `| ${'x'.repeat(longest)} |\n\`\`\`text\n${'x'.repeat(longest + 1)}\n\`\`\``), []);
 });
 
-test('sources and documents name what they are about, in lines of at most 140 characters', () => {
+test('sources and documents have no vague words and no lines over 140 characters', () => {
   const files = globSync(['src/**/*', 'packages/*/{src/**/*,*.md}', 'docs/**/*', '*.md', '*.ts'], { cwd: root, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))

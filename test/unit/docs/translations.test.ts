@@ -1,4 +1,4 @@
-/** A Chinese page says what its English page says: the same headings, commands, code, figures and outputs, in the same order. */
+/** Checks that each Chinese page has the same headings, commands, code, figures and outputs as its English original. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,14 +10,14 @@ const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const pages = globSync(['README.zh-CN.md', 'docs/zh-CN/*.md'], { cwd: root }).toSorted();
 const englishOf = (page: string): string => page.replace('.zh-CN', '').replace('zh-CN/', '');
 
-/** Levels of the headings outside of blocks. */
+/** Heading levels, ignoring code blocks. */
 const headings = (text: string): readonly string[] => withoutBlocks(text).match(/^#+(?= )/gm) ?? [];
 const withoutBlocks = (text: string): string => text.replaceAll(/```[\s\S]*?```/g, '');
 const code = (text: string): readonly string[] => (withoutBlocks(text).match(/`[^`\n]+`/g) ?? []).toSorted();
-/** Commands of indented blocks, without what is said of them. */
+/** Commands in indented blocks, without trailing comments. */
 const commands = (text: string): readonly string[] => (text.match(/^ {4}\.\/regent [^\n#]*/gm) ?? []).map((line) => line.trim());
 const outputs = (text: string): readonly string[] => text.match(/```(?:text|python)\n[\s\S]*?```/g) ?? [];
-/** Numbers of tables and prose: those that stand in a text of any language. */
+/** Numbers in tables and prose. Single digits are ignored, because a translation may spell them out. */
 const figures = (text: string): readonly string[] =>
   (
     withoutBlocks(text)
@@ -26,7 +26,7 @@ const figures = (text: string): readonly string[] =>
   ).toSorted();
 
 describe('Chinese pages', () => {
-  test('the page of the four tasks answers each with a command and what that command prints', () => {
+  test('the tasks page shows a command and its output for each of the four tasks', () => {
     const [, ...tasks] = read('docs/zh-CN/tasks.md').split(/^## /m);
     assert.equal(tasks.length, 4);
     for (const task of tasks) {

@@ -13,7 +13,7 @@ const read = (archive: ArchivePlan, path: string): Record<string, unknown> => {
   return JSON.parse(text) as Record<string, unknown>;
 };
 
-/** The layers as Mesos' puller of archives finds them: by tag in `repositories`, then from parent to parent (image_tar_puller.cpp). */
+/** Resolves layers as Mesos does (image_tar_puller.cpp): finds the tag in `repositories`, then follows the parent links. */
 function pull(archive: ArchivePlan, repository: string, tag: string): string[] {
   const found: string[] = [];
   let id = (read(archive, 'repositories')[repository] as Record<string, unknown>)[tag];
@@ -46,7 +46,7 @@ describe('the image archive', () => {
     }),
   );
 
-  test('says in its topmost layer how a container starts, for Mesos as for Docker', () => {
+  test('has the same container configuration in the top layer (Mesos) and in the config file (Docker)', () => {
     const archive = plan(['a'.repeat(64), 'b'.repeat(64)]);
     const top = read(archive, `${pull(archive, 'regent-node', 'abc').at(-1) ?? ''}/json`);
     const [manifest] = read(archive, 'manifest.json') as unknown as { Config: string }[];
@@ -55,7 +55,7 @@ describe('the image archive', () => {
   });
 
   law(
-    'never gives one id to two layers: agents keep layers for good',
+    'gives different layers different ids, because agents cache layers indefinitely',
     fc.property(layers, layers, fc.boolean(), (one, other, sameConfig) => {
       const config = sameConfig ? imageConfig : { ...imageConfig, WorkingDir: '/' };
       const [first, second] = [pull(plan(one), 'regent-node', 'abc'), pull(plan(other, config), 'regent-node', 'abc')];

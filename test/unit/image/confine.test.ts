@@ -1,4 +1,4 @@
-/** What starts everything in a container, tried on this machine: it needs no privilege, and nothing below it gets one. */
+/** Tests `confine`, the seccomp wrapper for container processes. It needs no privileges, so it runs directly on the host. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 import { skipUnless } from '../../prerequisites.ts';
 
 const confine = join(rootfsDirectory, 'usr/lib/regent/confine');
-/** Numbers of x86-64; each answer is an errno, 0 where it was done. Arguments that would do nothing, where it is not refused. */
+/** Uses x86-64 syscall numbers and reports EPERM as "refused". The arguments are harmless if a call is allowed. */
 const tried = `import ctypes, errno, socket, subprocess, threading
 call = ctypes.CDLL(None, use_errno=True).syscall
 def answer(*arguments): return "refused" if call(*arguments) == -1 and ctypes.get_errno() == errno.EPERM else "open"
@@ -21,7 +21,7 @@ const tell = ['sh', '-c', 'grep -E "^(Seccomp|NoNewPrivs):" /proc/self/status; u
 const canRun =
   process.arch === 'x64' && skipUnless(spawnSync('/usr/bin/python3', ['--version']).status === 0, 'Python is missing') === false;
 
-test('all that a container runs is refused what leads out of it, and works otherwise', { skip: !canRun }, () => {
+test('confine blocks syscalls used in container escapes, and allows threads and subprocesses', { skip: !canRun }, () => {
   const { stdout, stderr } = spawnSync(confine, tell, { encoding: 'utf8' });
   assert.match(stdout, /^NoNewPrivs:\t1\nSeccomp:\t2\n/, stderr);
   assert.ok(Number(stdout.split('\n')[2]) <= 16_384);

@@ -15,7 +15,7 @@ function files(directory: string): string[] {
     .map((entry) => join(entry.parentPath, entry.name));
 }
 
-test('the image is named after what it is made from, the same each time', () => {
+test('the image tag is a deterministic hash of the build inputs', () => {
   const cache = mkdtempSync(join(tmpdir(), 'regent-image-'));
   const image = nodeImage(cache);
   assert.match(image.tag, /^regent-node:[0-9a-f]{12}$/);
@@ -25,7 +25,7 @@ test('the image is named after what it is made from, the same each time', () => 
   rmSync(cache, { recursive: true });
 });
 
-test('an image with newer packages of Debian is another one, from the moment on at which it is there', () => {
+test('renewing the Debian packages changes the image tag, and the recorded renewal becomes the default', () => {
   const cache = mkdtempSync(join(tmpdir(), 'regent-image-'));
   const former = nodeImage(cache);
   const renewed = nodeImage(cache, undefined, '2026-12-01');
@@ -37,7 +37,7 @@ test('an image with newer packages of Debian is another one, from the moment on 
   rmSync(cache, { recursive: true });
 });
 
-test('packages of a user are part of its name: what they were resolved to, not how they were asked for', () => {
+test('the image tag depends on the resolved versions of user packages, not on the requirements text', () => {
   const cache = mkdtempSync(join(tmpdir(), 'regent-image-'));
   const usual = nodeImage(cache);
   const minimal = nodeImage(cache, { kind: 'minimal', requirements: '' });
@@ -59,12 +59,12 @@ test('packages of a user are part of its name: what they were resolved to, not h
   rmSync(cache, { recursive: true });
 });
 
-test('the cache folder is the one that REGENT_CACHE names', () => {
+test('REGENT_CACHE overrides the cache directory', () => {
   assert.equal(cacheDirectory({ REGENT_CACHE: '/somewhere' }), '/somewhere');
   assert.match(cacheDirectory({}), /\/\.cache$/);
 });
 
-test('every Python package is pinned with its hash, and what slows the start is left out', () => {
+test('every Python package is pinned by hash, and packages that slow startup are excluded', () => {
   for (const file of ['requirements.txt', 'installer.txt']) {
     const lines = readFileSync(join(imageDirectory, file), 'utf8')
       .split('\n')
@@ -76,20 +76,20 @@ test('every Python package is pinned with its hash, and what slows the start is 
   assert.doesNotMatch(requirements, /^(rfc3987-syntax|lark|jupyter-lsp)==/m);
 });
 
-test('no key and no password is among the files of the image', () => {
+test('the image files contain no keys or passwords', () => {
   for (const file of files(rootfsDirectory)) {
     assert.doesNotMatch(readFileSync(file, 'utf8'), /PRIVATE KEY|ssh-(ed25519|rsa) AAAA|password\s*=(?! Path\()|"token"(?!\])/i, file);
     assert.doesNotMatch(file, /authorized_keys|ssh_host_|id_ed25519/);
   }
 });
 
-test('only sshd, the egress relay, the kernel supervisor and the lease watchdog start by themselves', () => {
+test('only sshd, the egress relay, the kernel supervisor and the lease watchdog start automatically', () => {
   const services = join(rootfsDirectory, 'etc/regent/service');
   const up = readdirSync(services).filter((service) => !readdirSync(join(services, service)).includes('down'));
   assert.deepEqual(up, ['egress', 'kernels', 'right', 'sshd']);
 });
 
-test('every script of the image may be run and is understood by sh', () => {
+test('every shell script in the image is executable and has valid syntax', () => {
   const scripts = [...files(imageDirectory)].filter((file) => readFileSync(file, 'utf8').startsWith('#!/bin/sh'));
   assert.ok(scripts.length >= 8);
   for (const script of scripts) {

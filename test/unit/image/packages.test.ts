@@ -1,4 +1,4 @@
-/** Why a user's packages cannot be in the image, out of what pip says. */
+/** Tests the resolution of user packages and the translation of pip failures into error messages. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ const notFound = (requirement: string, versions: string): string =>
   `ERROR: Could not find a version that satisfies the requirement ${requirement} (from versions: ${versions})\nERROR: ` +
   `No matching distribution found for ${requirement}\n`;
 
-/** As pip 23.2 and later write it. */
+/** Error output in the format of pip 23.2 and later. */
 const said = {
   'an unknown name': [notFound('nmupy', 'none'), false, UsageError, /nmupy: package not found in the index/],
   'no wheel': [notFound('pycrypto', 'none'), true, UsageError, /pycrypto: it is published without a wheel for Python 3\.13 on x86-64/],
@@ -55,7 +55,7 @@ const said = {
 } as const;
 
 for (const [what, [words, isThere, kind, sentence]] of Object.entries(said)) {
-  test(`${what} is named with what to do next`, () => {
+  test(`${what} is reported with a suggested fix`, () => {
     const error = explainPipFailure(words, isThere, 'full');
     assert.ok(error instanceof kind);
     assert.match(error.message, sentence);
@@ -66,7 +66,7 @@ for (const [what, [words, isThere, kind, sentence]] of Object.entries(said)) {
 const python = pythonOf(cacheDirectory());
 const hasPip = spawnSync(python, ['-m', 'pip', '--version']).status === 0;
 
-/** A wheel as pip reads it, in a folder that is all the index there is. */
+/** Writes a minimal wheel to the directory that serves as the package index. */
 const makeWheel = `import sys, zipfile
 folder, name, version, tag, needs = sys.argv[1:]
 info = f'{name}-{version}.dist-info'
@@ -76,8 +76,8 @@ with zipfile.ZipFile(f'{folder}/{name}-{version}-{tag}.whl', 'w') as file:
     file.writestr(f'{info}/WHEEL', f'Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: {tag}\\n')
     file.writestr(f'{info}/RECORD', '')`;
 
-describe('packages out of a folder', { skip: skipUnless(hasPip, 'pip is missing') }, () => {
-  test('are written down with versions and hashes, with what they need and without what the image has', async () => {
+describe('packages from a local directory', { skip: skipUnless(hasPip, 'pip is missing') }, () => {
+  test('are locked with versions, hashes and dependencies, excluding packages already in the image', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'regent-packages-'));
     symlinkSync(join(cacheDirectory(), 'python'), join(folder, 'python'));
     const wheel = (...words: string[]): unknown => execFileSync(python, ['-c', makeWheel, folder, ...words]);

@@ -1,4 +1,4 @@
-/** What ends with a Jupyter: all that its kernels and terminals have started, in Python as the container does it. */
+/** Tests regent_sessions.py, which kills the processes started by Jupyter's kernels and terminals when Jupyter exits. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { skipUnless } from '../../prerequisites.ts';
 
 const python = '/usr/bin/python3';
 
-/** A terminal with a job in the background, which is in a process group of its own; and a process that Jupyter did not start. */
+/** Starts a terminal with a background job in its own process group, and a process unrelated to Jupyter. */
 const program = `import json, os, subprocess, sys, time
 sys.path.insert(0, sys.argv[1])
 import regent_sessions
@@ -36,7 +36,7 @@ print(json.dumps([sessions == {shell}, runs(shell), runs(job), runs(other.pid)])
 other.kill()`;
 
 test(
-  'a job that a terminal has put into the background ends with its Jupyter, and nothing else does',
+  "a terminal's background job is killed when Jupyter exits, and unrelated processes survive",
   {
     skip: skipUnless(spawnSync(python, ['--version']).status === 0, 'Python is missing'),
   },

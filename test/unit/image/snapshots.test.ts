@@ -1,4 +1,4 @@
-/** Which snapshots of etcd stay, as the container's own program decides it. */
+/** Tests the etcd snapshot retention policy of regent_snapshot.py. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { rootfsDirectory } from '../../../src/provision/image/image.ts';
 
 const folder = join(rootfsDirectory, 'usr/lib/regent/python');
 
-/** One a minute, the newest first: each of the etcd cluster with that id. */
+/** Returns the retained snapshots. `clusters` has one etcd cluster id per snapshot, newest first; "a" is the current cluster. */
 function keptOf(clusters: readonly string[], keep: number): readonly string[] {
   const snapshots = clusters.map((cluster, k) => ({
     file: `20261219T10${String(59 - k).padStart(2, '0')}00Z-r${100 - k}-${cluster}-${'0'.repeat(32)}.db`,
@@ -19,7 +19,7 @@ print(json.dumps(sorted(to_keep([{**each, "isFormer": bool(each["isFormer"])} fo
   return kept.map((name) => name.split('-').slice(1, 3).join(' '));
 }
 
-test('a new etcd cluster does not push out what the one before it held', () => {
+test('retention keeps the latest snapshot of up to four previous etcd clusters', () => {
   assert.deepEqual(keptOf(['a', 'a', 'a', 'a', 'b', 'b', 'c'], 3), ['r100 a', 'r99 a', 'r98 a', 'r96 b', 'r94 c']);
   assert.deepEqual(keptOf(['b', 'b', 'a'], 3), ['r100 b', 'r99 b', 'r98 a']);
   assert.deepEqual(keptOf(['a', 'b', 'c', 'd', 'e', 'f'], 1), ['r100 a', 'r99 b', 'r98 c', 'r97 d', 'r96 e']);

@@ -1,4 +1,4 @@
-/** How a container sees that its Jupyter serves: asked of the kernel, and read from its tables where that cannot be asked. */
+/** Tests regent_sockets.py, which a container uses to check that Jupyter is listening. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ sockets.asked = refuse
 print(json.dumps([shown, sockets.listeners()]))`;
 
 test(
-  'the kernel tells the same listeners as its tables',
+  'netlink and the /proc/net fallback report the same listening sockets',
   { skip: skipUnless(spawnSync(python, ['--version']).status === 0, 'Python is missing') },
   async () => {
     const hasIpv6 = existsSync('/proc/net/if_inet6') && readFileSync('/proc/net/if_inet6', 'utf8') !== '';

@@ -1,6 +1,6 @@
 /**
- * A checkout with the real launcher in it and nothing else real: Node, npm, Python and apt are small scripts that note how
- * they were called, and the only programs to be found are the ones put here. No network, no change to the machine.
+ * A temporary checkout with the real launcher. Node, npm, Python and apt are stub scripts that record their calls.
+ * PATH contains only the stubs and basic utilities, so tests need no network and do not modify the host.
  */
 import { spawn } from 'node:child_process';
 import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { delimiter, dirname, join } from 'node:path';
 
 const launcher = join(import.meta.dirname, '../../../regent');
 
-/** What the launcher may expect of any Debian. */
+/** Utilities that the launcher can assume on any Debian system. */
 const basics = [
   'awk',
   'bash',
@@ -45,7 +45,7 @@ export interface Ended {
 export class FakeCheckout implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'regent-launcher-'));
   readonly cache: string = join(this.folder, 'cache');
-  /** First and only folder in PATH. */
+  /** The only directory in PATH. */
   readonly bin: string = join(this.folder, 'bin');
   readonly root: string = join(this.folder, 'checkout');
 
@@ -69,7 +69,7 @@ export class FakeCheckout implements Disposable {
     copyFileSync(launcher, join(this.root, 'regent'));
     writeFileSync(join(this.root, 'package-lock.json'), '{"lockfileVersion":3}');
     writeFileSync(join(this.root, 'src/cli/main.ts'), '');
-    // npm makes a Node that prints what it was asked to run.
+    // The npm stub installs a Node stub that prints its arguments.
     this.program(
       'npm',
       `[ "$1" = --version ] || { mkdir -p node_modules/.bin
@@ -77,7 +77,7 @@ export class FakeCheckout implements Disposable {
     );
   }
 
-  /** Puts a program into PATH; each call is a line in `calls()`, before `script` does its work. */
+  /** Adds a stub to PATH that records each call for `calls()` and then runs `script`. */
   program(name: string, script: string): void {
     const path = join(this.bin, name);
     rmSync(path, { force: true });
@@ -85,7 +85,7 @@ export class FakeCheckout implements Disposable {
     chmodSync(path, 0o755);
   }
 
-  /** Every program that a local cluster needs, and the files that building the node image leaves in the cache. */
+  /** Stubs the programs that a local cluster needs, and the cache files that an image build produces. */
   provideClusterTools(): void {
     const programs =
       'containerd conntrack docker dockerd glusterd gluster glusterfs ip ipset iptables mmdebstrap modprobe mount nft nsenter ps runc runsvdir ssh';
@@ -99,7 +99,7 @@ export class FakeCheckout implements Disposable {
     rmSync(join(this.bin, program), { force: true });
   }
 
-  /** Calls of the programs made by `program`, without asking for a version. */
+  /** Recorded stub calls, excluding version checks, `sleep` and `uname`. */
   calls(): string[] {
     const path = join(this.folder, 'calls');
     if (!existsSync(path)) return [];
