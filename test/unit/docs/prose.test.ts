@@ -35,10 +35,7 @@ function faultsIn(file: string, text: string): readonly string[] {
   });
 }
 
-const isGenerated = (file: string): boolean =>
-  /\/generated\/|^docs\/(zh-CN|images)\/|\.(json|ya?ml|svg|proto)$/.test(file) ||
-  // Any change to these files triggers a full image rebuild.
-  /^src\/rig\/image\/(customize\.sh|[\w-]+\.txt)$/.test(file);
+const isGenerated = (file: string): boolean => /\/generated\/|^docs\/(zh-CN|images)\/|\.(json|ya?ml|svg|proto)$/.test(file);
 
 test('vague words and long lines are reported with a location and a fix', () => {
   const text = ['// Nobody leads.', 'The account `nobody` runs it.', `// ${'x'.repeat(longest)}`, `  /${'x'.repeat(longest)}/,`].join('\n');
