@@ -199,8 +199,9 @@ export function follow(before: Following, input: FollowerInput, nowMs: number): 
   if (isOverdue(state, nowMs)) log('closing: the lease may have expired', { epoch: state.acted.epoch });
   // The key may have changed while the lease was not trusted, so it must be read again.
   if (nowMs >= state.trustedUntilMs && state.standing === 'known') state = { ...state, standing: 'reported' };
+  const wasLeased = state.standing === 'known';
   state = handleInput(state, input, nowMs, commands, log);
-  return applyRoute(state, nowMs, commands);
+  return applyRoute(state, wasLeased, nowMs, commands);
 }
 
 function handleInput(
@@ -352,13 +353,17 @@ function withRoute(state: Following, known: JupyterRoute): Following {
   return { ...state, known, provenUntilMs: isSameRoute(known, state.known) ? state.provenUntilMs : Number.NEGATIVE_INFINITY };
 }
 
-/** Applies the route that the state permits, then sends any report or proof request that is due. */
-function applyRoute(state: Following, nowMs: number, commands: FollowerCommand[]): Step {
+/**
+ * Applies the route that the state permits, then sends any report or proof request that is due.
+ *
+ * @param wasLeased whether the lease covered the route before this input. If not, a closure may already be confirmed, and allows no drain.
+ */
+function applyRoute(state: Following, wasLeased: boolean, nowMs: number, commands: FollowerCommand[]): Step {
   const mayOpen = state.phase !== 'ended' && state.lease !== null && state.standing === 'known' && nowMs < state.trustedUntilMs;
   const mayForward = mayOpen || nowMs < state.provenUntilMs;
   const exposure: JupyterRoute = mayForward && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
   let next = state;
-  if (mayOpen && mayDrain(state, nowMs)) {
+  if (mayOpen && wasLeased && mayDrain(state, nowMs)) {
     if (state.drainUntilMs === null) {
       commands.unshift({ type: 'drain', epoch: state.acted.epoch });
       next = { ...next, drainUntilMs: nowMs + drainTimeoutMs };

@@ -450,6 +450,19 @@ describe('a drain', () => {
     assert.deepEqual(follower.state.acted, closed(2));
   });
 
+  test('does not start in failsafe mode, because the closure may have been confirmed without this gateway', () => {
+    const follower = TestFollower.opened();
+    follower.state = { ...follower.state, provenUntilMs: 3 * ttlMs };
+    follower.take({ type: 'time.passed' }, ttlMs);
+    follower.take({ type: 'lease.kept', ttlSeconds: 0 });
+    follower.take({ type: 'time.passed' }, ttlMs + askAgainMs);
+    follower.take({ type: 'lease.granted', lease: 'L2' });
+    follower.reported('L2');
+    assert.deepEqual([follower.kinds, follower.state.acted], [['read'], open(1)]);
+    follower.read(closing(open(1), true));
+    assert.deepEqual([follower.kinds[0], follower.state.acted], ['act', closed(2)]);
+  });
+
   test('is cancelled by any later epoch', () => {
     for (const later of [closed(3), closing(open(3), true)]) {
       const follower = draining();
