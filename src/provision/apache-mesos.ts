@@ -49,17 +49,20 @@ export function containerizerFlags(containerizer: MesosContainerizer): readonly 
 
 /**
  * A script in place of mesos-executor. It runs as root in the container's cgroups, before the task, and prepares what the task cannot:
- * the memory controller of cgroup v2, in which the image then sets the limit, and a /dev/shm of 2 GiB or more.
+ * the memory controller and limit on cgroup v2, and a /dev/shm of 2 GiB or more.
  *
  * @param executor the path of mesos-executor, quoted for the shell
  */
 export function executorWrapper(executor: string): string {
   return [
     '#!/bin/sh',
-    'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then',
+    // Another framework's executor may not be root.
+    'if [ -n "${REGENT_MEMORY_MIB:-}" ] && [ -e /sys/fs/cgroup/cgroup.controllers ]; then',
     // The container sees only the child `leaf` of its cgroup.
     '  leaf=/sys/fs/cgroup$(sed -n "s/^0:://p" /proc/self/cgroup)',
     '  echo +memory >"${leaf%/leaf}/cgroup.subtree_control" || exit',
+    // An image from 0.3.0 or earlier does not set this limit itself.
+    '  echo "$((REGENT_MEMORY_MIB * 1048576))" >"$leaf/memory.max" || exit',
     'fi',
     'for word; do',
     '  case ${REGENT_SHM_MIB:+$word} in --rootfs=*) mount -n -o "remount,size=${REGENT_SHM_MIB}m" "${word#*=}/dev/shm" ;; esac',

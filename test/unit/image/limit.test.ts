@@ -71,13 +71,20 @@ test('on cgroup v2, checkpoints and the placement of kernels read the limit that
   assert.equal(execFileSync('/usr/bin/python3', ['-c', `${module}\nprint(available_bytes() >> 20)`], { encoding: 'utf8' }), '60\n');
 });
 
-test("on cgroup v2, the executor's wrapper gives the container's leaf the memory controller, or fails the launch", () => {
-  const own = { 'cgroup.controllers': '', own: '0::/containers/id/leaf\n' };
-  const root = treeWith({ ...own, 'containers/id/cgroup.subtree_control': '' });
-  assert.equal(wrapExecutor(root, {}).stdout, 'executor --user=root --rootfs=/root fs\n');
+const ownCgroup = { 'cgroup.controllers': '', own: '0::/containers/id/leaf\n' };
+
+test("on cgroup v2, the executor's wrapper limits the memory of any image, or fails the launch", () => {
+  const task = { REGENT_MEMORY_MIB: '512' };
+  const root = treeWith({ ...ownCgroup, 'containers/id/cgroup.subtree_control': '', 'containers/id/leaf/memory.max': 'max' });
+  assert.equal(wrapExecutor(root, task).stdout, 'executor --user=root --rootfs=/root fs\n');
   assert.equal(read(root, 'containers/id/cgroup.subtree_control'), '+memory');
-  const { status, stdout } = wrapExecutor(treeWith(own), {});
+  assert.equal(read(root, 'containers/id/leaf/memory.max'), String(512 * 1024 ** 2));
+  const { status, stdout } = wrapExecutor(treeWith(ownCgroup), task);
   assert.deepEqual([status === 0, stdout], [false, '']);
+});
+
+test("on cgroup v2, the executor's wrapper starts another framework's task, which may not write to its cgroup", () => {
+  assert.equal(wrapExecutor(treeWith(ownCgroup), {}).stdout, 'executor --user=root --rootfs=/root fs\n');
 });
 
 test("the executor's wrapper resizes the container's /dev/shm", () => {
