@@ -75,12 +75,13 @@ export function networkAttacks(): void {
       const { hostAddress, agents } = attackedCluster();
       const id = await leader();
       assert.deepEqual(answered(await inside(id, probe(targets))), []);
-      for (const { netns } of agents) await asRoot(`nsenter --net=${netns} nft delete table ip calico`);
-      const withoutFelix = answered(await inside(id, probe(targets)));
-      assert.ok(
-        withoutFelix.some((target) => target.endsWith(':24007')),
-        "without Felix' rules GlusterFS answers",
-      );
+      // Felix may restore its rules before the probe connects. That GlusterFS answers shows that they were missing.
+      const probeWithoutFelix = async (): Promise<readonly string[] | null> => {
+        for (const { netns } of agents) await asRoot(`nsenter --net=${netns} nft delete table ip calico`);
+        const open = answered(await inside(id, probe(targets)));
+        return open.some((target) => target.endsWith(':24007')) ? open : null;
+      };
+      const withoutFelix = await until("without Felix' rules GlusterFS answers", probeWithoutFelix, 60_000, 500);
       assert.deepEqual(
         withoutFelix.filter((target) => target.startsWith(`${hostAddress}:`)),
         [],
