@@ -82,12 +82,14 @@ export interface CompositionOptions {
   readonly random?: () => number;
   /** Sleeps on the daemon's clock, which is virtual in the simulator. */
   readonly pause: Pause;
+  /** Milliseconds since the epoch, on the same clock. */
+  readonly now: () => number;
   /** Called when the initial members of a new etcd cluster have their data. */
   readonly onEtcdSeeded?: SeedListener;
 }
 
 /** The cluster's statechart with all of its children, ready for `createActor`. */
-export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, onEtcdSeeded }: CompositionOptions) {
+export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, now, onEtcdSeeded }: CompositionOptions) {
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
@@ -161,7 +163,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
       storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),
       snapshots: snapshotsMachine.provide({
         actors: {
-          listSnapshots: defineListSnapshotsActor(shell),
+          listSnapshots: defineListSnapshotsActor(shell, now),
           saveSnapshot: defineSaveSnapshotActor(shell),
           restoreSnapshot: defineRestoreSnapshotActor(shell),
         },

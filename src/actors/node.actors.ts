@@ -5,7 +5,7 @@ import { etcdLimits } from '../domain/etcd-limits.ts';
 import type { Roster } from '../domain/kernel-lease.ts';
 import type { NameTable } from '../domain/naming.ts';
 import type { JupyterStopResult, JupyterFailure, JupyterProbeResult, ReachableNode, StorageProbeResult } from '../domain/observations.ts';
-import type { Snapshot } from '../domain/snapshots.ts';
+import { currentSnapshotAgeMs, type Snapshot } from '../domain/snapshots.ts';
 import type { ClusterStore } from '../ports/cluster-store.ts';
 import type { EtcdCluster } from '../ports/etcd-cluster.ts';
 import type { NodeShell, Provisioned, ProvisionOptions, NodeCheckResult } from '../ports/node-shell.ts';
@@ -160,15 +160,16 @@ function snapshotSource(node: ReachableNode | null): ReachableNode {
   return node;
 }
 
-export function defineListSnapshotsActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode | null }>(async ({ node }, signal) =>
-    shell.listSnapshots(snapshotSource(node), signal),
-  );
+export function defineListSnapshotsActor(shell: NodeShell, now: () => number) {
+  return effect<{ kept: readonly Snapshot[]; ageMs: number | null }, { node: ReachableNode | null }>(async ({ node }, signal) => {
+    const kept = await shell.listSnapshots(snapshotSource(node), signal);
+    return { kept, ageMs: currentSnapshotAgeMs(kept, now()) };
+  });
 }
 
 export function defineSaveSnapshotActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean }>(async ({ node, isUndo }, signal) =>
-    shell.saveSnapshot(snapshotSource(node), { isUndo }, signal),
+  return effect<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean; isFirst: boolean }>(
+    async ({ node, ...options }, signal) => shell.saveSnapshot(snapshotSource(node), options, signal),
   );
 }
 

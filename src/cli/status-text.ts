@@ -39,9 +39,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
       ...(status.applied?.egress === undefined ? [] : [`Egress    ${status.applied.egress.replaceAll(',', ', ')}`]),
       ...rolloutLine(status),
       ...[describeKernelWait(status) ?? []].flat().map((waiting) => `Kernels   ${waiting}`),
-      snapshot === undefined
-        ? 'Snapshot  none on the share yet (taken every 10 minutes)'
-        : `Snapshot  revision ${snapshot.revision}, taken at ${snapshot.takenAt}`,
+      snapshot === undefined ? 'Snapshot  none on the share yet' : `Snapshot  revision ${snapshot.revision}, taken at ${snapshot.takenAt}`,
       ...backupLine(status),
       ...(report.versions === undefined ? [] : [`Version   ${versionText(report.versions)}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),

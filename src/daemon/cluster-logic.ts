@@ -64,6 +64,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
       },
       random: Math.random,
+      now: Date.now,
       pause: (ms, signal) => delay(ms, undefined, { signal }),
     },
   );

@@ -40,6 +40,17 @@ export function restoreEvents({ snapshot, skipped, ageMs }: EtcdRestore): readon
 export const describeRestore = (restore: EtcdRestore): readonly string[] => restoreEvents(restore).map(({ sentence }) => sentence);
 
 /**
+ * The age of the newest snapshot; `null` if the running etcd cluster has none. A time in the future counts as age too, so that a wrong
+ * clock cannot postpone snapshots.
+ *
+ * @param snapshots newest first
+ */
+export function currentSnapshotAgeMs([newest]: readonly Snapshot[], nowMs: number): number | null {
+  // eslint-disable-next-line no-restricted-globals -- parsing reads no clock
+  return newest === undefined || newest.isFormer ? null : Math.abs(nowMs - Date.parse(newest.takenAt));
+}
+
+/**
  * Resolves a file name, `newest`, or `former` (the last snapshot of the previous etcd cluster). The aliases skip undo snapshots, so
  * repeating an interrupted restore chooses the same snapshot.
  *

@@ -118,7 +118,7 @@ const fields: Fields = {
   'daemon.deposed': { why: text },
   decision: { sentence: text },
   'etcd.start': { initialCluster: text, initialClusterState: oneOf('new', 'existing') },
-  'etcd.identified': { clusterId: text },
+  'etcd.identified': { clusterId: text, leader: text },
   'etcd.recover': { taskId: orNull(text) },
   'etcd.restore': { file: text },
   'etcd.snapshot': {},

@@ -140,7 +140,7 @@ export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapsh
 /** Cluster → snapshots. */
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
-  | { type: 'etcd.identified'; clusterId: string }
+  | { type: 'etcd.identified'; clusterId: string; leader: string }
   | SnapshotCommand;
 
 export type RolloutCommand =

@@ -1,6 +1,6 @@
 /**
- * Takes snapshots of the cluster etcd: periodically, on an operator's request, and before a restore. Any member can take one, and a failed
- * snapshot does not affect the cluster.
+ * Takes snapshots of the cluster etcd: when the newest is too old or belongs to a previous etcd cluster, on an operator's request, and
+ * before a restore. A failed snapshot does not affect the cluster.
  */
 import { assign, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
@@ -9,6 +9,7 @@ import type { SnapshotCommand } from '../domain/operator-commands.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import { delaysOf, retryState } from './delays.ts';
 import type { ClusterToSnapshots, SnapshotsToCluster } from './events.ts';
+import { limits } from './limits.ts';
 import { required, withEvent } from './params.ts';
 import { reported, reportError, reportTimeout, timedOut } from './report.ts';
 import { promiseSlot, reasonOf } from './slots.ts';
@@ -23,6 +24,10 @@ interface SnapshotsContext {
   /** The id of the running etcd cluster. If it differs from `listedFor`, its id at the last listing, the `isFormer` flags are stale. */
   clusterId: string;
   listedFor: string;
+  /** The task id of the last known leader. */
+  leader: string | null;
+  /** The age of the newest snapshot when it was listed or taken; `null` if the running etcd cluster has none. */
+  ageMs: number | null;
 }
 
 const startQueued = { guard: 'hasQueued', target: 'taking', actions: 'dequeue' } as const;
@@ -30,8 +35,8 @@ const startQueued = { guard: 'hasQueued', target: 'taking', actions: 'dequeue' }
 export const snapshotsMachine = setup({
   types: { context: {} as SnapshotsContext, events: {} as ClusterToSnapshots, meta: {} as StateMeta },
   actors: {
-    listSnapshots: promiseSlot<readonly Snapshot[], { node: ReachableNode | null }>('listSnapshots'),
-    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean }>('saveSnapshot'),
+    listSnapshots: promiseSlot<{ kept: readonly Snapshot[]; ageMs: number | null }, { node: ReachableNode | null }>('listSnapshots'),
+    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean; isFirst: boolean }>('saveSnapshot'),
     restoreSnapshot: promiseSlot<void, { node: ReachableNode | null; file: string }>('restoreSnapshot'),
   },
   actions: {
@@ -39,6 +44,9 @@ export const snapshotsMachine = setup({
       queue.some((queued) => fileOf(queued) === fileOf(command)) ? {} : { queue: [...queue, command] },
     ),
     dequeue: assign(({ context }) => ({ wanted: fileOf(context.queue[0]), queue: context.queue.slice(1) })),
+    /** Only a list from the leader can make a snapshot due early. Another member may be empty, or left over from before a recovery. */
+    noteAge: assign(({ context }, ageMs: number | null) => ({ ageMs: context.listedFor === '' ? 0 : ageMs })),
+    resetAge: assign({ ageMs: 0 }),
     forgetWanted: assign({ wanted: null }),
     notifySnapshots: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
     report: sendParent((_, event: RegentEvent) => reported(event)),
@@ -47,16 +55,19 @@ export const snapshotsMachine = setup({
     hasNodes: ({ context }) => context.nodes.length > 0,
     hasWanted: ({ context }) => context.wanted !== null,
     hasQueued: ({ context }) => context.queue.length > 0,
-    isListOutdated: ({ context }) => context.listedFor !== context.clusterId,
+    isListOutdated: ({ context }) => leaderNode(context) !== undefined && context.listedFor !== context.clusterId,
   },
-  delays: delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotEveryMs', 'snapshotMs'),
+  delays: {
+    ...delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotMs'),
+    snapshotDue: ({ context: { ageMs } }) => (ageMs === null ? 0 : Math.max(0, limits.snapshotEveryMs - ageMs)),
+  },
 }).createMachine({
   id: 'snapshots',
-  context: { nodes: [], wanted: null, queue: [], clusterId: '', listedFor: '' },
+  context: { nodes: [], wanted: null, queue: [], clusterId: '', listedFor: '', leader: null, ageMs: 0 },
   initial: 'unknown',
   on: {
     'nodes.changed': { actions: assign({ nodes: ({ event }) => event.nodes }) },
-    'etcd.identified': { actions: assign({ clusterId: ({ event }) => event.clusterId }) },
+    'etcd.identified': { actions: assign(({ event: { clusterId, leader } }) => ({ clusterId, leader })) },
     'etcd.snapshot': { actions: withEvent('enqueue') },
     'etcd.restore': { actions: withEvent('enqueue') },
   },
@@ -69,12 +80,18 @@ export const snapshotsMachine = setup({
     listing: {
       tags: 'busy',
       meta: labels.listing,
-      entry: assign({ listedFor: ({ context }) => context.clusterId }),
+      entry: assign({ listedFor: ({ context }) => (leaderNode(context) === undefined ? '' : context.clusterId) }),
       invoke: {
         id: 'listSnapshots',
         src: 'listSnapshots',
         input: ({ context }) => ({ node: sourceNode(context) }),
-        onDone: { target: 'resting', actions: { type: 'notifySnapshots', params: ({ event }) => event.output } },
+        onDone: {
+          target: 'resting',
+          actions: [
+            { type: 'notifySnapshots', params: ({ event }) => event.output.kept },
+            { type: 'noteAge', params: ({ event }) => event.output.ageMs },
+          ],
+        },
         // The storage chart reports storage failures, so this one is not logged.
         onError: 'listingAgain',
       },
@@ -85,12 +102,7 @@ export const snapshotsMachine = setup({
       meta: labels.resting,
       entry: 'forgetWanted',
       always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
-      after: {
-        snapshotEveryMs: [
-          { guard: 'hasNodes', target: 'taking' },
-          { target: 'resting', reenter: true },
-        ],
-      },
+      after: { snapshotDue: [{ guard: 'hasNodes', target: 'taking' }, { target: 'unknown' }] },
     },
     taking: {
       tags: 'busy',
@@ -98,10 +110,14 @@ export const snapshotsMachine = setup({
       invoke: {
         id: 'saveSnapshot',
         src: 'saveSnapshot',
-        input: ({ context }) => ({ node: sourceNode(context), isUndo: context.wanted !== null }),
+        input: ({ context }) => ({ node: sourceNode(context), isUndo: context.wanted !== null, isFirst: context.ageMs === null }),
         onDone: [
-          { guard: 'hasWanted', target: 'restoring', actions: { type: 'notifySnapshots', params: ({ event }) => event.output } },
-          { target: 'resting', actions: { type: 'notifySnapshots', params: ({ event }) => event.output } },
+          {
+            guard: 'hasWanted',
+            target: 'restoring',
+            actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }],
+          },
+          { target: 'resting', actions: ['resetAge', { type: 'notifySnapshots', params: ({ event }) => event.output }] },
         ],
         onError: { target: 'failed', actions: reportError('snapshot.failed') },
       },
@@ -155,7 +171,11 @@ function fileToRestore({ wanted }: SnapshotsContext): string {
   return required(wanted, 'a snapshot to restore');
 }
 
-/** `null` if no container is running. A command or a retry can still start then, and its actor rejects. */
-function sourceNode({ nodes }: SnapshotsContext): ReachableNode | null {
-  return nodes[0] ?? null;
+function leaderNode({ nodes, leader }: SnapshotsContext): ReachableNode | undefined {
+  return nodes.find(({ taskId }) => taskId === leader);
+}
+
+/** The leader has every acknowledged write. `null` if no container is running: a command or a retry can still start, and then fails. */
+function sourceNode(context: SnapshotsContext): ReachableNode | null {
+  return leaderNode(context) ?? context.nodes[0] ?? null;
 }

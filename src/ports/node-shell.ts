@@ -82,8 +82,15 @@ export interface NodeShell {
   rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;
-  /** Takes a snapshot through the container's member, prunes old ones unless it is an undo snapshot, and resolves to those that remain. */
-  saveSnapshot(node: Node, options: { readonly isUndo: boolean }, signal: AbortSignal): Promise<readonly Snapshot[]>;
+  /**
+   * Takes a snapshot through the container's member, prunes old ones, and resolves to those that remain. An undo snapshot and the first of
+   * an etcd cluster prune nothing, because an operator may be about to restore the oldest.
+   */
+  saveSnapshot(
+    node: Node,
+    options: { readonly isUndo: boolean; readonly isFirst?: boolean },
+    signal: AbortSignal,
+  ): Promise<readonly Snapshot[]>;
   /** Replaces etcd's keys with those of a snapshot, then takes a snapshot of the result. */
   restoreSnapshot(node: Node, file: string, signal: AbortSignal): Promise<void>;
   /** Overwrites all of `/etc/hosts` in place. */

@@ -89,6 +89,7 @@ const seedWaitMs = 12_000;
 const addressAt = (k: number): string => `10.60.${k >> 8}.${k & 255}`;
 
 interface SimSnapshot extends Snapshot {
+  readonly clusterId: string | undefined;
   readonly cluster: string;
   readonly log: Log;
 }
@@ -523,7 +524,9 @@ export class SimContainers {
       revision: String(log.revision),
       cluster: clusterOf(container.taskId),
       log,
-      takenAt: '2026-01-01T00:00:00Z',
+      clusterId: this.#etcd.clusterIdOf(container.taskId),
+      // eslint-disable-next-line no-restricted-globals -- formats the virtual time
+      takenAt: new Date(this.#clock.now()).toISOString(),
       bytes: 0,
       isFormer: false,
       isUndo,
@@ -534,7 +537,8 @@ export class SimContainers {
 
   #snapshotsSeenBy({ agentId, taskId }: SimContainer): readonly SimSnapshot[] {
     if (!this.share.isThere(agentId)) throw new RegentError('REGENT_NODE_FAILED', 'the shared storage does not answer');
-    return this.#snapshots.filter(({ cluster }) => cluster === clusterOf(taskId));
+    const own = this.#snapshots.filter(({ cluster }) => cluster === clusterOf(taskId));
+    return own.map((snapshot) => ({ ...snapshot, isFormer: snapshot.clusterId !== this.#etcd.clusterIdOf(taskId) }));
   }
 
   #endStray(container: SimContainer): void {

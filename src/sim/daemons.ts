@@ -85,6 +85,7 @@ export class SimDaemons {
       },
       tuning: { heartbeatMs: 90, electionMs: 540, etcdFsync: 'auto' },
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
+      now: () => this.#clock.now(),
     });
     const actor: ClusterActor = createActor(machine, {
       ...(inspect !== undefined && { inspect: inspect(place, () => actor) }),

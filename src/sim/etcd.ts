@@ -278,6 +278,11 @@ export class SimEtcd {
     return process.log;
   }
 
+  /** The id of the etcd cluster that this member is running in. */
+  clusterIdOf(taskId: Place): string | undefined {
+    return this.#running.get(taskId)?.cluster.token;
+  }
+
   /** Replaces the cluster's keys through a member. Throws if the write cannot be committed. */
   restore(taskId: Place, keys: ReadonlyMap<string, string>): void {
     const process = this.#running.get(taskId);

@@ -227,7 +227,9 @@ export class FakeWorld {
     const storage = storageMachine.provide({
       actors: { probeStorage: slot('probeStorage', (): StorageProbeResult => 'there') },
     });
-    const snapshots = snapshotsMachine.provide({ actors: { listSnapshots: slot('listSnapshots', (): readonly Snapshot[] => []) } });
+    const snapshots = snapshotsMachine.provide({
+      actors: { listSnapshots: slot('listSnapshots', () => ({ kept: [] as readonly Snapshot[], ageMs: 0 as number | null })) },
+    });
     const actor = createActor(
       clusterMachine.provide({
         actors: {

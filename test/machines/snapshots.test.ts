@@ -9,7 +9,7 @@ import type { NodeShell } from '../../src/ports/node-shell.ts';
 test('a snapshot that starts while no container runs fails without opening a connection', async () => {
   const run = new Run(snapshotsMachine, undefined);
   run.make({ kind: 'event', event: { type: 'nodes.changed', nodes: [{ taskId: 'a', address: '10.0.0.1' }] } });
-  run.make({ kind: 'answer', id: 'listSnapshots', output: [] });
+  run.make({ kind: 'answer', id: 'listSnapshots', output: { kept: [], ageMs: null } });
   run.make({ kind: 'event', event: { type: 'nodes.changed', nodes: [] } });
   const { started } = run.make({ kind: 'event', event: { type: 'etcd.snapshot' } });
 

@@ -13,11 +13,15 @@ describeStatechart(snapshotsMachine, {
   events: () => [
     { type: 'nodes.changed', nodes: [] },
     { type: 'nodes.changed', nodes: [a] },
-    { type: 'etcd.identified', clusterId: 'another' },
+    { type: 'etcd.identified', clusterId: 'another', leader: 'a' },
     { type: 'etcd.snapshot' },
     { type: 'etcd.restore', file: 'one.db' },
   ],
-  answers: { listSnapshots: () => [kept], saveSnapshot: () => [kept], restoreSnapshot: () => [undefined] },
+  answers: {
+    listSnapshots: () => [null, 60_000].map((ageMs) => ({ kept, ageMs })),
+    saveSnapshot: () => [kept],
+    restoreSnapshot: () => [undefined],
+  },
   shape: (context: unknown) => context,
   silent: {
     'snapshots.listing after snapshotMs': 'that the storage does not answer is told by the statechart that probes it',
@@ -25,6 +29,15 @@ describeStatechart(snapshotsMachine, {
   },
   rests: ['unknown'],
   laws: {
+    'a snapshot counts as the first, which prunes nothing, only if the leader lists none of its etcd cluster': () => {
+      let hasNone = false;
+      return ({ move, answered, started, from }) => {
+        if (move?.kind === 'answer' && answered?.slot === 'saveSnapshot') hasNone = false;
+        if (move?.kind === 'answer' && answered?.slot === 'listSnapshots')
+          hasNone = (move.output as { ageMs: number | null }).ageMs === null && (from.context as { listedFor: string }).listedFor !== '';
+        for (const { slot, input } of started) if (slot === 'saveSnapshot') assert.partialDeepStrictEqual(input, { isFirst: hasNone });
+      };
+    },
     "restores only on an operator's command, once, and after taking a snapshot of the current data": () => {
       let ordered = 0;
       return ({ move, started, answered }) => {

@@ -37,8 +37,9 @@ test('a restore brings back the keys of the snapshot, and later client requests 
   const keys = (): string => JSON.stringify([...(world.etcd.truth(world.name)?.keys ?? [])]);
   world.startDaemon();
   await becomesHealthy(world);
+  assert.ok(await world.run(30_000, () => world.containers.snapshots.length === 1), 'a new cluster takes a snapshot by itself');
   assert.ok(world.daemons.order(world.daemonPlace, { type: 'etcd.snapshot' }));
-  assert.ok(await world.run(30_000, () => world.containers.snapshots.length > 0));
+  assert.ok(await world.run(30_000, () => world.containers.snapshots.length === 2));
   const [file = ''] = world.containers.snapshots;
   const then = keys();
   await world.run(20_000);

@@ -52,10 +52,10 @@ export function etcdMemberCommands(pool: ConnectionPool, snapshotKey: string): E
       return JSON.parse(await snapshots(node, 'listing the snapshots of etcd', 'list', signal)) as readonly Snapshot[];
     },
 
-    async saveSnapshot(node, { isUndo }, signal) {
+    async saveSnapshot(node, { isUndo, isFirst }, signal) {
       // A linearizable read makes the member catch up. Without a quorum, what it has is still worth saving.
       await pool.run(node, 'reading from etcd', 'etcdctl --command-timeout=2s get /regent/serves >/dev/null 2>&1; true', signal);
-      const command = `save ${snapshotsKept}${isUndo ? ' undo' : ''}`;
+      const command = `save ${isFirst === true ? Number.MAX_SAFE_INTEGER : snapshotsKept}${isUndo ? ' undo' : ''}`;
       return JSON.parse(await snapshots(node, 'taking a snapshot of etcd', command, signal)) as readonly Snapshot[];
     },
 

@@ -65,6 +65,6 @@ function chooseSnapshot(wanted: string, snapshots: readonly Snapshot[]): Snapsho
   if (found !== undefined) return found;
   const which = wanted === 'newest' ? '' : wanted === 'former' ? ' of a previous etcd cluster' : ` "${wanted}"`;
   throw new UsageError(`there is no snapshot${which}`, {
-    next: snapshots.length === 0 ? 'One is taken every 10 minutes.' : list(snapshots),
+    next: snapshots.length === 0 ? 'One is taken as soon as etcd has a leader.' : list(snapshots),
   });
 }

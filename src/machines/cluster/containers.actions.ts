@@ -39,7 +39,7 @@ export const containersActions = {
     if (endpoints.length > 0) enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
     const nodes = presentNodes(reports, healthy);
     enqueue.sendTo('storage', { type: 'nodes.changed', nodes });
-    // Snapshots are taken from the first node, so healthy members come first: one without a leader may lack acknowledged writes.
+    // Without a leader, the first node takes the snapshots. Healthy members come first: the others may lack acknowledged writes.
     const healthyFirst = nodes.toSorted((a, b) => Number(healthy.includes(b.taskId)) - Number(healthy.includes(a.taskId)));
     enqueue.sendTo('snapshots', { type: 'nodes.changed', nodes: healthyFirst });
   }),

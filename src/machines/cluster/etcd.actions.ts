@@ -53,8 +53,8 @@ export const etcdActions = {
   noteSnapshots: assignWith((_, event: On<'snapshots.kept'>) => ({ snapshots: event.kept })),
 
   /** The id is empty if the leader's status did not include one. */
-  sendClusterId: enqueueWith(({ enqueue }, { leader: { clusterId = '' } }: On<'leader.settled'>) =>
-    enqueue.sendTo('snapshots', { type: 'etcd.identified', clusterId }),
+  sendClusterId: enqueueWith(({ enqueue }, { leader: { clusterId = '', taskId } }: On<'leader.settled'>) =>
+    enqueue.sendTo('snapshots', { type: 'etcd.identified', clusterId, leader: taskId }),
   ),
 
   forwardSnapshotCommand: enqueueWith(({ enqueue }, command: On<'etcd.snapshot' | 'etcd.restore'>) => enqueue.sendTo('snapshots', command)),

@@ -1,0 +1,40 @@
+/** The schedule of etcd snapshots. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { limits } from '../../src/machines/limits.ts';
+import { SimWorld } from '../../src/sim/world.ts';
+
+/** Time for a healthy cluster to list the snapshots and to take one. */
+const soonMs = 5_000;
+
+async function healthyWorld(): Promise<SimWorld> {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 4 });
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.isHealthy()));
+  await world.run(soonMs);
+  return world;
+}
+
+test('a new cluster takes a snapshot at once, and the next after one interval even if daemons change more often', async () => {
+  const world = await healthyWorld();
+  const counts = [world.containers.snapshots.length];
+  for (let daemon = 0; daemon < 3; daemon += 1) {
+    world.killDaemon();
+    world.restartDaemon();
+    await world.run(limits.snapshotEveryMs * 0.4);
+    counts.push(world.containers.snapshots.length);
+  }
+  assert.deepEqual(counts, [1, 1, 1, 2]);
+  world.end();
+});
+
+for (const survivors of [1, 0])
+  test(`a snapshot is taken at once after a recovery with ${survivors} of 3 members left`, async () => {
+    const world = await healthyWorld();
+    const before = world.containers.snapshots.length;
+    for (const { taskId } of world.containers.living.slice(survivors)) world.kill(taskId);
+    assert.ok(await world.run(60_000, () => world.isHealthy()));
+    await world.run(soonMs);
+    assert.equal(world.containers.snapshots.length, before + 1);
+    world.end();
+  });
