@@ -1,6 +1,7 @@
 import { managementStates } from '../domain/disk-guard.ts';
 import type { ElectionTimes } from '../domain/election-times.ts';
 import type { Kernel, KernelWait } from '../domain/kernels.ts';
+import type { QuorumLoss } from '../domain/quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
 import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/status.ts';
 import { backupStatus } from './routes/backups.ts';
@@ -62,6 +63,12 @@ export const statusSchema = s.object<ClusterStatus>({
   exposure: s.described(s.object({ epoch: s.integer(), container: s.nullable(s.string()) }), "The gateway's route"),
   decisions: s.described(s.array(eventSchema), 'Recent events, oldest first'),
   waitingFor: messages('Why the cluster is not healthy'),
+  quorumLoss: s.optional(
+    s.object<QuorumLoss>({
+      survivor: s.nullable(s.string('Task id of the most up-to-date voter that responds')),
+      hostsToKeepOff: messages('Hosts of the members that do not respond but may still run'),
+    }),
+  ),
   distrusted: messages('Agents that are avoided, and why'),
   drained: s.optional(messages('Hostnames of drained agents')),
   electionTimes: s.object<ElectionTimes>({ heartbeatMs: s.number(), electionMs: s.number(), because: s.string() }),

@@ -1,7 +1,8 @@
 /** `status` as text: health, URL, leader and problems first, details below. */
 import type { ContainerSettings } from '../domain/changes.ts';
 import { formatEventLogEntry } from '../domain/event-log.ts';
-import { hint } from '../domain/hint.ts';
+import { nameHints } from '../domain/hint.ts';
+import { adviceFor } from '../domain/quorum-advice.ts';
 import type { ClusterStatus, ContainerStatus } from '../domain/status.ts';
 import { daysSince } from '../provision/image/age.ts';
 import { deploymentLines, hostTable } from '../targets/status/hosts-text.ts';
@@ -16,7 +17,9 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   const problems = [
     ...report.problems.map(({ message, fix }) => (fix === undefined ? message : `${message}. ${fix}`)),
     // After a quorum loss, show only that: all other waits follow from it.
-    ...(status.state.includes('membership.quorumLost') && !verbose ? [quorumAdvice(status.name)] : status.waitingFor),
+    ...(status.state.includes('membership.quorumLost') && !verbose
+      ? [nameHints(adviceFor(status.quorumLoss).message, status.name)]
+      : status.waitingFor),
     ...warningsOf(status),
   ];
   const [snapshot] = status.snapshots;
@@ -51,10 +54,6 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
-
-const quorumAdvice = (name: string): string =>
-  `etcd has lost its quorum. If the missing containers cannot come back, run ${hint('recover', name)}: ` +
-  'etcd writes that the survivors had not received are lost, and files are kept.';
 
 function warningsOf({ distrusted, starved, backup, apiListenError }: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;

@@ -1,8 +1,10 @@
 /** Derives the status that the API reports from the statechart. */
 import type { AnyMachineSnapshot } from 'xstate';
 import { electionTimes } from '../domain/election-times.ts';
+import { quorumLossOf } from '../domain/quorum-advice.ts';
 import { starvationMessage } from '../domain/starvation.ts';
 import type { ClusterStatus } from '../domain/status.ts';
+import { statusesOf } from '../inspector/cluster-facts.ts';
 import { waitsOf } from '../inspector/waits.ts';
 import { version } from '../util/installation.ts';
 import { managementOf } from '../machines/cluster/disk-guard.ts';
@@ -38,6 +40,7 @@ export function statusOf(daemon: DaemonContext): ClusterStatus {
     exposure: facts.exposure,
     decisions: daemon.recentEvents(),
     waitingFor: facts.whole ? [] : [...facts.waitingFor, ...waitsOf(snapshot, nameOf)],
+    ...(facts.state.includes('membership.quorumLost') && { quorumLoss: quorumLossOf(snapshot.context.reports, statusesOf(snapshot)) }),
     distrusted: Object.values(facts.agents).flatMap(({ distrusted }) => distrusted ?? []),
     drained: snapshot.context.orders.drained,
     ...(removal !== null &&

@@ -4,6 +4,7 @@ import type { Management } from './disk-guard.ts';
 import type { ElectionTimes } from './election-times.ts';
 import type { RegentEvent } from './events/catalog.ts';
 import type { Kernel, KernelWait } from './kernels.ts';
+import type { QuorumLoss } from './quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from './snapshots.ts';
 
 /** The daemon's view of the cluster, served at `GET /v1/status` for `regent status`. The field names are a released interface. */
@@ -28,6 +29,8 @@ export interface ClusterStatus {
   readonly decisions: readonly EventLogEntry[];
   /** Messages that say what the daemon is waiting for, why, and what an operator can do. The root cause comes first. */
   readonly waitingFor: readonly string[];
+  /** Present while etcd has lost its quorum. Absent in earlier releases. */
+  readonly quorumLoss?: QuorumLoss;
   /** One message for each agent that placement avoids after failed launches. */
   readonly distrusted: readonly string[];
   /** Hostnames of drained agents. Absent in earlier releases. */

@@ -63,7 +63,7 @@ export function createClusterFacts({
   return (snapshot, events = []) => {
     const { value, context } = snapshot;
     const children = snapshot.children as Readonly<Record<string, Child | undefined>>;
-    const statuses = statusesOf(children['leaderWatch']);
+    const statuses = statusesOf(snapshot);
     for (const { agentId, hostname } of [...context.heldOffers, ...events.flatMap(offersIn)]) noteAgent(agentId, hostname);
     const reports = Object.values(context.reports);
     for (const { agentId, hostname } of reports) noteAgent(agentId, hostname);
@@ -198,7 +198,9 @@ function lagOf(status: MemberStatus | undefined, leading: MemberStatus | undefin
   return lag >= minReportedLag ? lag : 0;
 }
 
-function statusesOf(leaderWatch: Child | undefined): readonly MemberStatus[] {
+/** The members' responses to the latest poll. */
+export function statusesOf({ children }: Pick<ClusterSnapshot, 'children'>): readonly MemberStatus[] {
+  const { leaderWatch } = children as { readonly leaderWatch?: Child };
   const context = leaderWatch?.getSnapshot().context as { statuses?: readonly MemberStatus[] } | undefined;
   return context?.statuses ?? [];
 }

@@ -6,7 +6,7 @@ import { etcdAnswersWithinMs } from './etcd-clients.ts';
 import { faultNamed, faults, type Fault } from './faults.ts';
 import { inject } from './faults/fault.ts';
 import type { Place } from './network.ts';
-import { confirmRecoveries } from './operator.ts';
+import { followAdvice } from './operator.ts';
 import { Random } from './random.ts';
 import { drawSchedule, strikesOf, withStrikes, type Schedule, type ScheduledFault } from './schedule.ts';
 import { shrink } from './shrink.ts';
@@ -89,7 +89,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
     inject(faultNamed(fault), world, new Random(drawn));
   };
   world.startDaemon();
-  if (onQuorumLoss === 'auto') confirmRecoveries(world);
+  followAdvice(world);
   for (const { strikes, overMs, endMs } of rounds) {
     for (const strike of strikes) {
       await until(strike.atMs);
@@ -102,10 +102,6 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
     world.restartDaemon();
     world.log('fault', 'all faults are over');
     if (!(await world.run(convergenceTimeoutMs, () => world.isHealthy()))) {
-      if (world.violations.length === 0 && world.safety.isBeyondHelp()) {
-        world.log('checker', 'the run ends: a kill raced with a fault that the daemon could not yet detect, and the quorum is lost');
-        return finish(null);
-      }
       return finish(
         world.violations[0] ?? `not healthy within ${convergenceTimeoutMs / 1_000} s after the last fault: ${world.failedCheck() ?? ''}`,
       );

@@ -1,18 +1,35 @@
-/** A simulated operator who confirms a recovery if the daemon is waiting for one and the majority of the voters is really dead. */
+/** A simulated operator who follows the advice that `status` prints after a quorum loss, and never restarts a daemon. */
+import type { MemberStatus } from '../domain/leadership.ts';
 import { quorum } from '../domain/membership.ts';
+import { adviceFor, quorumLossOf } from '../domain/quorum-advice.ts';
 import { quiet } from './virtual-clock.ts';
 import type { SimWorld } from './world.ts';
 
 const checkEveryMs = 5_000;
 
-export function confirmRecoveries(world: SimWorld): void {
+export function followAdvice(world: SimWorld): void {
   const check = (): unknown => {
     world.clock.setTimeout(check, checkEveryMs);
     const state = world.daemons.actorOf(world.daemonPlace ?? '')?.getSnapshot();
     if (state?.hasTag('awaitingRecovery') !== true) return quiet;
+    const watch = state.children['leaderWatch']?.getSnapshot() as { context: { statuses: readonly MemberStatus[] } };
+    const { markGone } = adviceFor(quorumLossOf(state.context.reports, watch.context.statuses));
+    // The advice applies only if the missing containers cannot come back, which the operator knows and the daemon does not.
     const voters = world.etcd.voters(world.name) ?? [];
     if (voters.length > 0 && voters.filter((voter) => world.etcd.runs(voter)).length >= quorum(voters.length)) return quiet;
+    if (!markGone.every((host) => world.deadAgents.has(host))) return quiet;
+    for (const host of markGone) replaceAgent(world, host);
     return world.recover();
   };
   world.clock.setTimeout(check, checkEveryMs);
+}
+
+/** An agent that is marked gone can never register again, so a new one takes its place. */
+function replaceAgent(world: SimWorld, agentId: string): void {
+  const { mesos } = world;
+  const agent = mesos.agents.get(agentId);
+  if (agent === undefined || agent.registration === 'gone') return;
+  world.log('operator', `marks ${agentId} gone, and adds an agent`);
+  mesos.markGone(agentId);
+  mesos.addAgent(`agent${mesos.agents.size + 1}`, agent.cpusMillis, agent.memMillis);
 }

@@ -35,7 +35,6 @@ export class SafetyChecker {
   readonly #givenUp = new Set<string>();
   /** Abandoned tasks that may still run. Their replacements do not wait for them. */
   readonly #strays = new Set<string>();
-  #crossed = false;
 
   constructor(world: SimWorld, broken: (sentence: string) => void) {
     this.#world = world;
@@ -62,8 +61,9 @@ export class SafetyChecker {
     };
   }
 
-  /** Checks a daemon's event: a reported recovery must name the actual survivor and revision. */
-  said(place: Place, { code, fields }: RegentEvent): void {
+  /** Checks a daemon's event: a reported recovery must name the actual survivor and revision, and no bug may restart the daemon. */
+  said(place: Place, { code, fields, sentence }: RegentEvent): void {
+    if (code === 'daemon.actor_failed') this.#broken(`${place} exits: ${sentence}`);
     if (code !== 'quorum.forced' && code !== 'quorum.recovered') return;
     const { taskId: survivor, revision } = fields;
     if (this.#wentBack.has(recoveryKey(survivor, revision))) return;
@@ -113,19 +113,12 @@ export class SafetyChecker {
     const left = voters.filter((voter) => voter !== taskId && etcd.runs(voter) && containers.all.get(voter)?.frozen === false);
     if (left.length >= quorum(voters.length)) return;
     // The daemon could not have detected so recent a fault when it decided to kill.
-    if (clock.now() - lastFaultMs <= detectionDelayMs) this.#crossed = true;
-    else this.#broken(`${place} kills ${taskId} and breaks the quorum: ${left.length} of ${voters.length} voters remain`);
+    if (clock.now() - lastFaultMs <= detectionDelayMs) return;
+    this.#broken(`${place} kills ${taskId} and breaks the quorum: ${left.length} of ${voters.length} voters remain`);
   }
 
   isDoomed(taskId: string): boolean {
     return this.#doomed.has(taskId);
-  }
-
-  /** Whether a kill that raced with a fault has destroyed the quorum. No daemon can prevent that, so it is not a violation. */
-  isBeyondHelp(): boolean {
-    const { etcd, name } = this.#world;
-    const voters = etcd.voters(name) ?? [];
-    return this.#crossed && voters.filter((voter) => etcd.runs(voter)).length < quorum(voters.length);
   }
 
   forgotten(taskId: string): void {

@@ -81,6 +81,8 @@ export class SimWorld {
   readonly fullDisks = new Map<Place, readonly string[]>();
   /** The operator's desired settings. Commands are repeated until the infra etcd has stored them. */
   orders: StoredCommands = defaultCommands;
+  /** Agents that stay down even after all faults are over, so that Mesos cannot confirm the death of their containers. */
+  readonly deadAgents = new Set<Place>();
   /** Virtual time of the latest fault. */
   lastFaultMs = 0;
   readonly #onStory: ((line: LogLine) => void) | undefined;
@@ -296,7 +298,7 @@ export class SimWorld {
     this.mesos.updates.latestMs = 0;
     this.mesos.stalestMs = 0;
     for (const agent of this.mesos.agents.values()) {
-      agent.isUp = true;
+      agent.isUp = !this.deadAgents.has(agent.agentId);
       if (agent.isLeaving) this.mesos.maintain(agent, false);
     }
     for (const { taskId } of this.containers.living) this.containers.freeze(taskId, false);

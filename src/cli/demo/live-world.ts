@@ -9,6 +9,7 @@ import { createRedactor, type Redactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
 import { faultNamed } from '../../sim/faults.ts';
 import { inject } from '../../sim/faults/fault.ts';
+import { followAdvice } from '../../sim/operator.ts';
 import { Random } from '../../sim/random.ts';
 import type { SimGateway } from '../../sim/sim-gateway.ts';
 import { SimWorld } from '../../sim/world.ts';
@@ -118,6 +119,7 @@ export class LiveWorld {
   /** Starts the daemon and a client that probes the gateways, without advancing time. */
   begin(): void {
     this.#world.startDaemon();
+    followAdvice(this.#world);
     const probe = (): void => {
       for (const gateway of this.#world.gateways) this.#gateways.seen(gateway.place, this.#refusalOf(gateway));
       this.#world.clock.setTimeout(probe, probeIntervalMs);

@@ -139,7 +139,7 @@ export type ClusterTag =
   /** Mesos has accepted the subscription, and the framework id is stored. */
   | 'subscribed'
   | 'transferringLeadership'
-  /** The quorum is lost, and no recovery is in progress. */
+  /** The quorum is lost, and no operator's recovery is in progress. */
   | 'awaitingRecovery'
   | 'tearingDown'
   | 'tornDown'

@@ -89,6 +89,7 @@ export const membership = chart.createStateConfig({
           },
         },
         asking: {
+          tags: 'awaitingRecovery',
           description: 'A new daemon has no member list, so it asks a survivor.',
           invoke: {
             id: 'askSurvivor',

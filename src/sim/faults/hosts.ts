@@ -49,16 +49,62 @@ function tasksOn({ containers }: SimWorld, agentId: Place): readonly string[] {
   return containers.living.flatMap((container) => (container.agentId === agentId ? container.taskId : []));
 }
 
+function drawRoles(random: Random): HostRoles {
+  return { activeDaemon: random.chance(0.7), leadingMaster: random.chance(0.5), storeLeader: random.chance(0.5) };
+}
+
 function injectHostFailure(world: SimWorld, random: Random, failure: HostFailure): TemporaryFault | null {
   const candidates = [...world.mesos.agents.keys()].filter((agentId) => world.canLose(...tasksOn(world, agentId)));
   if (candidates.length === 0) return null;
   const leading = candidates.find((agentId) => tasksOn(world, agentId).includes(world.leader ?? ''));
   const agentId = leading !== undefined && random.chance(0.5) ? leading : random.pick(candidates);
-  const roles = { activeDaemon: random.chance(0.7), leadingMaster: random.chance(0.5), storeLeader: random.chance(0.5) };
+  const roles = drawRoles(random);
   const forMs = random.int(1_000, 30_000);
   world.clock.setTimeout(loseHost(world, random, agentId, failure, roles), forMs);
   const held = Object.entries(roles).flatMap(([role, isHeld]) => (isHeld ? role : []));
   return { did: `${failure} of the host of ${[agentId, ...held].join(', ')} for ${forMs} ms`, forMs };
+}
+
+/**
+ * Cuts a host's power. Its network and its share of the control plane return after `forMs`. Its agent stays down for as long as etcd
+ * cannot elect a leader without the voters that ran there, so only a recovery can end the outage.
+ */
+function loseHostForGood(world: SimWorld, random: Random, agentId: Place, forMs: number): void {
+  const agent = world.mesos.agents.get(agentId);
+  if (agent === undefined || world.deadAgents.has(agentId)) return;
+  const tasks = tasksOn(world, agentId);
+  const restore = loseHost(world, random, agentId, 'power cut', drawRoles(random));
+  world.deadAgents.add(agentId);
+  agent.isUp = false;
+  const restartAgent = (): void => {
+    if (agent.registration === 'gone') return;
+    const isMissed = world.leader === null && world.etcd.voters(world.name)?.some((voter) => tasks.includes(voter)) === true;
+    if (isMissed) return void world.clock.setTimeout(restartAgent, 1_000);
+    world.deadAgents.delete(agentId);
+    agent.isUp = true;
+    world.reconsider();
+  };
+  world.clock.setTimeout(() => {
+    restore();
+    restartAgent();
+  }, forMs);
+}
+
+function loseSeveralHosts(world: SimWorld, random: Random): TemporaryFault | null {
+  const used = new Set(world.containers.livingOf(world.name).map(({ agentId }) => agentId));
+  const hosts = [...used].filter(() => random.chance(0.7));
+  if (hosts.length === 0) hosts.push(...used);
+  if (hosts.length === 0) return null;
+  const forMs = random.int(1_000, 20_000);
+  for (const agentId of hosts)
+    world.clock.setTimeout(
+      () => {
+        world.log('fault', `the host of ${agentId} loses power`);
+        loseHostForGood(world, random, agentId, forMs);
+      },
+      random.chance(0.5) ? 0 : random.int(1, 8_000),
+    );
+  return { did: `overlapping power cuts of ${hosts.join(', ')}, each for at least ${forMs} ms`, forMs };
 }
 
 export const hostFaults: readonly Fault[] = [
@@ -71,5 +117,10 @@ export const hostFaults: readonly Fault[] = [
     name: 'partition-host',
     help: 'one host is temporarily partitioned; its daemon and gateway still reach its containers',
     strike: (world, random) => injectHostFailure(world, random, 'partition'),
+  },
+  {
+    name: 'power-cut-hosts',
+    help: 'several hosts lose power; if etcd loses its quorum, their agents stay down until an operator recovers it',
+    strike: loseSeveralHosts,
   },
 ];

@@ -54,6 +54,14 @@ test('a lost quorum is unavailable even before the route is closed', () => {
   assert.match(text({ whole: false, state: 'serving.membership.quorumLost' }), /ops: unavailable/);
 });
 
+test('after a quorum loss, the advice names the hosts to keep off, and to mark gone if no voter responds', () => {
+  const lost = { whole: false, state: 'serving.membership.quorumLost' };
+  const adviceWith = (survivor: string | null): string => text({ ...lost, quorumLoss: { survivor, hostsToKeepOff: ['a', 'b'] } });
+  assert.match(text(lost), /cannot come back, run `.\/regent recover --name ops`/);
+  assert.match(adviceWith('task-1'), /keep a and b off, then run `.\/regent recover --name ops`: etcd writes that the survivors/);
+  assert.match(adviceWith(null), /keep a and b off, then mark their agents gone in Mesos, then run .*since the newest snapshot/);
+});
+
 test('a failed backup is a problem until a later one succeeds', () => {
   const lastFailure = { atMs: 5_000, code: 'REGENT_BACKUP', message: 'disk full' };
   const backup = { repository: '/backups', intervalMs: null, nextAtMs: null, isRunning: false, lastSuccess: null, lastFailure };
