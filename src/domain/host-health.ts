@@ -1,5 +1,5 @@
 /** What the hosts of a deployment report about themselves, and the problems that follow from it. */
-import type { ContainerStatus } from './status.ts';
+import { isActiveFollower, type ContainerStatus } from './status.ts';
 
 export const engineKinds = ['installed', 'embedded', 'external'] as const;
 
@@ -43,13 +43,13 @@ export interface HostProblem {
   readonly costsRedundancy: boolean;
 }
 
-type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember'>;
+type Placed = Pick<ContainerStatus, 'agent' | 'etcdMember' | 'state'>;
 
 /** Below this the shared storage refuses writes. */
 export const minFreeMib = 2_048;
 
 const votersIn = (containers: readonly Placed[]): readonly Placed[] =>
-  containers.filter(({ etcdMember }) => etcdMember === 'leader' || etcdMember === 'follower');
+  containers.filter((container) => container.etcdMember === 'leader' || isActiveFollower(container));
 
 export const holdersOf = ({ hosts }: DeploymentStatus): readonly string[] =>
   hosts.filter(({ report }) => report?.hasFloatingAddress).map(({ name }) => name);

@@ -95,5 +95,9 @@ interface Occurrences {
 /** Whether Regent has nothing left to repair. Commands wait for this, because only users can free etcd's quota. */
 export const isOperational = (status: ClusterStatus): boolean => status.whole || status.isOnlyEtcdFull === true;
 
+/** Whether a container is a follower in service, and not one that is unreachable, being adopted or being evicted. */
+export const isActiveFollower = ({ etcdMember, state }: Pick<ContainerStatus, 'etcdMember' | 'state'>): boolean =>
+  etcdMember === 'follower' && state.startsWith('alive.member');
+
 /** Whether a state path of the cluster statechart shows an active Mesos subscription. */
 export const isSubscribed = (state: string): boolean => /\bsession\.subscribed\b/.test(state);

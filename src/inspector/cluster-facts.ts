@@ -179,8 +179,11 @@ function etcdOf(report: ContainerReport, context: ClusterSnapshot['context'], st
   const address = report.address;
   const listed = address === null ? undefined : context.listed.find((member) => isMemberOf(member, { taskId, address }));
   const isLeader = taskId === context.leader?.taskId;
+  // A new daemon has no member list until there is a quorum.
+  const isMember = etcdStarted && phase !== 'lost' && (listed !== undefined || context.listed.length === 0);
+  const isLearner = (listed ?? status)?.isLearner === true;
   return {
-    role: isLeader ? 'leader' : phase === 'member' ? 'follower' : etcdStarted ? 'learner' : 'none',
+    role: isLeader ? 'leader' : phase === 'member' ? 'follower' : !isMember ? 'none' : isLearner ? 'learner' : 'follower',
     memberId: listed?.id ?? status?.memberId ?? null,
     raftTerm: status?.raftTerm ?? null,
     healthy: context.healthy.includes(taskId),

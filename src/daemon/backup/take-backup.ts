@@ -14,6 +14,7 @@ import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import type { Settings } from '../../domain/settings.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
+import { isActiveFollower } from '../../domain/status.ts';
 import type { ContainerContext } from '../../machines/container/context.ts';
 import type { DaemonContext } from '../context.ts';
 import { historySecret } from './history.ts';
@@ -84,7 +85,7 @@ function changedAtRunTime({ size, applied }: ClusterStatus): LiveSettings {
 /** Prefers a follower, to spare the kernels. The choice is random, so that one broken container cannot fail every retry. */
 function chooseSource(daemon: DaemonContext): SshOptions {
   const { containers } = daemon.status();
-  const followers = containers.filter(({ etcdMember }) => etcdMember === 'follower');
+  const followers = containers.filter(isActiveFollower);
   const chosen = followers[Math.floor(Math.random() * followers.length)] ?? containers.find(({ etcdMember }) => etcdMember === 'leader');
   const fingerprint = Object.values(daemon.actor.getSnapshot().children)
     .map((child) => (child?.getSnapshot() as AnyMachineSnapshot | undefined)?.context as Partial<ContainerContext> | undefined)

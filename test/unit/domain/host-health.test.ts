@@ -38,7 +38,7 @@ const cases: readonly (readonly [what: string, DeploymentStatus, voters: string,
 
 for (const [what, deployment, voters, expected, problems] of cases)
   test(`redundancy is ${expected ? 'kept' : 'lost'} with ${what}`, () => {
-    const containers = voters.split('').map((agent) => ({ agent, etcdMember: 'follower' as const }));
+    const containers = voters.split('').map((agent) => ({ agent, state: 'alive.member.follower', etcdMember: 'follower' as const }));
     assert.equal(isRedundant(deployment, containers), expected);
     assert.match(
       deploymentProblems(deployment, containers)
@@ -61,4 +61,10 @@ test('replacing a host is advised only while most control hosts respond', () => 
 test('only embedded engines are reported as stand-ins', () => {
   assert.equal(standInNotice({ mesos: 'installed', calico: 'external' }), null);
   assert.match(standInNotice({ mesos: 'installed', calico: 'embedded' }) ?? '', /^the embedded Calico stands in/);
+});
+
+test('a voter that is unreachable or being evicted gives no redundancy', () => {
+  const states = { a: 'alive.member.follower', b: 'alive.member.follower', c: 'condemned.waiting' };
+  const containers = Object.entries(states).map(([agent, state]) => ({ agent, state, etcdMember: 'follower' as const }));
+  assert.equal(isRedundant(site(), containers), false);
 });

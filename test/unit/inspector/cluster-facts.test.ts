@@ -80,6 +80,17 @@ function snapshotOf(
 
 const make = (clock = manualClock()) => createClusterFacts({ clock, masters: ['http://10.0.0.9:5050'], daemon: { id: 'd1', pid: 42 } });
 
+test('after a quorum loss, voters are shown as followers, also by a new daemon that has no member list', () => {
+  const facts = make();
+  const roles = (change: Partial<ClusterSnapshot['context']>): readonly string[] =>
+    Object.values(facts(snapshotOf({ leader: null, healthy: [], ...change })).containers).map(({ etcd }) => etcd.role);
+  const reports = { 0: report(0, 'joining'), 1: report(1, 'lost'), 2: report(2, 'outOfReach') };
+  const listed = [0, 1, 2].map((slot) => ({ id: String(slot + 1), name: `c-s${slot}-g1-i1`, peerUrls: [], isLearner: false }));
+  assert.deepEqual(roles({ reports, listed }), ['follower', 'none', 'follower']);
+  assert.deepEqual(roles({ reports, listed: [] }), ['follower', 'none', 'follower']);
+  assert.deepEqual(roles({ reports, listed: listed.slice(0, 1) }), ['follower', 'none', 'none']);
+});
+
 test("the facts list each container's actor, hostname, etcd role, lag and last error", () => {
   const { containers, agents, masters, daemons, storage, names, exposure } = make()(snapshotOf());
   assert.deepEqual(
