@@ -66,6 +66,7 @@ export const statusSchema = s.object<ClusterStatus>({
   quorumLoss: s.optional(
     s.object<QuorumLoss>({
       survivor: s.nullable(s.string('Task id of the most up-to-date voter that responds')),
+      revision: s.optional(s.string("The survivor's etcd revision")),
       hostsToKeepOff: messages('Hosts of the members that do not respond but may still run'),
     }),
   ),

@@ -11,6 +11,8 @@ export interface MemberStatus {
   readonly isLearner: boolean;
   /** The commit index of its Raft log, if reported. */
   readonly raftIndex?: string;
+  /** The revision of its key-value store, if reported. */
+  readonly revision?: string;
   /** Active alarms that block writes, such as `NOSPACE`, if there are any. */
   readonly alarms?: readonly string[];
   /** The id of its etcd cluster, if reported. */
@@ -64,7 +66,7 @@ function isValidSuccession(former: Leader, leader: Leader): boolean {
   return former.clusterId !== leader.clusterId || former.memberId === leader.memberId || BigInt(leader.raftTerm) > BigInt(former.raftTerm);
 }
 
-/** Whether two polls returned the same statuses. The Raft index is ignored, because every write changes it. */
+/** Whether two polls returned the same statuses. Raft index and revision are ignored, because every write changes them. */
 export function isSameStatuses(answers: readonly MemberStatus[], before: readonly MemberStatus[]): boolean {
   return answers.length === before.length && answers.every((answer) => before.some((former) => isSameStatus(answer, former)));
 }

@@ -6,6 +6,8 @@ import { mostAdvanced, type MemberStatus } from './leadership.ts';
 export interface QuorumLoss {
   /** The task id of the most up-to-date voter that responds; `null` if none does. */
   readonly survivor: string | null;
+  /** The survivor's etcd revision. */
+  readonly revision?: string;
   /** The hosts of the members that do not respond but may still run. The survivor's host is not among them. */
   readonly hostsToKeepOff: readonly string[];
 }
@@ -23,7 +25,11 @@ export function quorumLossOf(reports: ContainerReports, statuses: readonly Membe
   const missing = members.filter((member) => !statuses.some(({ taskId }) => taskId === member.taskId));
   const hosts = new Set(missing.flatMap(({ hostname }) => hostname ?? []));
   hosts.delete(members.find(({ taskId }) => taskId === best?.taskId)?.hostname ?? '');
-  return { survivor: best?.taskId ?? null, hostsToKeepOff: [...hosts].toSorted() };
+  return {
+    survivor: best?.taskId ?? null,
+    ...(best?.revision !== undefined && { revision: best.revision }),
+    hostsToKeepOff: [...hosts].toSorted(),
+  };
 }
 
 /** @param loss `undefined` for a daemon of an earlier release, which does not report it */

@@ -430,6 +430,7 @@ export class SimEtcd {
               raftTerm: String(process.appliedTerm),
               isLearner: !this.#isVoter(process),
               raftIndex: String(process.log.index),
+              revision: String(process.log.revision),
               clusterId: process.cluster.token,
             };
           },

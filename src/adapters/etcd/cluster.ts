@@ -64,6 +64,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
               raftTerm,
               isLearner,
               raftIndex,
+              revision: header.revision,
               clusterId: header.cluster_id,
               alarms: errors.flatMap((message) => /alarm:(\w+)/.exec(message)?.[1] ?? []),
             });

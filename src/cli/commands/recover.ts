@@ -1,4 +1,5 @@
 import { UsageError } from '../../domain/errors.ts';
+import { describeAge } from '../../domain/events/snapshot.ts';
 import { findContainer } from '../../domain/find-container.ts';
 import { findSnapshot, type Snapshot } from '../../domain/snapshots.ts';
 import type { ClusterStatus } from '../../domain/status.ts';
@@ -24,16 +25,13 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const survivor = isLost && from !== undefined ? findContainer(from, status.containers) : null;
 
   if (options.yes !== true) {
-    const forcing = [
-      `This forces a new etcd cluster from ${from ?? 'the most up-to-date survivor'}. Writes that it has not received are lost.`,
-      ...(from === undefined ? ['If no member responds and their agents are marked gone in Mesos, the latest snapshot is used.'] : []),
-      'Make sure that the hosts of the other members are off or isolated: a Jupyter that still runs there could write to /shared.',
-    ];
     const restoring =
       snapshot === null
         ? []
         : [`This replaces all etcd keys with those of the ${describeSnapshot(snapshot)}. The current keys are saved first.`];
-    throw new UsageError([...(isLost ? forcing : []), ...restoring].join('\n'), { next: 'To proceed, add --yes.' });
+    throw new UsageError([...(isLost ? describeRecovery(status, survivor?.taskId) : []), ...restoring].join('\n'), {
+      next: 'To proceed, add --yes.',
+    });
   }
 
   if (isLost && !output.quiet) output.err('  forcing a new etcd cluster, then adding members …\n');
@@ -45,6 +43,24 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   if (output.json) output.out(`${JSON.stringify({ name, did, whole })}\n`);
   else output.out(`${did.join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
   return 0;
+}
+
+/** @param chosen the task id that `--from` selects */
+function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: ClusterStatus, chosen: string | undefined): readonly string[] {
+  const taskId = chosen ?? quorumLoss?.survivor;
+  const survivor = containers.find((container) => container.taskId === taskId);
+  const source = survivor === undefined ? 'the most up-to-date survivor' : `${survivor.name ?? taskId} on ${survivor.agent}`;
+  const revision = quorumLoss?.revision !== undefined && taskId === quorumLoss.survivor ? `, at revision ${quorumLoss.revision}` : '';
+  const hosts = quorumLoss?.hostsToKeepOff.join(' and ') ?? 'the hosts of the other members';
+  return [
+    taskId === null
+      ? 'No voter responds. This starts etcd from the newest snapshot, provided that the agents of the missing members are marked gone.'
+      : `This forces a new etcd cluster from ${source}${revision}. Writes that it has not received are lost.`,
+    newest === undefined
+      ? 'The daemon knows of no snapshot.'
+      : `The newest snapshot has revision ${newest.revision} and is ${describeAge((Date.now() - Date.parse(newest.takenAt)) / 1_000)} old.`,
+    ...(hosts === '' ? [] : [`Keep ${hosts} off or isolated: a Jupyter that still runs there could write to /shared.`]),
+  ];
 }
 
 const list = (snapshots: readonly Snapshot[]): string => `Snapshots:\n${snapshots.map((each) => `  ${describeSnapshot(each)}`).join('\n')}`;

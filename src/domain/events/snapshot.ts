@@ -17,7 +17,7 @@ export const snapshotEvents = {
   ),
 };
 
-function describeAge(seconds: number): string {
+export function describeAge(seconds: number): string {
   if (seconds < 120) return `${Math.round(seconds)} s`;
   return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
 }

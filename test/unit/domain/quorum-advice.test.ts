@@ -23,12 +23,13 @@ const status = (slot: number, raftIndex: string, isLearner = false): MemberStatu
   raftTerm: '2',
   isLearner,
   raftIndex,
+  revision: `${raftIndex}0`,
 });
 const reports = [report(0, 'a'), report(1, 'b'), report(2, 'c', 'outOfReach'), report(3, 'd', 'lost'), report(4, 'b')];
 
 test('the survivor is the most up-to-date living voter, and only other hosts with an unresponsive member must stay off', () => {
   const loss = quorumLossOf(reports, [status(0, '9'), status(1, '10'), status(3, '11')]);
-  assert.partialDeepStrictEqual(loss, { survivor: 't1' });
+  assert.partialDeepStrictEqual(loss, { survivor: 't1', revision: '100' });
   assert.deepEqual(loss.hostsToKeepOff, ['c']);
 });
 

@@ -1,0 +1,58 @@
+/** The dry run of `recover`, against a daemon that has lost its quorum. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempDisposableSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { recover } from '../../../src/cli/commands/recover.ts';
+import { UsageError } from '../../../src/domain/errors.ts';
+import type { QuorumLoss } from '../../../src/domain/quorum-advice.ts';
+import type { Output } from '../../../src/util/output.ts';
+
+async function dryRun(quorumLoss: QuorumLoss | undefined, options: { readonly from?: string } = {}): Promise<string> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
+  const socket = join(folder.path, 'socket');
+  const status = {
+    name: 'ops',
+    state: 'serving.membership.quorumLost.waiting',
+    containers: [1, 2].map((k) => ({ name: `ops-${k}`, taskId: `task-${k}`, agent: `host${k}` })),
+    snapshots: [{ file: 'a.db', revision: '40', takenAt: new Date(Date.now() - 300_000).toISOString(), bytes: 1 }],
+    decisions: [],
+    waitingFor: [],
+    electionTimes: {},
+    quorumLoss,
+  };
+  const methods = new Set<string | undefined>();
+  await using server = createServer(({ method }, response) => {
+    methods.add(method);
+    response.end(JSON.stringify(status));
+  });
+  await once(server.listen(socket), 'listening');
+  const error = await recover({ socket, ...options }, {} as Output).catch((thrown: unknown) => thrown);
+  assert.ok(error instanceof UsageError, String(error));
+  assert.deepEqual([...methods], ['GET']);
+  return error.message;
+}
+
+const withSurvivor: QuorumLoss = { survivor: 'task-1', revision: '42', hostsToKeepOff: ['host3', 'host4'] };
+
+test('the dry run names the survivor, its revision, the age of the snapshot and the hosts to keep off', async () => {
+  const text = await dryRun(withSurvivor);
+  assert.match(text, /from ops-1 on host1, at revision 42\./);
+  assert.match(text, /snapshot has revision 40 and is 5 min old/);
+  assert.match(text, /Keep host3 and host4 off/);
+});
+
+test('the dry run does not attribute the best revision to another survivor', async () => {
+  assert.match(await dryRun(withSurvivor, { from: 'ops-2' }), /from ops-2 on host2\. /);
+});
+
+test('without a survivor, the dry run says that the snapshot is used', async () => {
+  assert.match(await dryRun({ survivor: null, hostsToKeepOff: ['host1'] }), /^No voter responds.*newest snapshot.*marked gone/);
+});
+
+test('the dry run works with a daemon of an earlier release', async () => {
+  assert.match(await dryRun(undefined), /from the most up-to-date survivor[^]*Keep the hosts of the other members off/);
+});
