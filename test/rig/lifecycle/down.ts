@@ -46,9 +46,19 @@ export function downTests(): void {
     const isolate = 'table ip lag { chain input { type filter hook input priority 0; iif != lo drop; }; }';
     await command('nsenter', [`--target=${pid}`, '--net', 'nft', isolate]);
     await sh(1, 'etcdctl put latest kept');
+    // A snapshot that is still in progress: it waits for its key on an open pipe.
+    const save = 'python3 -ISEB /usr/lib/regent/python/regent_snapshot.py save 12';
+    const overlapping = tryCommand(
+      'docker',
+      ['-H', cluster.dockerHost, 'exec', idOf(2), 'sh', '-c', `mkfifo /root/key; ${save} <>/root/key`],
+      {
+        timeoutMs: 600_000,
+      },
+    );
     await docker('pause', idOf(1));
     await docker('kill', idOf(0));
     await regent('down');
+    assert.match((await overlapping).stderr, /KeyboardInterrupt/, 'down cancels it, or it could become the newest');
     await up();
     assert.equal(await get('latest'), 'kept');
     assert.deepEqual(tokensOf(cluster), tokens);

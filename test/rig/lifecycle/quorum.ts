@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readStatusOf } from '../../../src/targets/local/access/api.ts';
 import { slowTest } from '../../extent.ts';
-import { name, regent } from '../test-cluster.ts';
+import { name, regent, tryRegent } from '../test-cluster.ts';
 import { asRoot, asUser, docker, eventually, idOf, inWorld, members, put, read, succeeds, writeDirectly } from './etcd-client.ts';
 
 export function quorumTests(): void {
@@ -44,8 +44,16 @@ export function quorumTests(): void {
     });
     assert.match(state, /quorumLost/);
     assert.match(await regent('status'), /- etcd has lost its quorum.*regent recover/);
+    const roles = (await readStatusOf(name)).containers.map(({ etcdMember }) => etcdMember);
+    assert.ok(roles.includes('follower') && !roles.includes('learner'), roles.join());
+    assert.match((await tryRegent('recover')).stderr, new RegExp(` on ${survivor?.agent}, at revision \\d+`));
+    const recoveredAtMs = Date.now();
     assert.match(await regent('recover', '--yes'), /revision \d+/);
     await members(killed);
+    await eventually('the recovered cluster has a snapshot', async () => {
+      const [newest] = (await readStatusOf(name)).snapshots;
+      return newest?.isFormer === false && Date.parse(newest.takenAt) > recoveredAtMs - 1_000;
+    });
     assert.equal(await read('missed/0'), '', 'the survivor did lag');
     assert.ok((await put('after', 'x')) > acknowledged);
   });

@@ -9,13 +9,18 @@ const leader = (id: string, revision: bigint, term = 2n): MemberProgress => ({ i
 const survey = (responding: readonly MemberProgress[], ...unresponsive: string[]): Survey => ({ responding, unresponsive });
 
 /** The steps that are taken if the members report these surveys in turn. The last one repeats. */
-async function stepsFor(...surveys: Survey[]): Promise<readonly string[]> {
+const stepsFor = (...surveys: Survey[]): Promise<readonly string[]> => stepsWith([], surveys);
+
+/** @param listings the newest snapshot's revision in each listing after the writes have stopped */
+async function stepsWith(listings: string[], surveys: Survey[]): Promise<readonly string[]> {
   const steps: string[] = [];
   const record = (step: string): Promise<void> => Promise.resolve(void steps.push(step));
   const members: Members = {
     survey: () => Promise.resolve((surveys.length > 1 ? surveys.shift() : surveys[0]) ?? assert.fail()),
     wake: (ids) => record(`wake ${ids.join()}`),
     stopJupyter: () => record('stop Jupyter'),
+    cancelSnapshots: () =>
+      Promise.resolve(listings.splice(0, 1).map((revision) => ({ file: '', revision, takenAt: '', bytes: 0, isFormer: false }))),
     async save(sources) {
       await record(`save ${sources.map(({ id }) => id).join()}`);
       return { revision: sources[0]?.revision ?? assert.fail(), snapshots: [] };
@@ -37,6 +42,11 @@ describe('the final snapshot', () => {
   test('is saved again after a write, only from members that have it', async () => {
     const steps = await stepsFor(survey([leader('a', 9n), member('b', 9n)]), survey([member('a', 9n), member('b', 10n)]));
     assert.deepEqual(steps, ['save a,b', 'stop writes', 'save b']);
+  });
+
+  test("is saved again if the daemon's snapshot of an earlier revision has finished after it", async () => {
+    assert.deepEqual(await stepsWith(['4', '5'], [survey([leader('a', 5n)])]), ['save a', 'stop writes', 'save a']);
+    assert.deepEqual(await stepsWith(['5'], [survey([leader('a', 5n)])]), ['save a', 'stop writes']);
   });
 
   test('ignores the higher revision of a member that a forced new cluster left behind', async () => {

@@ -13,7 +13,7 @@ const maxSaves = 3;
 
 /**
  * Saves once while the cluster still serves, so that the usual failures (a full or unavailable share) interrupt nothing. Then stops all
- * writes, and saves again if the revision has changed.
+ * writes, and saves again if the newest snapshot lacks some.
  *
  * @returns the newest snapshot in the share; `null` if no container holds etcd data
  * @throws {RegentError} `REGENT_SNAPSHOT_FAILED` if writes may be missing; what could be saved is in the share
@@ -30,7 +30,10 @@ export async function takeFinalSnapshot(members: Members, stopWrites: () => Prom
     requireNone(possiblyAhead(now, before));
     const ranked = rankSources(now, before);
     const latest = ranked[0]?.revision;
-    if (latest === saved.revision) return saved.snapshots[0] ?? null;
+    // A snapshot that the daemon started earlier may finish later. The next start would restore it, without the latest writes.
+    const [newest] = await members.cancelSnapshots(now.responding);
+    const isOvertaken = newest !== undefined && BigInt(newest.revision) < saved.revision;
+    if (latest === saved.revision && !isOvertaken) return newest ?? saved.snapshots[0] ?? null;
     if (saves === maxSaves) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'a client keeps writing to the only etcd member');
     const upToDate = ranked.filter(({ revision }) => revision === latest);
     saved = await members.save(upToDate, mayLag);

@@ -3,21 +3,25 @@ Runs as root in a container of any release. The command line sends this file alo
 
     status       prints the progress of this container's etcd member as JSON, or null if the container holds no etcd data
     wake         resumes or starts the member
+    cancel       interrupts the snapshots that are being taken, and waits for them to exit
     list         prints the snapshots as JSON, newest first
     save KEEP    takes a snapshot and prints the list; the HMAC key comes on standard input
 
 `list` and `save` run the image's own script. They are implemented here only for the image of release 8e28db5, which has none.
 """
 
+import contextlib
 import hashlib
 import hmac
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 from typing import Any
 
 IMAGE_SCRIPT = "/usr/lib/regent/python/regent_snapshot.py"
@@ -57,6 +61,24 @@ def progress() -> dict[str, str | bool] | None:
         "term": str(status.get("raftTerm", 0)),
         "isLeader": status.get("leader") == status["header"]["member_id"],
     }
+
+
+def is_saving(process: Path) -> bool:
+    """Only root's processes count, because the notebook user can imitate the command line."""
+    try:
+        is_root = "\nUid:\t0\t" in (process / "status").read_text(errors="replace")
+        return is_root and f"\0{IMAGE_SCRIPT}\0save\0".encode() in (process / "cmdline").read_bytes()
+    except OSError:
+        return False
+
+
+def cancel_snapshots() -> None:
+    for process in filter(is_saving, Path("/proc").glob("[0-9]*")):
+        with contextlib.suppress(ProcessLookupError):
+            # After SIGINT, the script deletes its temporary files.
+            os.kill(int(process.name), signal.SIGINT)
+        while is_saving(process):
+            time.sleep(0.05)
 
 
 def enter_snapshot_folder() -> None:
@@ -111,6 +133,8 @@ def main() -> None:
         run("sv", "cont", "etcd")
         # The daemon holds this lock while it forces a new cluster.
         run("flock", "-sn", "/run/regent/rebuilding", "sv", "up", "etcd")
+    elif action == "cancel":
+        cancel_snapshots()
     elif os.path.exists(IMAGE_SCRIPT):
         os.execv(sys.executable, [sys.executable, "-ISEB", IMAGE_SCRIPT, *sys.argv[1:]])
     else:

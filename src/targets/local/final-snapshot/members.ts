@@ -27,6 +27,8 @@ export interface Members {
   wake(ids: readonly string[]): Promise<void>;
   /** Stops Jupyter and its kernels gracefully, as far as possible. */
   stopJupyter(): Promise<void>;
+  /** Cancels the snapshots that these members are taking, as far as possible, and then lists the finished ones, newest first. */
+  cancelSnapshots(sources: readonly MemberProgress[]): Promise<readonly Snapshot[]>;
   /**
    * Saves a snapshot from the first source that can write to the share.
    *
@@ -88,6 +90,16 @@ export async function openMembers(cluster: LocalCluster): Promise<Members> {
       const stop = ['sv', '-w', '5', 'force-stop', 'jupyter'];
       for (const command of [stop, ['/usr/lib/regent/kernels', 'end']])
         await Promise.allSettled(shells.map((shell) => shell.run(command, { input: '', timeoutMs: commandTimeoutMs })));
+    },
+
+    async cancelSnapshots(sources) {
+      const selected = shells.filter((shell) => sources.some(({ id }) => id === shell.id));
+      await Promise.allSettled(selected.map((shell) => run(shell, ['cancel'])));
+      for (const shell of selected) {
+        const listed = await run(shell, ['list']).catch(() => null);
+        if (listed !== null) return JSON.parse(listed) as readonly Snapshot[];
+      }
+      return [];
     },
 
     async save(sources, mayLag) {
