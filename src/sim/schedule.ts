@@ -51,12 +51,15 @@ const formingMs = 20_000;
 const meanIntervalMs = 4_500;
 const maxUsualFaults = 8;
 const maxBurstFaults = 30;
+/** A recovery fails only if several of these overlap, which a uniform draw from all faults almost never produces. */
+const quorumFaults = ['kill-majority', 'power-cut-hosts', 'power-cut-host', 'partition-host'];
 
 export function drawSchedule({ seed, among, size, rounds = 2, strikes }: ScheduleOptions): Schedule {
   // The seed differs from the world's, or the first faults would correlate with the world's first delays.
   const random = new Random(seed ^ 0x5eed);
   // These two faults start a daemon, which after a teardown would correctly create a new cluster.
   const teardownFaults = among.filter((name) => name !== 'second-daemon' && name !== 'power-loss');
+  const favoured = among.filter((name) => quorumFaults.includes(name));
   return {
     seed,
     size: size ?? random.pick([3, 3, 3, 5, 7]),
@@ -71,11 +74,13 @@ export function drawSchedule({ seed, among, size, rounds = 2, strikes }: Schedul
       const count = strikes ?? (random.chance(0.2) ? random.int(maxUsualFaults + 1, maxBurstFaults) : random.int(1, maxUsualFaults));
       const lastMs = beginMs + faultsUntilMs - 10_000;
       const pace = Math.min(1, (lastMs - atMs) / (count * meanIntervalMs));
+      // One round in four takes half of its faults from those that endanger the quorum.
+      const targetsQuorum = favoured.length > 0 && random.chance(0.25);
       while (drawn.length < count) {
         // Most intervals are short, so that a fault often hits the repair of the previous one.
         atMs += Math.ceil(pace * (random.chance(0.7) ? random.int(1, 3_000) : random.int(3_000, 20_000)));
         if (atMs > lastMs) break;
-        drawn.push({ atMs, fault: random.pick(among), seed: random.int(1, 0x7fff_ffff) });
+        drawn.push({ atMs, fault: random.pick(targetsQuorum && random.chance(0.5) ? favoured : among), seed: random.int(1, 0x7fff_ffff) });
       }
       return { strikes: drawn, overMs: beginMs + faultsUntilMs, endMs: beginMs + roundMs };
     }),
