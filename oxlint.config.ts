@@ -58,6 +58,37 @@ const noCalico = {
 };
 const hasNoCalico = ['daemon', 'actors', 'composition', 'gateway'];
 
+/** The adapters that only read or compute, or that act through a port which their caller passes. */
+const harmlessAdapters = [
+  'backup/{access,host-files,stored-secrets}',
+  'calico/{collector,inventory,isolation}',
+  'etcd/measure',
+  '{gateway-client,heal-backlog,host-probe,readiness}',
+  'mesos/{access,operator}',
+  'ssh/{operator-login,renewal,scripts}',
+  'store/{infra-etcd,key-file,route-key}',
+  'tls/authority',
+];
+/** The daemon's files that open a further adapter. Each fences it, or only reads through it. */
+const opensAdapters: Record<string, readonly string[]> = {
+  'backup/take-backup': ['backup/{node-archive,repository}'],
+  'feature-ports': ['clients/etcd-json'],
+  'features/apply': ['etcd/clients'],
+  'features/disk-guard': ['ssh/pool'],
+  'features/egress': ['egress/reconciler', 'ssh/pool'],
+  'features/tls-renewal': ['tls/own-certificate'],
+  inspector: ['tls/served-certificate'],
+  'metrics/collect': ['etcd/clients'],
+  'stored-nodes': ['store/cluster-store'],
+};
+
+const noUnfencedAdapter = (further: readonly string[] = []): Pattern => ({
+  group: ['**/adapters/**/*.ts', ...[...harmlessAdapters, ...further].map((path) => `!**/adapters/${path}.ts`)],
+  allowTypeImports: true,
+  message: 'Use the fenced ports of DaemonContext. If this adapter has no effects, add it to harmlessAdapters.',
+});
+const noOpenAdapters: Pattern = { regex: '/adapters\\.ts$', allowTypeImports: true, message: 'Use the fenced ports of DaemonContext.' };
+
 type Pattern = { readonly message: string; readonly allowTypeImports?: boolean; readonly importNames?: string[] } & (
   | { readonly regex: string }
   | { readonly group: string[] }
@@ -91,7 +122,12 @@ const filesOf = (module: string): readonly string[] => [`src/${module}/**`, `src
 
 const layers: OxlintOverride[] = [
   ...Object.keys(mayImport).map((module) => restrict(filesOf(module), module, ...(hasNoCalico.includes(module) ? [noCalico] : []))),
-  restrict(['src/daemon/features/{network-policy,address-collection,closed-networks}.ts'], 'daemon'),
+  restrict(['src/daemon/**'], 'daemon', noCalico, noUnfencedAdapter(), noOpenAdapters),
+  restrict(['src/daemon/{adapters,daemon}.ts'], 'daemon', noCalico),
+  restrict(['src/daemon/features/{network-policy,address-collection,closed-networks}.ts'], 'daemon', noUnfencedAdapter(), noOpenAdapters),
+  ...Object.entries(opensAdapters).map(([file, further]) =>
+    restrict([`src/daemon/${file}.ts`], 'daemon', noCalico, noUnfencedAdapter(further), noOpenAdapters),
+  ),
   ...clockless.map((module): OxlintOverride => ({
     files: [...filesOf(module)],
     rules: {

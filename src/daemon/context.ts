@@ -1,16 +1,16 @@
 import type { ClusterStatus } from '../domain/status.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { Scrape } from '../util/metrics-registry.ts';
-import type { Adapters } from './adapters.ts';
 import type { ApiServer } from './api-server.ts';
 import type { ClusterActor } from './cluster-logic.ts';
 import type { EventLog } from './event-log.ts';
+import type { FeaturePorts } from './feature-ports.ts';
 import type { Inspection } from './inspector.ts';
 import type { DaemonLog } from './log.ts';
 import type { DaemonSettings } from './settings.ts';
 
 /** What a feature can use of the daemon. */
-export interface DaemonContext extends Adapters, DaemonLog, EventLog, Inspection {
+export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspection {
   readonly settings: DaemonSettings;
   readonly actor: ClusterActor;
   readonly api: ApiServer;

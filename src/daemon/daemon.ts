@@ -1,4 +1,5 @@
 /** The daemon's life cycle: builds the context, starts the features and the statechart, and stops them. */
+import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { routeSignerOf } from '../adapters/store/route-key.ts';
 import { createEvent } from '../domain/events/catalog.ts';
 import { restoreEvents, type EtcdRestore } from '../domain/snapshots.ts';
@@ -8,6 +9,7 @@ import { ApiServer } from './api-server.ts';
 import { createClusterActor, type ClusterActor } from './cluster-logic.ts';
 import type { DaemonContext, Feature } from './context.ts';
 import { createEventLog } from './event-log.ts';
+import { featurePorts } from './feature-ports.ts';
 import { features, listeners } from './features.ts';
 import { createInspection } from './inspector.ts';
 import { createLog } from './log.ts';
@@ -45,7 +47,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
   actor.on('decision', ({ type: _type, ...event }) => events.emit(event));
 
   const daemon: DaemonContext = {
-    ...adapters,
+    ...featurePorts(adapters, infraEtcdFrom(settings.infraEtcd, settings)),
     ...logging,
     ...events,
     ...inspection,

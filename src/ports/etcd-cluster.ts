@@ -55,3 +55,6 @@ export interface EtcdCluster {
   forget(address: string): void;
   close(): Promise<void>;
 }
+
+/** The methods that a daemon may call without its lease. All others are fenced. */
+export const unfencedEtcdMethods = ['statuses', 'members', 'membersKnownTo', 'readRight', 'forget', 'close'] as const;

@@ -132,3 +132,16 @@ export interface NodeShell {
   forget(node: Node): void;
   close(): Promise<void>;
 }
+
+/** The methods that a daemon may call without its lease. All others are fenced. */
+export const unfencedShellMethods = [
+  'readEtcdUsage',
+  'listSnapshots',
+  'listKernels',
+  'lookAtJupyter',
+  'explainJupyter',
+  'probeStorage',
+  'watch',
+  'forget',
+  'close',
+] as const;

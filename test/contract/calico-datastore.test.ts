@@ -120,7 +120,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     // An ADD in progress has allocated its address, but has no endpoint yet.
     await replay.cni('ADD', 'c3', 'k04rec0000000', { program: 'calico-ipam' });
     let hasLink = true;
-    const collector = collectCalico([replay.url], {
+    const collector = collectCalico(replay.etcd, {
       network: 'regent',
       nodes: ['agent1', 'agent2', 'agent3'],
       linksOf: (node) =>
@@ -204,7 +204,7 @@ describe("Calico's datastore, as Regent writes and reads it", { skip: canRun ? f
     const [own, other] = [await reaches('c4'), await reaches('c1')];
     const reported: RegentEvent[] = [];
     const isolate = (writes: boolean) =>
-      reconcileIsolation([replay.url], {
+      reconcileIsolation(replay.etcd, {
         cluster: 'lab',
         network: 'regent',
         writes,

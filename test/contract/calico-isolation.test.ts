@@ -41,7 +41,7 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
 
   function start(context: TestContext, options: Partial<IsolationOptions>) {
     const events: RegentEvent[] = [];
-    const isolation = reconcileIsolation([replay.url], {
+    const isolation = reconcileIsolation(replay.etcd, {
       cluster: 'lab',
       network: 'regent',
       writes: true,

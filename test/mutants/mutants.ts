@@ -954,10 +954,10 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'unfenced',
-    file: 'src/actors/fence.ts',
+    file: 'src/domain/fence.ts',
     what: 'a daemon that is not in charge any more goes on with what it was about to do',
-    from: 'store.holdsLease() ? act(...asked) : Promise.reject(deposed());',
-    to: 'store.holdsLease() || asked.length >= 0 ? act(...asked) : Promise.reject(deposed());',
+    from: 'exempt.has(name) || lease.holdsLease() ?',
+    to: 'exempt.size >= 0 || lease.holdsLease() ?',
   },
   actors(
     'store',

@@ -18,6 +18,7 @@ const shell = ['contract/ports/node-shell'];
 const mapped: Readonly<Record<string, readonly string[]>> = {
   domain: ['machines/cluster'],
   machines: ['machines/cluster', 'models/structure', 'sim/quorum-loss', 'sim/maintenance', 'sim/kernels'],
+  'domain/fence': ['unit/actors/fence', 'unit/daemon/fence'],
   'domain/kernel-lease': ['sim/kernels'],
   'actors/etcd': ['sim/etcd-clients'],
   'domain/egress': ['unit/domain/egress', 'unit/cli/config-input'],

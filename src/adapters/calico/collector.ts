@@ -9,7 +9,7 @@
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { addressOf, parseBlock, release, stringifyExact, type Block } from '../../protocols/calico/ipam.ts';
 import { hostLinkName, ipamPrefix, resourcesOf, type EndpointSpec, type Resource } from '../../protocols/calico/resources.ts';
-import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
+import type { EtcdJsonClient, KeyValue } from '../clients/etcd-json.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { tryJson } from '../../util/json.ts';
 
@@ -48,9 +48,8 @@ const handlePrefix = `${ipamPrefix}handle/`;
 export const blockPrefix = `${ipamPrefix}assignment/ipv4/block/`;
 
 /** Polls the datastore and releases orphaned records until it is stopped. */
-export function collectCalico(endpoints: EtcdServers, options: CollectorOptions & Evidence): { stop(): void } {
+export function collectCalico(etcd: EtcdJsonClient, options: CollectorOptions & Evidence): { stop(): void } {
   const { network, report, lookEveryMs = 10_000, graceMs = 40_000 } = options;
-  const etcd = createEtcdJsonClient(endpoints);
   /** Orphans by container id, with the time of their detection. A change to their record revisions restarts the grace period. */
   const suspected = new Map<string, { readonly revisions: string; readonly sinceMs: number }>();
   let lastFailure = '';

@@ -2,7 +2,7 @@
  * Isolates a cluster's containers with a Calico policy, outside local clusters. Notebooks run untrusted code, and Mesos and etcd may accept
  * any request that reaches them. Reports the control plane services that remain reachable.
  */
-import { createEtcdJsonClient, type EtcdServers } from '../clients/etcd-json.ts';
+import type { EtcdJsonClient } from '../clients/etcd-json.ts';
 import { createEvent, eventKey, type RegentEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { allowedBy, type Policies } from '../../protocols/calico/egress.ts';
 import { resourcesOf, type PolicySpec, type Resource, type Rule } from '../../protocols/calico/resources.ts';
@@ -36,10 +36,9 @@ export interface IsolationOptions {
 const retryMs = 5_000;
 
 /** Checks periodically and on `check`. `stop` also deletes the policy if the cluster has no endpoint left. */
-export function reconcileIsolation(servers: EtcdServers, enclosure: IsolationOptions) {
+export function reconcileIsolation(etcd: EtcdJsonClient, enclosure: IsolationOptions) {
   const { cluster, network, writes, controlPlane, report, lookEveryMs = 60_000 } = enclosure;
   const policyName = `regent-${cluster}`;
-  const etcd = createEtcdJsonClient(servers);
   let reportedKeys: readonly string[] = [];
   let timer: NodeJS.Timeout | undefined;
   let isStopped = false;

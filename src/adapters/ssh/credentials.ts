@@ -1,5 +1,6 @@
 /** Installs a container's certificates, secrets and configuration, renews them, and restores files that were modified. */
 import { createHash, createHmac } from 'node:crypto';
+import { deposedError } from '../../domain/fence.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import { rootAccount, type EtcdAuthority } from '../etcd/authority.ts';
@@ -12,6 +13,8 @@ export interface CredentialOptions {
   readonly etcdAuthority: Pick<EtcdAuthority, 'certificate' | 'issueMember'>;
   /** Authenticates etcd snapshots, which are stored where notebook users could replace them. */
   readonly snapshotKey: string;
+  /** Whether this daemon holds its lease. Default: true. */
+  readonly isActive?: () => boolean;
 }
 
 export interface NodeFile {
@@ -77,6 +80,8 @@ export function createCredentials(
     files: readonly NodeFile[],
     followUp = '',
   ): Promise<void> {
+    // The lease may have expired while this call was queued or read the keys, and the files would undo the next daemon's changes.
+    if (options.isActive?.() === false) throw deposedError();
     const lines = files.map(({ path, mode, owner = 'root', text }) => `${path} ${mode} ${owner} ${escapeBytes(Buffer.from(text))}\n`);
     await pool.run(node, 'installing credentials', `${script('install-files')}\n${followUp}`, signal, lines.join(''));
     const digests = new Map(installations.get(nodeKey(node))?.digests);

@@ -12,9 +12,9 @@ import { snapshotKey } from '../../adapters/store/key-file.ts';
 import { isSameCluster, type Backup, type BackupResult, type ClusterIdentity } from '../../domain/backups.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
+import { fence } from '../../domain/fence.ts';
 import type { Settings } from '../../domain/settings.ts';
-import type { ClusterStatus } from '../../domain/status.ts';
-import { isActiveFollower } from '../../domain/status.ts';
+import { isActiveFollower, type ClusterStatus } from '../../domain/status.ts';
 import type { ContainerContext } from '../../machines/container/context.ts';
 import type { DaemonContext } from '../context.ts';
 import { historySecret } from './history.ts';
@@ -46,7 +46,7 @@ export async function takeBackup(
       yield chunk;
     }
   };
-  const repository = new BackupRepository(access, signal);
+  const repository = fence(new BackupRepository(access, signal), daemon.store, ['list', 'readManifest', 'readArchive']);
   const backup = await repository.save(identityOf(daemon), archive, () => readState(daemon, warn), { mustExist });
   try {
     const ids = await repository.expire(backup, access.location === settings.backupRepository ? String(settings.backupKeep) : 'all');

@@ -4,7 +4,6 @@ import { endpointsIn } from '../../adapters/calico/inventory.ts';
 import { isHostUp } from '../../adapters/host-probe.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { readInventory } from '../../adapters/mesos/operator.ts';
-import { infraEtcdFrom } from '../../adapters/store/infra-etcd.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import { isLeaked, isUnaccounted } from '../../domain/leaked-endpoints.ts';
 
@@ -15,7 +14,7 @@ export const addressCollection: Feature = (daemon) => {
   const { settings } = daemon;
   if (!(settings.collectAddresses ?? settings.networkPolicy === 'write')) return;
   daemon.onActive(() => {
-    const collector = collectCalico(infraEtcdFrom(settings.infraEtcd, settings), {
+    const collector = collectCalico(daemon.openCalico(), {
       network: settings.network,
       findOrphans: (holdings) => findOrphans(daemon, holdings),
       report: daemon.emit,

@@ -5,6 +5,7 @@ import { nodeKey } from '../../adapters/ssh/pool.ts';
 import { isProxied } from '../../domain/egress/rules.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
+import { fence } from '../../domain/fence.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
@@ -23,7 +24,7 @@ const keyOf = (nodes: readonly Node[]): string => nodes.map(nodeKey).toSorted().
 
 /** @param readClosed the addresses and networks of the hosts, the control plane and the containers */
 export function egress(readClosed: (settings: DaemonSettings) => Promise<readonly string[]>): Feature {
-  return ({ settings, actor, authority, shell, nodes, emit, afterApply, onStop }) => {
+  return ({ settings, actor, store, authority, shell, nodes, emit, afterApply, onStop }) => {
     const entries = (): readonly string[] => egressInEffect(settings, actor.getSnapshot().context.orders);
     let readStored: ReturnType<typeof storedNodesReader> | undefined;
     let stored: readonly StoredNode[] = [];
@@ -33,7 +34,7 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
       if (!isCurrent) stored = await (readStored ??= storedNodesReader(settings))();
       return stored;
     };
-    const keeper = new EgressReconciler({
+    const reconciler = new EgressReconciler({
       entries,
       upstream: settings.egressProxy,
       bypass: settings.egressNoProxy ?? [],
@@ -42,6 +43,7 @@ export function egress(readClosed: (settings: DaemonSettings) => Promise<readonl
       privateKeys: () => authority.daemonKeys.map(({ privateKey }) => privateKey),
       install: (node) => shell.reinstall(node, node.fingerprint, AbortSignal.timeout(installTimeoutMs)),
     });
+    const keeper = fence(reconciler, store, ['stop']);
     const queues = new Queues();
     let timer: NodeJS.Timeout | undefined;
     let failingSinceMs: number | null = null;

@@ -1,5 +1,6 @@
 /** The upkeep service, which repairs a running local cluster's host resources, routes and Calico datastore. */
 import { collectCalico } from '../../adapters/calico/collector.ts';
+import { createEtcdJsonClient } from '../../adapters/clients/etcd-json.ts';
 import { endpointUse } from '../../adapters/calico/endpoint-use.ts';
 import { startCalicoRepair } from '../../adapters/calico/repair.ts';
 import { createDockerEngine } from '../../adapters/docker/engine.ts';
@@ -33,7 +34,7 @@ startCalicoRepair(cluster.infraEtcd, {
   isInUse: endpointUse({ nodes, linksOf, containers: cluster.mesos === 'embedded' ? () => docker.list() : null }),
   report,
 });
-collectCalico(cluster.infraEtcd, {
+collectCalico(createEtcdJsonClient(cluster.infraEtcd), {
   network: cluster.network,
   nodes,
   linksOf,

@@ -13,7 +13,7 @@ import type { Call } from './actors.ts';
 const node = { taskId: 't', address: '10.0.0.1' };
 const { signal } = new AbortController();
 
-/** Fenced fake ports that record their calls. They are plain objects, like real adapters, because `fenced` spreads them. */
+/** Fenced fake ports that record their calls. */
 function fencedPorts(holdsLease: () => boolean) {
   const calls: Call[] = [];
   const port = <T>(...names: readonly string[]): T =>

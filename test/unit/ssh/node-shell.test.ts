@@ -12,7 +12,7 @@ import { exit, keyPair, ScriptedServer } from './scripted-server.ts';
 const changed = { code: 'REGENT_HOST_KEY_CHANGED' };
 
 /** @param mode Jupyter's reply to `look` */
-async function container(t: TestContext, mode = 'warm') {
+async function container(t: TestContext, mode = 'warm', isActive = (): boolean => true) {
   const server = await ScriptedServer.start(t);
   const commands: { readonly command: string; readonly input: string }[] = [];
   server.handle = (channel, command) => {
@@ -38,6 +38,7 @@ async function container(t: TestContext, mode = 'warm') {
     jupyterToken: 'token',
     cookieSecret: 'cookie',
     standby: 'warm',
+    isActive,
   });
   return {
     server,
@@ -105,4 +106,14 @@ test('a new hosts table follows the revocation list, and a renamed container get
   await shell.writeHosts(node, 'table', signal);
   assert.match(commands[0]?.input ?? '', /^SSHKRL\S+\ntable$/);
   assert.equal(installed(), '/etc/ssh/ssh_host_ed25519_key-cert.pub');
+});
+
+test('a daemon whose lease expires while it reads the keys installs no files', async (t) => {
+  const { shell, commands, installed } = await container(
+    t,
+    'warm',
+    (): boolean => !commands.some(({ command }) => nameOf(command) === 'read-keys'),
+  );
+  await assert.rejects(shell.provision(node, { expectedFingerprint: null, keepsJupyter: true }, signal), { code: 'REGENT_DEPOSED' });
+  assert.equal(installed(), '');
 });

@@ -1,0 +1,30 @@
+/** The adapters as features get them. The unfenced ones stay with the statechart's composition, which fences them itself. */
+import { createEtcdJsonClient, type EtcdJsonClient, type EtcdServers } from '../adapters/clients/etcd-json.ts';
+import { fence, type Fenced } from '../domain/fence.ts';
+import { unfencedEtcdMethods } from '../ports/etcd-cluster.ts';
+import { unfencedShellMethods } from '../ports/node-shell.ts';
+import type { Adapters } from './adapters.ts';
+
+/** `authority` and `tokens` write only through `store`, which fences its own writes. */
+export interface FeaturePorts extends Pick<Adapters, 'store' | 'authority' | 'etcdAuthority' | 'secrets' | 'tokens'> {
+  readonly shell: Fenced<Adapters['shell']>;
+  readonly etcd: Fenced<Adapters['etcd']>;
+  /** Connects to Calico's datastore. */
+  readonly openCalico: () => Fenced<EtcdJsonClient>;
+}
+
+export function featurePorts(
+  { store, authority, etcdAuthority, secrets, tokens, shell, etcd }: Adapters,
+  calico: EtcdServers,
+): FeaturePorts {
+  return {
+    store,
+    authority,
+    etcdAuthority,
+    secrets,
+    tokens,
+    shell: fence(shell, store, [...unfencedShellMethods, 'canReloadToken']),
+    etcd: fence(etcd, store, unfencedEtcdMethods),
+    openCalico: () => fence(createEtcdJsonClient(calico), store, ['get', 'getAll', 'list', 'watch']),
+  };
+}
