@@ -19,6 +19,8 @@ const root = join(import.meta.dirname, '..');
 
 interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly folders: readonly string[];
+  /** Files of other suites that run too. */
+  readonly borrowed?: readonly string[];
   /** The number of files that run in parallel. */
   readonly concurrency: number;
   /** The timeout of one test. */
@@ -57,11 +59,13 @@ const suites = new Map<string, Suite>([
   ['hosts', { ...withClusters, folders: ['hosts'] }],
   ['browser', { ...withClusters, folders: ['browser'], mode: 'alone' }],
   ['soak', { ...withClusters, folders: ['soak'], mode: 'alone' }],
+  ['engines', { ...withClusters, folders: ['engines'], borrowed: ['test/hosts/deploy.test.ts'], mode: 'alone' }],
   // Each guest occupies one CPU.
   ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
 ]);
 
-const isSelected = (name: string): boolean => (requested.length === 0 ? !['soak', 'vm'].includes(name) : requested.includes(name));
+const isSelected = (name: string): boolean =>
+  requested.length === 0 ? !['soak', 'engines', 'vm'].includes(name) : requested.includes(name);
 
 function refuse(message: string, exitCode = 2): never {
   process.stderr.write(`regent test: ${message}\n`);
@@ -126,7 +130,7 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
     suite.folders.map((folder) => `test/${folder}/**/*.test.ts`),
     { cwd: root },
   ).toSorted();
-  const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : all;
+  const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : [...all, ...(suite.borrowed ?? [])];
   const steps: ScheduledStep[] = [];
   // `--seed` replays one simulation run, and skips the test files.
   if (options.seed === undefined && files.length > 0) steps.push(testStep(name, suite, files));
@@ -153,6 +157,7 @@ function testStep(name: string, suite: Suite, files: readonly string[]): Schedul
 
 function environmentOf(suite: string): Readonly<Record<string, string>> {
   if (suite === 'contract') return { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch };
+  if (suite === 'engines') return { REGENT_TEST_FULL: '1' };
   // For `unit` alone, the launcher installs no tools.
   return suite === 'unit' && requested.length > 0 ? { REGENT_TEST_SKIP_MISSING: '1' } : {};
 }
@@ -168,7 +173,7 @@ const { values: options, positionals: requested } = parse();
 if (options.help === true) {
   process.stdout.write(`Usage: regent test [suite …]
 
-Runs the named suites (default: all except soak and vm). --full adds their slow cases.
+Runs the named suites (default: all except soak, engines and vm). --full adds their slow cases.
 
 Suites: ${[...suites.keys()].join(', ')}
 
@@ -176,6 +181,9 @@ Options for contract, which compares with recordings of a real Mesos and a real 
   --mesos URL       a running master (with an agent) instead of the embedded one; tests that control its processes
                     are skipped
   --calico-bin DIR  use the Calico programs in this folder instead of the embedded ones
+
+engines tests the security guarantees, kernels and storage on the Mesos and Calico in the folders that
+REGENT_TEST_MESOS and REGENT_TEST_CALICO name.
 
 Options for vm, which boots Debian 12 and 13 under QEMU:
   --kvm           use KVM instead of software emulation
@@ -206,6 +214,11 @@ if (options.kvm === true) {
   if (!existsSync('/dev/kvm')) refuse('--kvm: this machine has no /dev/kvm.', 3);
   process.env['REGENT_TEST_KVM'] = '1';
 }
+if (requested.includes('engines')) {
+  const folders = ['REGENT_TEST_MESOS', 'REGENT_TEST_CALICO'].flatMap((variable) => process.env[variable] ?? []);
+  if (folders.length === 0) refuse('engines needs REGENT_TEST_MESOS, REGENT_TEST_CALICO or both: the folders of their programs.');
+  for (const folder of folders) if (!existsSync(`${folder}/.`)) refuse(`engines: "${folder}" is not a folder.`, 3);
+}
 const unknown = requested.find((name) => !suites.has(name));
 if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or nothing for all.`);
 
@@ -229,7 +242,7 @@ const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
 writeFileSync(totals, '');
 const outcomes = await runSteps(
   [
-    ...(isSelected('hosts') ? [buildImages] : []),
+    ...(isSelected('hosts') || isSelected('engines') ? [buildImages] : []),
     ...(isSelected('unit') ? checks : []),
     ...[...selectedSuites()].flatMap(([name, suite]) => stepsOf(name, suite)),
   ],

@@ -7,16 +7,27 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createDockerEngine } from '../../src/adapters/docker/engine.ts';
 import { createMesosContainers } from '../../src/adapters/mesos-containerizer/engine.ts';
 import type { RegentEvent } from '../../src/domain/events/catalog.ts';
 import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
 import { hierarchies } from '../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
 import { createDiskCheck } from '../../src/targets/local/disk-guard.ts';
+import { mesosGroup } from '../../src/targets/local/mesos.ts';
 import { createStorage } from '../../src/targets/local/storage.ts';
 import { until } from '../patience.ts';
-import { asNobody, asRoot, attackedCluster, engineId, follower, inside, leader, status } from './shells.ts';
+import {
+  asNobody,
+  asRoot,
+  attackedCluster,
+  engineId,
+  follower,
+  initPid,
+  inside,
+  leader,
+  status,
+  usesMesosContainerizer,
+} from './shells.ts';
 import { name, regent } from '../rig/test-cluster.ts';
 
 const firstAgent = () => {
@@ -85,8 +96,8 @@ export function containerAttacks(): void {
     });
 
     test('exec in a container of the Mesos containerizer runs none of its programs with privileges', async () => {
-      const id = await engineId(await follower());
-      const pid = await createDockerEngine(attackedCluster().dockerHost).pid(id);
+      const id = await follower();
+      const pid = await initPid(id);
       const parent = Number(/^PPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
       // An agent's response to GET_CONTAINERS.
       const containers = [{ container_id: { value: id }, container_status: { executor_pid: parent } }];
@@ -157,10 +168,11 @@ print(len(made))`;
       const [processes = 0, files = 0] = out.trim().split('\n').map(Number);
       assert.ok(processes > 100 && processes < 1_100, `${out}${err}`);
       assert.ok(files > 1_000 && files <= 16_384, `${out}${err}`);
+      const group = usesMesosContainerizer() ? mesosGroup(firstAgent()) : 'containers';
       const [quota] = hierarchies()
         .filter(({ hasCpu }) => hasCpu)
         .map(({ path, version }) =>
-          readFileSync(join(path, `regent-${name}/containers`, version === 2 ? 'cpu.max' : 'cpu.cfs_quota_us'), 'utf8'),
+          readFileSync(join(path, `regent-${name}/${group}`, version === 2 ? 'cpu.max' : 'cpu.cfs_quota_us'), 'utf8'),
         );
       assert.ok(Number.parseInt(quota ?? '', 10) > 0, String(quota));
     });
@@ -188,7 +200,8 @@ print(len(made))`;
   });
 
   describe('by filling the disk outside the share', () => {
-    test('on a full disk, the container that wrote most is evicted and replaced, but not during a pause', async () => {
+    test('on a full disk, the container that wrote most is evicted and replaced, but not during a pause', async (t) => {
+      if (usesMesosContainerizer()) return t.skip('this guard asks Docker');
       const cluster = attackedCluster();
       const id = await follower();
       const short = (await engineId(id)).slice(0, 12);

@@ -4,15 +4,15 @@ import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { accessOf, createEtcdJsonClient, endpointsOf } from '../../src/adapters/clients/etcd-json.ts';
-import { readAuthHeaders } from '../../src/embedded/mesos/credentials.ts';
+import { readClusterFiles } from '../../src/targets/local/access/cluster-files.ts';
+import { allowedServices } from '../../src/targets/local/control-plane.ts';
 import { tableOf } from '../../src/targets/local/firewall.ts';
 import { controlListeners } from '../../src/targets/local/listeners.ts';
 import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
-import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../patience.ts';
-import { asNobody, asRoot, attackedCluster, inside, leader, status, type Result } from './shells.ts';
+import { asNobody, asRoot, attackedCluster, inside, leader, status, usesMesosContainerizer, type Result } from './shells.ts';
 import { name } from '../rig/test-cluster.ts';
 
 /** A script that prints the `address:port` targets that accept a connection. */
@@ -33,10 +33,12 @@ async function controlPlane(): Promise<readonly string[]> {
   const cluster = attackedCluster();
   const own = [cluster.hostAddress, ...cluster.agents.map(({ address }) => address)];
   const found = (await controlListeners(cluster)).map(({ address, port }) => `${address}:${port}`);
+  // An external master is not among the cluster's processes, and containers may reach its agents.
+  if (usesMesosContainerizer()) found.push(new URL(cluster.mesosMaster).host);
   for (const needed of [
     `${cluster.hostAddress}:2379`,
     `${cluster.hostAddress}:5050`,
-    ...[24_007, 5_051].map((port) => `${own[1]}:${port}`),
+    ...(usesMesosContainerizer() ? [24_007] : [24_007, 5_051]).map((port) => `${own[1]}:${port}`),
   ])
     assert.ok(found.includes(needed), `${needed} does not listen`);
   return found.toSorted();
@@ -75,9 +77,17 @@ export function networkAttacks(): void {
       const { hostAddress, agents } = attackedCluster();
       const id = await leader();
       assert.deepEqual(answered(await inside(id, probe(targets))), []);
+      // The executor of the Mesos containerizer runs in the container's network, so its agent's port is open.
+      const allowed = allowedServices(attackedCluster()).map(({ address, port }) => `${address}:${port}`);
+      const openAgents = answered(await inside(id, probe(allowed)));
+      assert.equal(openAgents.length > 0, usesMesosContainerizer());
+      for (const agent of openAgents)
+        assert.equal((await inside(id, `/usr/bin/curl -s -m 30 -o /dev/null -w '%{http_code}' http://${agent}/flags`)).out, '401');
       // Felix may restore its rules before the probe connects. That GlusterFS answers shows that they were missing.
       const probeWithoutFelix = async (): Promise<readonly string[] | null> => {
-        for (const { netns } of agents) await asRoot(`nsenter --net=${netns} nft delete table ip calico`);
+        // The real Felix uses iptables-nft.
+        for (const { netns } of agents)
+          await asRoot(`for table in calico filter; do nsenter --net=${netns} nft delete table ip $table && break; done`);
         const open = answered(await inside(id, probe(targets)));
         return open.some((target) => target.endsWith(':24007')) ? open : null;
       };
@@ -102,7 +112,7 @@ export function networkAttacks(): void {
     });
 
     test('Mesos requires a secret, even without the packet rules', async () => {
-      const { mesosMaster, runDir } = attackedCluster();
+      const { mesosMaster } = attackedCluster();
       const ask = (authorization: string): string => `python3 -I -c '
 import sys, urllib.request
 headers = {"Content-Type": "application/json", "Accept": "application/json", "Authorization": sys.argv[2]}
@@ -110,7 +120,8 @@ call = urllib.request.Request(sys.argv[1] + "/api/v1", data=b"{\\"type\\":\\"GET
 print(urllib.request.urlopen(call, timeout=4).status)' ${mesosMaster} ${shellQuote(authorization)}`;
       try {
         assert.match((await asNobodyWithoutRules(ask(''))).err, /HTTP Error 401/);
-        const { authorization = '' } = readAuthHeaders(mesosCredentials(runDir).agent);
+        const { 'mesos-principal': principal, 'mesos-secret-file': secretFile = '' } = readClusterFiles(name).settings;
+        const authorization = `Basic ${btoa(`${principal}:${readFileSync(secretFile, 'utf8').trim()}`)}`;
         assert.equal((await asNobodyWithoutRules(ask(authorization))).out, '200\n', 'control: it accepts the secret');
       } finally {
         await awaitRules();

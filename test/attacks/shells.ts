@@ -47,8 +47,9 @@ export async function inside(containerId: string, script: string, user = noteboo
     return run('docker', ['-H', attackedCluster().dockerHost, 'exec', '-u', user, await engineId(containerId), ...command], timeoutMs);
   const pid = await initPid(containerId);
   if (user !== notebookUser) {
-    const environment = ['env', '-i', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin', 'HOME=/root'];
-    return run('nsenter', [`--target=${pid}`, '--all', '--root', '--wd', ...environment, ...command], timeoutMs);
+    // The host's `env`, because a test replaces the container's.
+    const environment = ['-i', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin', 'HOME=/root'];
+    return run('env', [...environment, 'nsenter', `--target=${pid}`, '--all', '--root', '--wd', ...command], timeoutMs);
   }
   const { exitCode, stdout, stderr } = await runInside(pid, command, timeoutMs);
   return { status: exitCode ?? -1, out: stdout, err: stderr };

@@ -19,6 +19,12 @@ export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));
 export const listen = `127.0.0.1:${await freePort()}`;
 /** The options of the last start; `null` before the first. */
 let currentOptions: readonly string[] | null = null;
+/** Runs before each start, and returns further options of `up`. */
+let prepareStart = (): Promise<readonly string[]> => Promise.resolve([]);
+
+export function beforeEachStart(prepare: typeof prepareStart): void {
+  prepareStart = prepare;
+}
 
 export function tryRegent(command: string, ...args: readonly string[]): Promise<CommandResult> {
   return tryCommand(process.execPath, [main, command, '--name', name, ...args], { timeoutMs: 900_000 });
@@ -47,7 +53,7 @@ export async function healthy(killed: readonly string[] = []): Promise<ClusterSt
 /** Starts the stopped cluster with these options instead of its saved ones. */
 export async function startCluster(options: readonly string[]): Promise<void> {
   currentOptions = options;
-  await regent('up', '--reset', '--listen', listen, ...options);
+  await regent('up', '--reset', '--listen', listen, ...options, ...(await prepareStart()));
 }
 
 /** Reuses the running cluster if it can. One that a failed test has left broken is replaced, so that later topics do not fail too. */

@@ -23,7 +23,8 @@ export function kernelTests(): void {
     );
 
     const token = await regent('token');
-    const gateway = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
+    const { settings } = readClusterFiles(name);
+    const gateway = new GatewayClient(listen, settings['tls-cert'], { baseUrl: settings['base-url'] ?? '/' });
     t.after(() => gateway.close());
     const body = JSON.stringify({ path: 'long.ipynb', type: 'notebook', kernel: { name: 'python3' } });
     const response = await gateway.ask(`/api/sessions?token=${token}`, { method: 'POST', body });
