@@ -83,7 +83,8 @@ function rolloutLine({ rollout }: ClusterStatus): readonly string[] {
 
 function backupLine({ backup }: ClusterStatus): readonly string[] {
   const last = backup?.lastSuccess;
-  if (last != null) return [`Backup    ${last.id}, taken at ${new Date(last.atMs).toISOString()}`];
+  const next = backup?.nextAtMs == null ? '' : `; the next is due at ${new Date(backup.nextAtMs).toISOString()}`;
+  if (last != null) return [`Backup    ${last.id}, taken at ${new Date(last.atMs).toISOString()}${next}`];
   return backup?.repository == null ? [] : ['Backup    none yet'];
 }
 

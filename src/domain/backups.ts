@@ -1,5 +1,6 @@
 /** Backups in a repository: which ones expire, and when the next one is due. */
 import { durationMs } from './settings/units.ts';
+import { nextOccurrenceMs, type TimeOfDay } from './time-of-day.ts';
 
 /** A complete backup. Times are milliseconds since the epoch. */
 export interface Backup {
@@ -32,10 +33,15 @@ export interface BackupStatus {
 const keptAtAnyAge = 3;
 const retryMs = 5 * 60_000;
 
-/** Returns when the next backup is due. If a wrong clock dated the last one in the future, the delay is still at most one interval. */
-export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null): number {
+/**
+ * Returns when the next backup is due. It depends only on the last one, so another daemon continues the schedule, and any number of missed
+ * times cause one backup. If a wrong clock dated the last one in the future, the delay is still at most one interval.
+ */
+export function nextBackupMs(intervalMs: number, nowMs: number, last: Backup | 'failed' | null, time: TimeOfDay | null): number {
   if (last === 'failed') return nowMs + Math.min(retryMs, intervalMs);
-  return last === null ? nowMs : Math.max(nowMs, Math.min(last.atMs, nowMs) + intervalMs);
+  if (last === null) return nowMs;
+  const lastMs = Math.min(last.atMs, nowMs);
+  return Math.max(nowMs, time === null ? lastMs + intervalMs : nextOccurrenceMs(time, intervalMs, lastMs));
 }
 
 export type ClusterIdentity = Pick<Backup, 'cluster' | 'clusterId'>;

@@ -3,6 +3,7 @@ import { nextBackupMs, type Backup, type BackupResult, type BackupStatus } from 
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
 import { Queues } from '../../domain/queues.ts';
+import type { TimeOfDay } from '../../domain/time-of-day.ts';
 
 export interface BackupHistory extends Pick<BackupStatus, 'lastSuccess' | 'lastFailure'> {
   /** The repository that contains `lastSuccess`. */
@@ -15,6 +16,8 @@ export type BackupJob = (signal: AbortSignal) => Promise<BackupResult>;
 type BackupKind = 'scheduled' | 'manual' | 'adHoc';
 
 export interface SchedulerOptions extends Pick<BackupStatus, 'repository' | 'intervalMs'> {
+  /** `null` if the interval counts from the last backup. */
+  readonly time: TimeOfDay | null;
   /** `mustExist` is set once the repository has held a backup: creating it again could write to the mount point of a missing disk. */
   readonly scheduledJob: (signal: AbortSignal, mustExist: boolean) => Promise<BackupResult>;
   /** This cluster's latest backup in the configured repository. */
@@ -81,7 +84,7 @@ export class BackupScheduler {
 
   #plan(last: Backup | 'failed' | null): void {
     if (this.#options.intervalMs === null) return;
-    this.#nextAtMs = nextBackupMs(this.#options.intervalMs, Date.now(), last);
+    this.#nextAtMs = nextBackupMs(this.#options.intervalMs, Date.now(), last, this.#options.time);
     this.#wakeIn(this.#nextAtMs - Date.now());
   }
 

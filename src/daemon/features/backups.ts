@@ -3,6 +3,7 @@ import { createBackup, listBackups } from '../../api/routes/backups.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { isOperational } from '../../domain/status.ts';
+import { parseTimeOfDay } from '../../domain/time-of-day.ts';
 import { historyIn } from '../backup/history.ts';
 import { BackupScheduler, type BackupJob } from '../backup/scheduler.ts';
 import type { Feature } from '../context.ts';
@@ -18,6 +19,7 @@ export const backups: Feature = (daemon) => {
   const scheduler = new BackupScheduler({
     repository: settings.backupRepository ?? null,
     intervalMs: settings.backupRepository === undefined ? null : durationMs(settings.backupInterval),
+    time: parseTimeOfDay(settings.backupTime ?? ''),
     scheduledJob: async (signal, mustExist) => (await load()).takeBackup(daemon, configuredAccess(settings), signal, { mustExist }),
     findLatest: async (signal) => (await load()).findLatest(daemon, configuredAccess(settings), signal),
     ...historyIn(daemon.store),

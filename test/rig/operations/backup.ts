@@ -18,11 +18,15 @@ const passwordFile = join(scratch, 'backup-password');
 const repository = join(scratch, 'backups');
 const sampleFiles = readFileSync(join(import.meta.dirname, '../../contract/backup/sample-files.sh'), 'utf8');
 const api = new ApiClient({ socket: socketPath(name) });
+const hourMs = 3_600_000;
+/** A full hour, long after these tests. */
+const dueMs = (Math.floor(Date.now() / hourMs) + 12) * hourMs;
 
 /** Creates the password file, and returns the options of `up`. */
 export function backupOptions(): readonly string[] {
   writeFileSync(passwordFile, `${password}\n`, { mode: 0o600 });
-  return ['--backup-repository', repository, '--backup-password-file', passwordFile, '--backup-keep', '1'];
+  const time = `${new Date(dueMs + 8 * hourMs).toISOString().slice(11, 16)} Asia/Shanghai`;
+  return ['--backup-repository', repository, '--backup-password-file', passwordFile, '--backup-keep', '1', '--backup-time', time];
 }
 
 const docker = (...args: string[]) => command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args]);
@@ -49,7 +53,7 @@ async function contents() {
 }
 
 export function backupTests(): void {
-  test('the schedule takes the first backup, and a restarted daemon does not repeat it', async () => {
+  test('the schedule takes the first backup, and a restarted daemon waits for the set time', async () => {
     const first = await lastSuccess();
     const { pid } = await healthy();
     process.kill(pid, 'SIGKILL');
@@ -58,7 +62,7 @@ export function backupTests(): void {
       return status?.pid !== pid && status?.backup?.nextAtMs != null ? status.backup : null;
     };
     const backup = await until('another daemon plans the next backup', planned, 60_000, 250);
-    assert.deepEqual([backup.lastSuccess, backup.nextAtMs], [first, first.atMs + 86_400_000]);
+    assert.deepEqual([backup.lastSuccess, backup.nextAtMs], [first, dueMs]);
   });
 
   test('a backup whose container is killed midway fails, and the earlier one stays', async () => {

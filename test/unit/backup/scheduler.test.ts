@@ -17,6 +17,7 @@ function hourly(t: TestContext, changes: Partial<SchedulerOptions> = {}) {
   const options: SchedulerOptions = {
     repository: '/b',
     intervalMs: 60 * minuteMs,
+    time: null,
     scheduledJob: succeed,
     findLatest: () => Promise.resolve(null),
     loadHistory: () => Promise.resolve(history),
@@ -97,3 +98,25 @@ for (const repository of ['/b', null])
     await assert.rejects(scheduler.request('/b', fail, signal), /disk full/);
     assert.equal(scheduler.status().lastFailure?.message, 'disk full');
   });
+
+test('with a time of day, a daemon that takes over neither repeats nor skips a backup', async (t) => {
+  let latest = backupAt(0);
+  const { options, advance, minutesOf } = hourly(t, {
+    time: { plainTime: '00:20', timeZone: 'UTC' },
+    scheduledJob: () => Promise.resolve((latest = backupAt(Date.now()))),
+    findLatest: () => Promise.resolve(latest),
+  });
+  // No daemon is active from minute 75 to 90.
+  for (const [activeMinutes, gapMinutes] of [
+    [21, 0],
+    [54, 15],
+    [60, 0],
+  ] as const) {
+    const daemon = new BackupScheduler(options);
+    await daemon.start();
+    await advance(activeMinutes);
+    await daemon.stop();
+    await advance(gapMinutes);
+  }
+  assert.deepEqual(minutesOf('backup.completed'), [20, 90, 140]);
+});

@@ -129,6 +129,7 @@ const good: Readonly<Record<string, readonly string[]>> = {
   'etcd-fsync': ['auto', 'always', 'auto', 'always'],
   'on-quorum-loss': ['auto', 'ask', 'accept-loss', 'ask'],
   'backup-interval': ['off', '1m', '6h', '1w'],
+  'backup-time': ['00:00 UTC', '02:30 Europe/Berlin', '23:59 Asia/Shanghai', '12:00 America/Argentina/Buenos_Aires'],
   'backup-keep': ['all', '1', '7', '30d'],
   'etcd-quota': ['16', '64', '256', '4096'],
   kernels: ['leader', 'spread', 'leader', 'spread'],

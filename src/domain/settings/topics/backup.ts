@@ -1,6 +1,7 @@
 import { locationForms, parseLocation } from '../../backup-location.ts';
+import { parseTimeOfDay } from '../../time-of-day.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
-import { duration, orWord, path, pathOrUrl, wholeNumber, withAliases } from '../values.ts';
+import { duration, matching, orWord, path, pathOrUrl, wholeNumber, withAliases } from '../values.ts';
 
 const dayMs = 86_400_000;
 const commands = ['up', 'run'] as const;
@@ -12,6 +13,12 @@ const location: ValueKind<string> = {
 };
 
 const interval = withAliases(orWord('off', duration(60_000, 366 * dayMs)), { hourly: '1h', daily: '1d', weekly: '1w' });
+
+const timeOfDay: ValueKind<string> = {
+  ...matching(/^\d\d:\d\d [\w/-]+$/, (text) => parseTimeOfDay(text) !== null),
+  placeholder: 'TIME',
+  allowed: 'a 24-hour time and UTC or a named time zone, such as "02:30 UTC" or "02:30 Europe/Berlin"',
+};
 
 const count = wholeNumber(1, 10_000);
 // At least a day, so that `6m`, meant as months, is refused.
@@ -28,5 +35,6 @@ export const backupSettings = topic('Backup:', [
   setting('backupPasswordFile', path(), { help: "the repository's password (mode 0600)", commands }),
   setting('backupCredentialsFile', path(), { help: 'S3 or SFTP credentials, as NAME=VALUE lines (mode 0600)', commands }),
   setting('backupInterval', interval, { help: 'time between scheduled backups, at least a minute', fallback: '1d', commands }),
+  setting('backupTime', timeOfDay, { help: 'time of day from which backup-interval counts', commands }),
   setting('backupKeep', retention, { help: 'backups to keep', fallback: 14, commands }),
 ]);

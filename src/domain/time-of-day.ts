@@ -1,0 +1,35 @@
+/** A wall-clock time in a named zone, so that hosts with different zones agree on it. */
+
+export interface TimeOfDay {
+  /** `HH:MM` */
+  readonly plainTime: string;
+  readonly timeZone: string;
+}
+
+const dayMs = 86_400_000;
+
+/**
+ * Parses `02:30 Europe/Berlin`; `null` if the text is invalid. Abbreviations such as IST name several zones, and the sign of `Etc/GMT+1`
+ * is inverted, so both are invalid.
+ */
+export function parseTimeOfDay(text: string): TimeOfDay | null {
+  const [, plainTime, timeZone] = /^((?:[01]\d|2[0-3]):[0-5]\d) (UTC|Etc\/UTC|(?!Etc\/)[a-z]+(?:\/[a-z_-]+)+)$/i.exec(text) ?? [];
+  if (plainTime === undefined || timeZone === undefined) return null;
+  try {
+    return { plainTime, timeZone: new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone };
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * The first time after `afterMs` of a schedule that starts again each day at `time`. An interval of a day or more counts whole calendar
+ * days. A time that daylight saving skips occurs that much later, and one that it repeats occurs only the first time.
+ */
+export function nextOccurrenceMs(time: TimeOfDay, intervalMs: number, afterMs: number): number {
+  const startOn = (date: Temporal.PlainDate): number => date.toZonedDateTime(time).epochMilliseconds;
+  let date = Temporal.Instant.fromEpochMilliseconds(Math.floor(afterMs)).toZonedDateTimeISO(time.timeZone).toPlainDate();
+  while (startOn(date) > afterMs) date = date.subtract({ days: 1 });
+  if (intervalMs >= dayMs) return startOn(date.add({ days: Math.floor(intervalMs / dayMs) }));
+  return Math.min(afterMs + intervalMs - ((afterMs - startOn(date)) % intervalMs), startOn(date.add({ days: 1 })));
+}
