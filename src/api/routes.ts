@@ -3,7 +3,7 @@ import type { AnyRoute } from './route.ts';
 import { getTokens, issueCredentials, openInspectorTunnel, openSshTunnel, revokeCredentials, signSshKey } from './routes/access.ts';
 import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
-import { listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
+import { getSettings, listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
 import { getHosts } from './routes/hosts.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
@@ -24,6 +24,7 @@ export const routes: readonly AnyRoute[] = [
   revokeCredentials,
   getHosts,
   listAgents,
+  getSettings,
   readLog,
   verifyCluster,
   createBackup,

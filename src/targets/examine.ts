@@ -5,8 +5,10 @@ import type { Output } from '../util/output.ts';
 import { sourcesOf } from '../config/sources.ts';
 import type { Options } from '../config/options.ts';
 import { targetToExamine } from './find-target.ts';
+import type { Target } from './target.ts';
 
-export async function examine(options: Options, output: Output): Promise<readonly Finding[]> {
+/** @param target default: what the settings would start */
+export async function examine(options: Options, output: Output, target?: Target): Promise<readonly Finding[]> {
   const invalid: Finding[] = [];
   const report = (cause: unknown): void => void invalid.push({ id: 'settings', ...failure(cause) });
   try {
@@ -14,7 +16,7 @@ export async function examine(options: Options, output: Output): Promise<readonl
     const settings = readSettings(sources.map((source) => withValidValues(source, report)));
     const hasHosts = sources.some(({ values }) => values['hosts'] !== undefined);
     if (hasHosts && invalid.length > 0) return invalid;
-    const findings = await (await targetToExamine(options, sources, settings.name)).doctor(settings, options, output);
+    const findings = await (target ?? (await targetToExamine(options, sources, settings.name))).doctor(settings, options, output);
     const hasRepository = findings.some(({ id }) => id === 'backup');
     // Omit the `settings` check if a value is invalid, because it would only repeat the first error.
     return [

@@ -36,6 +36,8 @@ export interface Target {
   readonly upgrade: (options: Options, output: Output, approve: ApproveUpgrade) => Promise<UpgradePlan>;
   readonly restore: (request: RestoreRequest, output: Output) => Promise<void>;
   readonly stop: (request: StopRequest, output: Output) => Promise<Stopped>;
+  /** The settings that the cluster was last started or deployed with, by flag. URLs may contain passwords. */
+  readonly startSettings: () => Promise<Readonly<Record<string, string>>>;
   /** The settings that apply where the command line gives none, by flag. */
   readonly savedSettings: () => Promise<Readonly<Record<string, string | undefined>>>;
 }

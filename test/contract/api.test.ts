@@ -93,6 +93,7 @@ test('responses match the description', async () => {
   for (const [line, input] of [
     ['GET /v1/status'],
     ['GET /v1/tokens'],
+    ['GET /v1/settings'],
     ['GET /v1/logs?lines=2'],
     ['POST /v1/rotate'],
     ['POST /v1/orders', { type: 'agent.undrain', hostname: 'a', comment: 'unknown fields are tolerated here' }],

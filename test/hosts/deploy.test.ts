@@ -4,7 +4,9 @@ import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
-import { checkOperatorCommands, checkWithHostDown } from './operator-checks.ts';
+import { slowTest } from '../extent.ts';
+import { runSuggestions } from '../suggestions.ts';
+import { checkOperatorCommands, checkReport, checkWithHostDown } from './operator-checks.ts';
 import { checkSecurity } from './security-checks.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
@@ -110,6 +112,17 @@ deployedTest('a second deploy, from a new workstation, changes and restarts noth
 });
 
 deployedTest('operator commands work from the workstation', () => checkOperatorCommands(cluster));
+
+deployedTest('the report names an unreachable host, and has no secret', () => checkReport(cluster));
+
+slowTest('every suggested command works on servers', () =>
+  runSuggestions({
+    mode: 'deploy',
+    selection: { config: cluster.configFile },
+    agent: site.server(1).name,
+    run: (args) => site.workstation.run([cluster.launcher, ...args], { timeoutMs: 240_000 }),
+  }),
+);
 
 deployedTest('only members reach the services, and nothing crosses the network in clear text', () => checkSecurity(cluster));
 

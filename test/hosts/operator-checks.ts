@@ -1,11 +1,14 @@
 /** Operator commands against a deployed cluster, from the workstation and on the hosts. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { globSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DeploymentStatus } from '../../src/domain/host-health.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
+import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
 import { until } from '../patience.ts';
+import { assertSections, missingFrom } from '../report.ts';
+import { tracesIn } from '../rig/find-secrets.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { Server } from './site/site.ts';
 
@@ -107,6 +110,33 @@ export async function checkOperatorCommands(cluster: DeployedCluster): Promise<v
   assert.match(text, new RegExp(`^${active} .*daemon \\(active\\)`, 'm'));
   assert.equal(/embedded Mesos/.test(text), deployment.mesos === 'embedded');
   assert.match(await standby.host.sh(`/usr/local/bin/regent logs ${active}/daemon --lines 1`), new RegExp(`^\\S+ ${active} daemon: `));
+}
+
+/** The secrets of the first host are planted in its journal, and the last host refuses SSH. */
+export async function checkReport(cluster: DeployedCluster): Promise<void> {
+  const { host } = cluster.site.server(1);
+  const stored = JSON.parse(readFileSync(host.path(hostPaths(cluster.name).secrets), 'utf8')) as Record<string, string>;
+  const secrets = { ...stored, token: new URL(cluster.url).searchParams.get('token') ?? assert.fail('the URL has no token') };
+  const lines = [...Object.values(secrets), 'planted above'].map((line) => `MESSAGE=${line}\n`);
+  await host.sh('logger --journald; journalctl --sync', {
+    input: `OBJECT_SYSTEMD_UNIT=${unitName(cluster.name, 'daemon')}\n${lines.join('')}`,
+  });
+  const last = cluster.site.server(3);
+  await last.host.sh('systemctl stop ssh');
+  const report = await cluster.run('report', '-').finally(() => last.host.sh('systemctl start ssh'));
+  assertSections(report, {
+    status: /^host3 /m,
+    events: /"code":/,
+    settings: /^floating-address /m,
+    doctor: /^ok +host1/m,
+    'daemon log': /planted above/,
+    'all logs': /Z host2 \S+: /,
+  });
+  assert.deepEqual(missingFrom(report).match(/^ {2}\S.*?:.*?:/gm), [
+    '  daemon log: no logs from host3:',
+    '  all logs: no logs from host3:',
+  ]);
+  assert.deepEqual(tracesIn(secrets, { report }, []), []);
 }
 
 /** `lost` is a control host without power. */

@@ -29,12 +29,13 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
   'use /proc, /run or other Linux paths': [
     'adapters/slow-store',
     'backup/input',
-    'cli/{cluster-selection,deployed,down,environment,join-mesos}',
+    'cli/{cluster-selection,deployed,down,environment,join-mesos,report}',
     'store/daemon-lock',
     'mutants',
   ],
   'assume POSIX path syntax': ['docs/*', 'cli/{commands-in-docs,names,settings-sources}', 'inspector/chart'],
   "need the pinned Node's OpenSSL version": ['adapters/mesos-agent'],
+  'need Temporal, which some builds of Node omit': ['backup/{scheduler,time-of-day}'],
 };
 
 /** Sorted, relative to the checkout, and with forward slashes on every system. */

@@ -18,11 +18,15 @@ import { readInspectorUrl } from '../../src/targets/operations/inspector-url.ts'
 import { localCluster } from '../../src/targets/local/cluster.ts';
 import { readStatus } from '../../src/targets/local/access/api.ts';
 
-async function secretsOf(name: string, cluster: LocalCluster): Promise<Readonly<Record<string, string>>> {
+export async function secretsOf(
+  name: string,
+  { infraEtcd }: Pick<LocalCluster, 'infraEtcd'>,
+  keyFile = keyPath(name),
+): Promise<Readonly<Record<string, string>>> {
   const prefix = `/regent/${name}/secrets/`;
-  const { keys } = await createEtcdJsonClient(cluster.infraEtcd).list(prefix);
-  const store = createClusterStore({ endpoints: cluster.infraEtcd, clusterName: name, keyFile: keyPath(name) });
-  const secrets: Record<string, string> = { 'the key file': readFileSync(keyPath(name)).subarray(0, 32).toString('hex') };
+  const { keys } = await createEtcdJsonClient(infraEtcd).list(prefix);
+  const store = createClusterStore({ endpoints: infraEtcd, clusterName: name, keyFile });
+  const secrets: Record<string, string> = { 'the key file': readFileSync(keyFile).subarray(0, 32).toString('hex') };
   for (const { key } of keys) {
     const secret = key.slice(prefix.length);
     secrets[secret] = await store.secret(secret, () => Promise.reject(new Error(`${key} has gone`)));

@@ -12,9 +12,12 @@ import { clusterPaths, servicesFolder } from '../../src/targets/local/descriptio
 import { stopService } from '../../src/targets/local/services.ts';
 import { command } from '../../src/util/process.ts';
 import { checkedRequest } from '../api/conformance.ts';
-import { assertRefused, main, regent } from '../api/processes.ts';
+import { assertRefused, main, regent, tryRegent } from '../api/processes.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../patience.ts';
+import { assertRunning, assertSections, missingFrom } from '../report.ts';
+import { runSuggestions } from '../suggestions.ts';
+import { secretsOf, tracesIn } from './find-secrets.ts';
 import { restoresAfterLoss } from './operator/backup.ts';
 import {
   api,
@@ -62,6 +65,17 @@ test('status finds the cluster by name, file, socket and endpoint, without a loc
     const status = JSON.parse(await regent('status', ...selection, '--json')) as ClusterStatus;
     assert.deepEqual([status.name, status.containers.length], [name, 3]);
   }
+});
+
+test('every suggested command works with `run`', () =>
+  runSuggestions({ mode: 'run', selection: { config }, agent: 'agent1', run: (args) => tryRegent(...args) }));
+
+test("the report has the daemon's settings and no secret, and says that other services' logs are missing", async () => {
+  const [onHost, remote] = await Promise.all([regent('report', '-', '--config', config), regent('report', '-', ...overTls)]);
+  assertRunning(onHost);
+  assert.match(missingFrom(onHost), /^ {2}all logs: showing only the daemon's log.*$/);
+  assertSections(remote, { settings: /^on-quorum-loss +ask$/m, doctor: /^skipped/ });
+  assert.deepEqual(tracesIn(await secretsOf(name, site(), join(scratch, 'key')), { onHost, remote }, []), []);
 });
 
 test('pause and resume work, and down refuses to lose keys meanwhile', async () => {

@@ -9,6 +9,14 @@ export const listAgents = route({
   response: s.object({ agents: s.array(s.string()) }),
 });
 
+export const getSettings = route({
+  id: 'getSettings',
+  method: 'GET',
+  path: '/v1/settings',
+  summary: 'Get the settings that the daemon started with, without the credentials in URLs',
+  response: s.object({ settings: s.record(s.string()) }),
+});
+
 export const readLog = streamRoute({
   id: 'readLog',
   method: 'GET',

@@ -1,10 +1,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { issueCredentials, revokeCredentials } from '../../api/routes/access.ts';
-import { UsageError, errorMessageOf } from '../../domain/errors.ts';
+import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
+import { createFile } from '../create-file.ts';
 
 type CredentialsOptions = Options & { readonly user: string; readonly days: string; readonly revokeAll?: boolean };
 
@@ -16,13 +17,7 @@ export function credentials(options: CredentialsOptions, output: Output, [file]:
 
 async function issue(file: string, options: CredentialsOptions, output: Output): Promise<number> {
   const { name, api, apiAddresses } = await findCluster(options, { prefersSocket: true });
-  try {
-    writeFileSync(file, '', { mode: 0o600, flag: 'wx' });
-  } catch (error) {
-    throw new UsageError(`cannot create the file: ${errorMessageOf(error)}`, {
-      next: 'Give the path of a new file in an existing folder.',
-    });
-  }
+  createFile(file, '', 0o600);
   const { user } = options;
   const issued = await api.call(issueCredentials, { user, days: Number(options.days) }).catch((error: unknown) => {
     rmSync(file);

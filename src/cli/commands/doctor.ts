@@ -1,6 +1,7 @@
 import { version } from '../../util/installation.ts';
 import { table, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
+import type { Finding } from '../../provision/checks/result.ts';
 import { examine } from '../../targets/examine.ts';
 
 /** Exits with 1 if a check fails. Warnings do not count. */
@@ -9,11 +10,12 @@ export async function doctor(options: Options, output: Output): Promise<number> 
   const errors = checks.filter(({ status }) => status === 'error').length;
   if (output.json) output.out(`${JSON.stringify({ ok: errors === 0, version, checks })}\n`);
   else {
-    const rows = checks
-      .filter(({ status }) => status !== 'ok' || !output.quiet)
-      .flatMap((check) => [[check.status, check.id, check.message], ...(check.status === 'ok' ? [] : [['', '', check.fix]])]);
-    if (rows.length > 0) output.out(`${table(rows)}\n\n`);
+    const shown = checks.filter(({ status }) => status !== 'ok' || !output.quiet);
+    if (shown.length > 0) output.out(`${findingsTable(shown)}\n\n`);
     output.out(`${errors || 'No'} error${errors === 1 ? '' : 's'}.\n`);
   }
   return errors === 0 ? 0 : 1;
 }
+
+export const findingsTable = (checks: readonly Finding[]): string =>
+  table(checks.flatMap((check) => [[check.status, check.id, check.message], ...(check.status === 'ok' ? [] : [['', '', check.fix]])]));

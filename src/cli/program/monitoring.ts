@@ -19,6 +19,13 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent logs daemon --follow')
     .action(act(async () => (await import('../commands/logs.ts')).logs));
 
+  common(withCluster(program.command('report')))
+    .description('write versions, settings, status, checks, events and logs to a file for support, without secrets')
+    .argument('[file]', 'the file to create, or - for stdout (default: regent-report-TIME.txt)')
+    .option('--timeout <DURATION>', 'omit what has not arrived after this long', '60s')
+    .addHelpText('after', '\nExample:\n  ./regent report --config cluster.yaml')
+    .action(act(async () => (await import('../commands/report.ts')).report));
+
   common(withCluster(program.command('inspect')))
     .description('print the URL of the live inspector, or open a recording')
     .argument('[file]', 'a recording exported from the inspector or written by a simulation; needs no cluster')

@@ -2,10 +2,15 @@
 
 const maxEchoLength = 100;
 
+/** A value without the user and password of its URL, if it is one. */
+export function withoutCredentials(text: string): string {
+  const [start, end] = [/^(\w+:){1,2}\/\/|^(sftp|s3|rest):/i.exec(text)?.[0].length ?? 0, text.lastIndexOf('@')];
+  return start > 0 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
+}
+
 /** User input for a message: shortened, and without the credentials of a URL. */
 export function excerpt(text: string): string {
-  const [start, end] = [/^(\w+:){1,2}\/\/|^(sftp|s3|rest):/i.exec(text)?.[0].length ?? 0, text.lastIndexOf('@')];
-  const safe = start > 0 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
+  const safe = withoutCredentials(text);
   return safe.length > maxEchoLength ? `${safe.slice(0, maxEchoLength)}…` : safe;
 }
 

@@ -23,6 +23,8 @@ export async function examineExternal(settings: Settings, options: Options): Pro
 
 function deploymentChecks(settings: Settings, options: Options): Checks {
   const { name, infraEtcd, keyFile, socket } = settings;
+  if ((infraEtcd ?? keyFile ?? settings.network) === undefined)
+    return { settings: () => skipped("the daemon's settings are not checked", "Run this on the daemon's host, with --config FILE.") };
   let reachable: EtcdServers | undefined;
   return {
     settings: () => ok(`valid for the cluster ${gatherSettings(options, process.env).name}`),

@@ -1,6 +1,6 @@
 /** A daemon that is known only by its address. Normally `run` started it, on the operator's own Mesos, Calico and storage. */
 import { ApiClient, type ClientOptions } from '../../api/client.ts';
-import { readLog } from '../../api/routes/diagnostics.ts';
+import { getSettings } from '../../api/routes/diagnostics.ts';
 import { describeAddress } from '../../api/transport.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { UsageError } from '../../domain/errors.ts';
@@ -38,20 +38,13 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
       (await import('../operations/readiness.ts')).readReadiness(connect, () =>
         selection.kind === 'socket' && config !== undefined ? readSettings(sourcesOf({ config }, process.env)) : null,
       ),
-    async logs({ part, follow, lines }, output) {
-      const { api } = await connect();
-      if (part !== undefined && part !== 'daemon')
-        throw new UsageError(`the API provides only the daemon's log, not that of "${part}"`, {
-          next: 'Read the log of any other service on the host that runs it.',
-        });
-      await api.stream(readLog, { follow, ...(lines !== undefined && { lines }) }, ({ line }) => output.out(`${line}\n`));
-      return 0;
-    },
+    logs: async (request, output) => (await import('./logs.ts')).printDaemonLog((await connect()).api, request, output),
     doctor: async (settings, options) => (await import('./doctor.ts')).examineExternal(settings, options),
     upgrade: async (options, output, approve) =>
       runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connect(), options, output), approve, output),
     restore: async (request, output) => (await import('./restore.ts')).restoreForRun(request, output),
     stop: async (request, output) => (await import('./stop.ts')).stopExternal(await connect(), request, output),
+    startSettings: async () => (await (await connect()).api.call(getSettings, undefined)).settings,
     savedSettings: async () => ({}),
   };
 }

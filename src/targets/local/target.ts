@@ -1,12 +1,14 @@
 /** The cluster that `up` starts on this machine. Each operation loads its own code, to keep start-up fast. */
+import { requireRoot } from '../../util/require-root.ts';
 import type { Cluster, Target } from '../target.ts';
-import { readClusterFiles } from './access/cluster-files.ts';
+import { readClusterFiles, readConfig } from './access/cluster-files.ts';
 import { localCluster } from './cluster.ts';
 import { clusterPaths } from './description.ts';
-import { readSavedSettings } from './saved-settings.ts';
+import { readSavedSettings, type SettingValues } from './saved-settings.ts';
 
 export function localTarget(name: string): Target {
   const connect = async (): Promise<Cluster> => localCluster(name);
+  const savedSettings = async (): Promise<SettingValues> => readSavedSettings(clusterPaths(name), null).settings;
   return {
     connect,
     connectForBackup: connect,
@@ -16,10 +18,15 @@ export function localTarget(name: string): Target {
         return { listen: settings['listen'] ?? '', tlsCert: settings['tls-cert'] };
       }),
     logs: async ({ part, ...range }, output) => (await import('./access/logs.ts')).printLocalLogs(name, part, range, output),
-    doctor: async (settings, options, output) => (await import('./doctor/settings.ts')).examineLocalCluster(settings, options, output),
+    doctor: async (settings, options, output) =>
+      (await import('./doctor/settings.ts')).examineLocalCluster({ ...settings, name }, { ...options, name }, output),
     upgrade: async (options, output, approve) => (await import('./upgrade/upgrade.ts')).upgradeLocal(name, options, output, approve),
     restore: async (request, output) => (await import('./restore/restore.ts')).restoreLocally(request, output),
     stop: async (request, output) => (await import('./lifecycle/stop.ts')).stopOnRequest(name, request, output),
-    savedSettings: async () => readSavedSettings(clusterPaths(name), null).settings,
+    async startSettings() {
+      requireRoot();
+      return readConfig(name) ?? savedSettings();
+    },
+    savedSettings,
   };
 }

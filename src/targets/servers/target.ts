@@ -13,10 +13,12 @@ const defaultLogLines = 1_000;
 
 /** @param prefersSocket reaches the daemon through its host, and so needs no API credentials */
 export function serversTarget(selection: DeployedSelection, { name, config }: Options, prefersSocket: boolean): Target {
+  let isChoiceKnown = (name ?? config) !== undefined;
   function open(throughHost = prefersSocket): Promise<Connection> {
     // Report the implicit choice, because the user may have meant a local cluster.
-    if (selection.ssh !== null && (name ?? config) === undefined)
+    if (selection.ssh !== null && !isChoiceKnown)
       process.stderr.write(printable(`regent: using the deployment on ${selection.ssh.hosts.join(', ')}\n`));
+    isChoiceKnown = true;
     return deployedCluster(selection, throughHost);
   }
 
@@ -42,6 +44,10 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
     },
     restore: async (request, output) => (await import('./workstation/restore.ts')).restoreToServers(String(config), request, output),
     stop: () => Promise.reject(cannotStopDeployment(selection.name)),
+    async startSettings() {
+      const { refresh, deployment } = (await open()).servers;
+      return (await refresh().catch(deployment)).values;
+    },
     savedSettings: async () => ({}),
   };
 }

@@ -1,35 +1,28 @@
 /** The commands that messages suggest work on the cluster for which they are printed. */
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
+import type { ApiClient } from '../../../src/api/client.ts';
 import { makeProgram } from '../../../src/cli/main.ts';
 import { nameHints, selectInHints } from '../../../src/domain/hint.ts';
+import { printDaemonLog } from '../../../src/targets/external/logs.ts';
 import { servicesNamed } from '../../../src/targets/local/access/logs.ts';
 import type { Secrets } from '../../../src/targets/servers/deployment.ts';
 import { parts } from '../../../src/targets/servers/parts.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
-import { installationRoot } from '../../../src/util/installation.ts';
+import { createOutput } from '../../../src/util/output.ts';
+import { sharedFolders, suggestionsIn } from '../../suggestions.ts';
 import { deploymentOf, hostOf } from '../deploy/engine-fixtures.ts';
 
 const { commands } = makeProgram(() => undefined);
 
 /** The suggestions without variable parts, as words. */
-function suggestionsIn(folders: string): readonly (readonly string[])[] {
-  const lines = globSync(`src/{${folders}}/**/*.ts`, { cwd: installationRoot })
-    .flatMap((file) => readFileSync(join(installationRoot, file), 'utf8').split('\n'))
-    .filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
-  const found = lines.flatMap((line) => [...line.matchAll(/`\.\/regent ([\w -]+)\\?`/g)].map(([, command = '']) => command));
-  assert.ok(found.length > 10, folders);
-  return [...new Set(found)].map((command) => command.split(' '));
-}
+const wordsIn = (folders: string): readonly (readonly string[])[] =>
+  suggestionsIn(folders).flatMap((command) => (command.includes('$') ? [] : [command.split(' ')]));
 
-/** The folders whose messages appear in every mode. */
-const shared = 'actors,adapters,api,daemon,inspector,machines';
-const logsIn = (folders: string): readonly string[] => suggestionsIn(folders).flatMap(([verb, part]) => (verb === 'logs' && part) || []);
+const logsIn = (folders: string): readonly string[] => wordsIn(folders).flatMap(([verb, part]) => (verb === 'logs' && part) || []);
 
 test('every suggestion has the arguments and options of its command', () => {
-  const wrong = suggestionsIn(`${shared},domain`).filter(([verb, ...rest]) => {
+  const wrong = wordsIn(`${sharedFolders},domain`).filter(([verb, ...rest]) => {
     const command = commands.find((each) => each.name() === verb);
     const { operands = [], unknown = [] } = command?.parseOptions(rest) ?? {};
     return (
@@ -44,15 +37,29 @@ test('every suggested log exists on servers', async () => {
   let secrets: Secrets = {};
   for (const part of parts) secrets = { ...(await part.createSecrets?.(placement.deployment, secrets)), ...secrets };
   const units = parts.flatMap((part) => part.resources({ ...placement, secrets }).units ?? []).map(({ name }) => name);
-  const missing = logsIn(`${shared},domain,targets/servers`).filter((part) => !units.includes(`regent-lab-${part}.service`));
+  const missing = logsIn(`${sharedFolders},domain,targets/servers`).filter((part) => !units.includes(`regent-lab-${part}.service`));
   assert.deepEqual(missing, []);
 });
 
 test('every suggested log exists on a local cluster, where a name selects the services of all agents', () => {
   const services = ['daemon', 'daemon-2', 'dockerd', 'gateway', 'infra-etcd', 'mesos-master', 'share-agent1', 'share-agent2'];
-  for (const part of logsIn(shared)) assert.notDeepEqual(servicesNamed(part, services), [], part);
+  for (const part of logsIn(sharedFolders)) assert.notDeepEqual(servicesNamed(part, services), [], part);
   assert.deepEqual(servicesNamed('share', services), ['share-agent1', 'share-agent2']);
   assert.deepEqual(servicesNamed('daemon', services), ['daemon']);
+});
+
+test("with `run`, every suggested log shows the daemon's events about that service, and where its own log is", async () => {
+  const records = ['mesos.disconnected', 'storage.unavailable'].map((code) => ({ line: JSON.stringify({ code }) }));
+  const api = { stream: async (_route: unknown, _input: unknown, onLine: () => void) => records.forEach(onLine) } as unknown as ApiClient;
+  const logs = async (part: string): Promise<string> => {
+    let text = '';
+    const stream = { write: (more: string) => (text += more) };
+    await printDaemonLog(api, { part, follow: false, lines: 9 }, createOutput({ json: false, quiet: true, redraw: false }, stream, stream));
+    return text;
+  };
+  for (const part of logsIn(sharedFolders)) assert.match(await logs(part), part === 'daemon' ? /mesos.*\n.*storage/ : /its own log is/);
+  assert.match(await logs('mesos-master'), /on the Mesos masters\n{"code":"mesos.disconnected"}\n$/);
+  await assert.rejects(logs('gatway'), { code: 'REGENT_USAGE', next: /gateway/ });
 });
 
 test('a suggestion repeats the file that selected the cluster, if its command can select one', () => {

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
+import { makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
+import { report } from '../../../src/cli/commands/report.ts';
+import { passwordsOf, redact } from '../../../src/cli/report/redact.ts';
+import { createOutput } from '../../../src/util/output.ts';
+import { assertSections, missingFrom } from '../../report.ts';
+import { tracesIn } from '../../rig/find-secrets.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'regent-report-'));
+process.env['XDG_CACHE_HOME'] = folder;
+after(() => rmSync(folder, { recursive: true }));
+
+let files = 0;
+function file(content: string): string {
+  const path = join(folder, String((files += 1)));
+  writeFileSync(path, content, { mode: 0o600 });
+  return path;
+}
+
+async function printed(options: Record<string, unknown>, path = '-'): Promise<string> {
+  let text = '';
+  const stream = { write: (more: string) => (text += more) };
+  const output = createOutput({ json: options['json'] === true, quiet: true, redraw: false }, stream, stream);
+  assert.equal(await report({ timeout: '60s', ...options }, output, [path]), 0);
+  return text;
+}
+
+async function withDaemon<T>(respond: RequestListener, work: (socket: string) => Promise<T>): Promise<T> {
+  const socket = join(folder, `${(files += 1)}.sock`);
+  const server = createServer((request, response) =>
+    request.url === '/v1/status' ? response.end('{"name":"ops","decisions":[]}') : respond(request, response),
+  );
+  await once(server.listen(socket), 'listening');
+  return work(socket).finally(() => server.close().closeAllConnections());
+}
+
+test('unknown secrets are recognized by their context', () => {
+  const lines = [
+    'GET /lab?token=SECRET&next=1',
+    'pip install --index-url https://me:SECRET@pypi.example.org/simple',
+    'git+https://SECRET@git.example.org/a.git',
+    'https_proxy=http://me:SECRET/x@SECRET"#@proxy:3128',
+    'proxy me:SECRET@proxy.example.org:3128 refused',
+    'rest:https://me:SECRET@backup.example.org/',
+    '--zk=zk://regent:SECRET@a:2181,b:2181/mesos',
+    'https://s3.example.org/a?X-Amz-Signature=SECRET&sig=SECRET',
+    'JUPYTER_TOKEN=SECRET AWS_SECRET_ACCESS_KEY=SECRET RESTIC_PASSWORD="a SECRET"',
+    'etcdctl --password SECRET',
+    'password: SECRET',
+    'Authorization: Basic SECRET',
+    'Cookie: a=b; session=SECRET',
+    JSON.stringify({ password: 'a "SECRET', jupyterToken: 'SECRET', inner: JSON.stringify({ secret: 'SECRET' }) }),
+  ];
+  for (const line of lines) assert.doesNotMatch(redact(line.replace(/\bSECRET\b/g, 'hunter'), []), /hunter/, line);
+});
+
+test("Regent's tokens and keys are recognized without any context", () => {
+  const secrets = {
+    token: randomBytes(32).toString('hex'),
+    password: randomBytes(24).toString('hex'),
+    wireguard: `aZ0${randomBytes(32).toString('base64').slice(3)}`,
+    ssh: makeKeyPair('test').privateKey,
+    tls: makeTlsAuthority('test').privateKey,
+  };
+  for (const [name, secret] of Object.entries(secrets))
+    for (const text of [secret, JSON.stringify(secret), btoa(secret), secret.replaceAll('\n', '\n12:00 host1 daemon: ')]) {
+      assert.notDeepEqual(tracesIn(secrets, { text }, []), [], name);
+      assert.deepEqual(tracesIn(secrets, { text: redact(text, []) }, []), [], name);
+    }
+});
+
+test('what support needs stays readable', () => {
+  const text = [
+    '{"url":"https://192.0.2.1:443/lab","host":"admin@192.0.2.11:22","taskId":"lab-s1-g22-i1","code":"token.rotated"}',
+    'backup-password-file  /var/lib/regent/lab2/restored/backup-password-file',
+    'framework 3f2b8a1c-9d4e-4c7a-8b1f-2a6d9e0c5b73 at zk://a:2181/mesos',
+    '-----BEGIN PRIVATE KEY-----',
+  ];
+  assert.deepEqual(redact([...text, 'the next line'].join('\n'), []).split('\n'), text.with(-1, '[redacted]').concat('the next line'));
+});
+
+test("the passwords in the settings' URLs and files are removed from any line, also from an error", async () => {
+  const settings = {
+    'egress-proxy': 'http://me:pro%21xy-word@proxy:3128',
+    'backup-password-file': file('correct horse battery\n'),
+    'backup-credentials-file': file('AWS_DEFAULT_REGION=eu-west-1\nAWS_SECRET_ACCESS_KEY="bucket-word"\n'),
+    'infra-etcd-login': file('regent:etcd"word\n'),
+    'mesos-secret-file': file('mesos-word'),
+  };
+  const line = JSON.stringify(['pro!xy-word', 'password=correct horse battery', 'bucket-word', 'etcd"word', 'mesos-word', 'eu-west-1']);
+  const body = `${JSON.stringify({ line })}\n${JSON.stringify({ error: { code: 'REGENT_UNEXPECTED', message: line } })}\n`;
+  const text = await withDaemon(
+    ({ url }, response) => response.end(url === '/v1/settings' ? JSON.stringify({ settings }) : body),
+    (socket) => printed({ socket }),
+  );
+  assertSections(text, { settings: /egress-proxy +http:\/\/\S+@proxy:3128/, 'daemon log': /eu-west-1/ });
+  assert.match(missingFrom(text), /daemon log: .*eu-west-1/);
+  assert.doesNotMatch(text, /xy-word|horse|bucket-word|etcd\W+word|mesos-word/);
+  assert.deepEqual(passwordsOf({ 'backup-password-file': '/dev/zero', 'mesos-secret-file': folder }), []);
+});
+
+test('a log that stalls keeps its lines, and a route that an earlier release lacks names the fix', async () => {
+  const text = await withDaemon(
+    ({ url }, response) => (url === '/v1/settings' ? response.writeHead(404).end() : response.write('{"line":"last words"}\n')),
+    (socket) => printed({ socket, timeout: '3s' }),
+  );
+  assertSections(text, { 'daemon log': /^last words/ });
+  for (const reason of [/daemon log: no answer within 3 s/, /settings: .*earlier release.* Upgrade/, /doctor: .*not checked/])
+    assert.match(missingFrom(text), reason);
+});
+
+test('with every host unreachable, the report has the values of the file, and says what is missing', async () => {
+  const keys = { hosts: 'a,b,c', 'floating-address': 'none', 'ssh-config': file('ProxyCommand false\n'), 'egress-proxy': 'u:pw@proxy:1' };
+  const text = await printed({ config: file(`# root password is hunter\n${JSON.stringify({ name: `r${process.pid}`, ...keys })}`) });
+  assertSections(text, { versions: /^Regent/, "this command's settings": /^hosts +a,b,c$/m, doctor: /^error +preflight/ });
+  for (const title of ['status', 'events', 'settings', 'daemon log', 'all logs'])
+    assert.match(missingFrom(text), new RegExp(`^  ${title}: cannot read the deployment`, 'm'));
+  assert.doesNotMatch(text, /hunter|u:pw/);
+});
+
+test('without a daemon, a private file is still written, but never over another', async () => {
+  const [path, socket] = [join(folder, 'report.txt'), join(folder, 'absent.sock')];
+  const { missing } = JSON.parse(await printed({ socket, json: true }, path)) as { missing: { section: string; reason: string }[] };
+  assert.match(missing.find(({ section }) => section === 'status')?.reason ?? '', /not responding/);
+  assert.equal(statSync(path).mode & 0o777, 0o600);
+  const written = readFileSync(path, 'utf8');
+  assert.match(missingFrom(written), /status: .*not responding/);
+  await assert.rejects(printed({ socket }, path), { code: 'REGENT_USAGE', message: /already exists/ });
+  assert.equal(readFileSync(path, 'utf8'), written);
+});
