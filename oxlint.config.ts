@@ -147,7 +147,7 @@ const dispatchers = ['selection', 'find-target', 'daemon-mode'];
 /** Commands that exist for one mode only. Every other command uses the `Target` interface. */
 const commandsOfMode: Record<string, readonly string[]> = {
   local: ['up', 'rig', 'service', 'docker', 'chaos', 'lab'],
-  servers: ['deploy', 'undeploy', 'image'],
+  servers: ['init', 'deploy', 'undeploy', 'image'],
   external: ['gateway'],
 };
 

@@ -1,6 +1,6 @@
 /** Generates the settings reference, a JSON Schema for editors, and an example `regent.yaml`. */
 import { resolve } from 'node:path';
-import { stringify } from 'yaml';
+import { exampleEntry } from '../src/config/example.ts';
 import { environmentName, settingSpecs } from '../src/domain/settings.ts';
 import { configLimits } from '../src/config/limits.ts';
 
@@ -61,6 +61,8 @@ See [regent.yaml](regent.yaml) for an example, and [${schemaFile}](${schemaFile}
 | List | A YAML list, or items separated by commas or spaces |
 | Path | A leading \`~\`, \`~USER\` or \`$HOME\` is expanded; under sudo, \`~\` is usually root's home |
 
+A value with two plausible readings, such as \`010\`, \`1.000\`, \`2GB\` or \`egress: []\`, gets a warning that names the one in use.
+
 A relative path in a file starts at the file's directory; in an option, a variable or a pipe, at the working directory. Earlier releases
 always used the working directory, and took \`~\` literally. A path that exists only by that rule still works, with a warning. If both
 exist, the new one is used, except for \`key-file\`: the cluster's secrets need the old key.
@@ -98,18 +100,7 @@ function schema(): unknown {
 
 /** Every setting that `up` takes, with its default; those without one are commented out. */
 function example(): string {
-  const parts = settingSpecs
-    .filter(({ commands }) => commands.includes('up'))
-    .map(
-      ({ flag, placeholder, help, allowed, fallback }) =>
-        `# ${help}\n# (${allowed})\n${
-          fallback === undefined
-            ? `#${flag}: ${placeholder}`
-            : stringify({ [flag]: fallback }, { flowCollectionPadding: false, collectionStyle: 'flow' })
-                .trim()
-                .replace(/^\{(.*)\}$/, '$1')
-        }\n`,
-    );
+  const parts = settingSpecs.filter(({ commands }) => commands.includes('up')).map((spec) => exampleEntry(spec, spec.fallback));
   return (
     `# yaml-language-server: $schema=${schemaFile}\n# For \`./regent up --config FILE\`, ` +
     `with the default values.\n\n${parts.join('\n')}`

@@ -6,6 +6,6 @@ export function fileArgument([file]: readonly string[], { config }: Options): st
   const given = new Set([file, config].filter((each) => typeof each === 'string'));
   const [path] = given;
   if (path === undefined || given.size > 1)
-    throw new UsageError('give one cluster file', { next: 'It lists the servers; docs/deployment.md has an example.' });
+    throw new UsageError('give one cluster file', { next: 'It lists the servers; `./regent init` writes one.' });
   return path;
 }

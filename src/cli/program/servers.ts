@@ -8,6 +8,12 @@ function withFile(command: Command): Command {
 
 export function addServerCommands(program: Command, act: Act): void {
   program.commandsGroup('Run on several servers:');
+  common(program.command('init'))
+    .description('write a commented cluster file for deploy')
+    .argument('[file]', 'the file to create (default: cluster.yaml)')
+    .addHelpText('after', '\nExample:\n  ./regent init')
+    .action(act(async () => (await import('../commands/init.ts')).init));
+
   common(withFile(program.command('deploy')))
     .description("install or change a cluster on servers over SSH, and print Jupyter's URL")
     .option('--dry-run', 'check the hosts and show the plan')

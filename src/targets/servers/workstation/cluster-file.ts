@@ -21,7 +21,7 @@ const defaultPool = '10.231.0.0/16';
 const maxPoolBits = 18;
 
 /** Settings of other commands that would seem to have an effect. */
-const inapplicable: Readonly<Record<string, string>> = {
+export const inapplicable: Readonly<Record<string, string>> = {
   listen: 'Use floating-address and https-port.',
   'api-listen': 'Use api-port.',
   'calico-bin': 'Use calico-package.',
