@@ -10,6 +10,10 @@ export interface ConfigEntry {
   readonly line: number;
   /** `undefined` for a key without a value. */
   readonly text: string | undefined;
+  /** The single scalar before YAML converted it, such as `1.000` for `1`. Otherwise the same as `text`. */
+  readonly source: string | undefined;
+  /** The plain scalars that YAML reads as null or as a boolean, with what it makes of them. `[]` counts as null. */
+  readonly keywords: readonly { readonly source: string; readonly value: boolean | null }[];
   /** What earlier releases read instead, such as `7` for `007`. */
   readonly formerText: string;
 }
@@ -41,11 +45,15 @@ export function parseConfig(file: string, text: string): ReadonlyMap<string, Con
         next: 'Remove one of them.',
       });
     const place = `${file}, key ${flag} (line ${line})`;
-    const scalars = scalarsOf(value, document, spec, place);
+    const all = scalarsOf(value, document, spec, place);
+    const scalars = all.filter((scalar) => scalar.value !== null);
+    const joined = scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(',');
     entries.set(flag, {
       place,
       line,
-      text: scalars.length === 0 ? undefined : scalars.map((scalar) => textOf(scalar, spec)).join(','),
+      text: joined,
+      source: scalars.length === 1 && typeof scalars[0]?.value === 'number' ? scalars[0].source : joined,
+      keywords: all.length === 0 && value !== null ? [{ source: '[]', value: null }] : all.flatMap(keywordOf),
       formerText: scalars.map((scalar) => String(scalar.value)).join(','),
     });
   }
@@ -100,7 +108,10 @@ function parseYaml(file: string, text: string): Document.Parsed | undefined {
   return document;
 }
 
-/** Expands aliases, flattens lists and drops nulls. */
+const keywordOf = ({ value, source = '' }: Scalar): ConfigEntry['keywords'] =>
+  value === null || typeof value === 'boolean' ? [{ source, value }] : [];
+
+/** Expands aliases and flattens lists. */
 function scalarsOf(value: unknown, document: Document, spec: SettingSpec, place: string): readonly Scalar[] {
   const refuse = (problem: string): never => {
     throw new UsageError(`${place}: ${problem}`, { next: `Give ${spec.allowed}.` });
@@ -122,8 +133,8 @@ function scalarsOf(value: unknown, document: Document, spec: SettingSpec, place:
       pending.push(...node.items.toReversed());
     } else if (!isScalar(node)) {
       if (node !== null) refuse(`${expected}, found a mapping`);
-    } else if (node.value !== null) {
-      if (typeof node.value === 'object') refuse(`${expected}, found binary data or a date`);
+    } else {
+      if (typeof node.value === 'object' && node.value !== null) refuse(`${expected}, found binary data or a date`);
       if (typeof node.value === 'boolean' && spec.isPath !== undefined && spec.normalize === undefined)
         refuse('expected a path, found a boolean');
       length += node.source?.length ?? 0;

@@ -15,7 +15,7 @@ import { configLimits } from './limits.ts';
 import { parseConfig, type ConfigEntry } from './parse.ts';
 import { expandHome, resolvePath } from './paths.ts';
 import { readConfigText } from './read-text.ts';
-import { printable } from '../util/output.ts';
+import { doubtsAbout, warnOnce } from './warnings.ts';
 
 /** Values as the user typed them. */
 interface RawSource extends SettingSource {
@@ -77,11 +77,12 @@ export function sourcesOf(
     values: byFlag((spec) => {
       const { flag } = spec;
       const typed = values[flag];
-      if (typed === undefined) return undefined;
-      const text = canonicalText(spec, typed, place(flag));
-      if (text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;
+      const entry = entries?.get(flag);
       const isOverridden = sources.slice(index + 1).some((later) => later.values[flag] !== undefined);
-      const formerText = entries?.get(flag)?.formerText ?? typed;
+      const text = typed === undefined ? undefined : canonicalText(spec, typed, place(flag));
+      if (!isOverridden) for (const doubt of doubtsAbout(spec, entry?.source ?? typed, text, entry)) warn(`${place(flag)}: ${doubt}`);
+      if (text === undefined || text === '' || !(spec.isPath?.(text) ?? (imageIsPath && flag === 'image'))) return text;
+      const formerText = entry?.formerText ?? typed ?? text;
       return resolvePath({ flag, place: place(flag), text, formerText, directory }, home, isOverridden ? () => undefined : warn);
     }),
   }));
@@ -113,13 +114,6 @@ function canonicalText({ read, normalize, isList, allowed }: SettingSpec, typed:
 
 function byFlag(valueOf: (spec: SettingSpec) => string | undefined): SettingSource['values'] {
   return Object.fromEntries(settingSpecs.map((spec) => [spec.flag, valueOf(spec)] as const).filter(([, value]) => value !== undefined));
-}
-
-const warned = new Set<string>();
-
-function warnOnce(message: string): void {
-  if (!warned.has(message)) process.stderr.write(printable(`regent: warning: ${message}\n`));
-  warned.add(message);
 }
 
 function optionText(value: unknown): string | undefined {

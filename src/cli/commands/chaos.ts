@@ -5,6 +5,7 @@ import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { injectMix, injectRounds, type ChaosRun } from '../../targets/local/chaos/inject.ts';
 import { findLocalName } from '../../targets/find-target.ts';
+import { integerOption } from '../integer-option.ts';
 
 type ChaosOptions = Options & { readonly count: string; readonly seed: string };
 
@@ -19,7 +20,7 @@ export async function chaos(options: ChaosOptions, output: Output, [name]: reado
 }
 
 function positiveInteger(flag: string, text: string): number {
-  if (/^\d+$/.test(text) && Number(text) >= 1) return Number(text);
+  if (/^\d+$/.test(text) && Number(text) >= 1) return integerOption(flag, text, 1, Infinity);
   throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a positive integer.' });
 }
 

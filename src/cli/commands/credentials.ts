@@ -6,6 +6,7 @@ import { findCluster } from '../../targets/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { shellQuote } from '../../util/shell.ts';
 import { createFile } from '../create-file.ts';
+import { integerOption } from '../integer-option.ts';
 
 type CredentialsOptions = Options & { readonly user: string; readonly days: string; readonly revokeAll?: boolean };
 
@@ -16,10 +17,11 @@ export function credentials(options: CredentialsOptions, output: Output, [file]:
 }
 
 async function issue(file: string, options: CredentialsOptions, output: Output): Promise<number> {
+  const days = integerOption('days', options.days, 1, 3650);
   const { name, api, apiAddresses } = await findCluster(options, { prefersSocket: true });
   createFile(file, '', 0o600);
   const { user } = options;
-  const issued = await api.call(issueCredentials, { user, days: Number(options.days) }).catch((error: unknown) => {
+  const issued = await api.call(issueCredentials, { user, days }).catch((error: unknown) => {
     rmSync(file);
     throw error;
   });

@@ -2,6 +2,7 @@ import { UsageError } from '../../domain/errors.ts';
 import type { Options } from '../../config/options.ts';
 import type { Output } from '../../util/output.ts';
 import { targetForLogs } from '../../targets/find-target.ts';
+import { integerOption } from '../integer-option.ts';
 import { outputOf } from '../named-output.ts';
 
 type LogsOptions = Options & { readonly follow?: boolean; readonly lines?: string };
@@ -15,6 +16,6 @@ export async function logs(options: LogsOptions, _: Output, [part]: readonly str
 
 function lineCount(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  if (/^\d{1,6}$/.test(text)) return Number(text);
+  if (/^\d{1,6}$/.test(text)) return integerOption('lines', text, 0, 999_999);
   throw new UsageError(`--lines: "${text}" is not allowed`, { next: 'Give a whole number from 0 to 999999.' });
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withCluster, withKernelTimeout, appendToList } from './options.ts';
+import { common, withCluster, withKernelTimeout, appendToList, valueOption } from './options.ts';
 import { settingSpecs } from '../../domain/settings.ts';
 
 const alsoStopsWaiting = '; also stop waiting for the other steps after this long, while the operation continues';
@@ -8,8 +8,8 @@ const alsoStopsWaiting = '; also stop waiting for the other steps after this lon
 export function addMaintenanceCommands(program: Command, act: Act): void {
   program.commandsGroup('Maintain:');
   const apply = program.command('apply').optionsGroup('Settings (an omitted one keeps its value):');
-  for (const { flag, placeholder, help, allowed, commands } of settingSpecs)
-    if (commands.includes('apply') && flag !== 'name') apply.option(`--${flag} <${placeholder}>`, `${help}: ${allowed}`);
+  for (const spec of settingSpecs)
+    if (spec.commands.includes('apply') && spec.flag !== 'name') apply.addOption(valueOption(spec, `${spec.help}: ${spec.allowed}`));
   apply.option('--unset <SETTING[,SETTING]>', 'return these settings to their defaults', appendToList);
   common(withKernelTimeout(withCluster(apply)))
     .description('change memory, CPUs, image, packages, egress, kernel placement or log level, one container at a time')

@@ -1,17 +1,27 @@
 /** Options that several commands share. */
 import { Option, type Command } from 'commander';
-import { settingSpecs, type SettingsCommand } from '../../domain/settings.ts';
+import { warnOnce } from '../../config/warnings.ts';
+import { settingSpecs, type SettingsCommand, type SettingSpec } from '../../domain/settings.ts';
 
 /** Lets an option that takes a comma-separated list be repeated. */
 export const appendToList = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`);
 
+/** The option of a setting that takes a value. If it is repeated, the last one counts, although a list could be meant to grow. */
+export function valueOption({ flag, placeholder, isList }: SettingSpec, description: string): Option {
+  return new Option(`--${flag} <${placeholder}>`, description).argParser((value: string, before?: string) => {
+    if (isList === true && before !== undefined && before !== value)
+      warnOnce(`--${flag} is repeated, and only the last one counts. For several items, separate them with commas.`);
+    return value;
+  });
+}
+
 export function withSettings(command: Command, which: SettingsCommand): Command {
-  for (const { flag, placeholder, help, allowed, fallback, commands, heading } of settingSpecs) {
+  for (const spec of settingSpecs) {
+    const { flag, placeholder, help, allowed, fallback, commands, heading } = spec;
     if (!commands.includes(which)) continue;
     command.optionsGroup(heading);
     const standard = fallback === undefined ? '' : ` (default ${String(fallback)})`;
-    const option =
-      placeholder === '' ? new Option(`--${flag}`, help) : new Option(`--${flag} <${placeholder}>`, `${help}: ${allowed}${standard}`);
+    const option = placeholder === '' ? new Option(`--${flag}`, help) : valueOption(spec, `${help}: ${allowed}${standard}`);
     command.addOption(option);
     if (placeholder === '') command.option(`--no-${flag}`, `turn --${flag} off`);
   }

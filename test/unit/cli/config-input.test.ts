@@ -6,9 +6,13 @@ import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Ajv } from 'ajv';
+import { Command } from 'commander';
 import { parse } from 'yaml';
 import { ensureKeyFile } from '../../../src/adapters/store/key-file.ts';
 import { mergeSettings } from '../../../src/targets/local/lifecycle/merge-settings.ts';
+import { integerOption } from '../../../src/cli/integer-option.ts';
+import { withSettings } from '../../../src/cli/program/options.ts';
+import { timeoutMsOf } from '../../../src/targets/operations/deadline.ts';
 import { describeError } from '../../../src/util/output.ts';
 import { docsFolder } from '../../../tools/settings-docs.ts';
 import { sourcesOf } from '../../../src/config/sources.ts';
@@ -156,6 +160,83 @@ describe('a value', () => {
     const options = { config: file('mem: 2G\ntls: yes'), unset: 'cpus, nodes' };
     const { explicit } = mergeSettings(sourcesOf(options, {}), options, { saved: { nodes: '5' }, running: { mem: '2048', tls: 'true' } });
     assert.deepEqual(explicit, { mem: '2048', tls: 'true' });
+  });
+});
+
+describe('a value with two readings', () => {
+  const cases: readonly (readonly [flag: string, text: string, value: unknown, warning: RegExp, ...clear: string[]])[] = [
+    ['mem', '0512', 512, /"0512" is read as 512.*octal/, '512', '0800'],
+    ['https-port', '0443', 443, /read as 443/, '07'],
+    ['listen', '0.0.0.0:0443', '0.0.0.0:0443', /read as 0.0.0.0:443/, '0.0.0.0:443', '8888'],
+    ['election-ms', '1.000ms 1s', 1001, /decimal point, as 1001 ms.*"1000ms 1s"/, '1.500s', '1.5s'],
+    ['min-free-disk', '1.024M', 1, /as 1 MiB.*"1024M"/, '0.125G', '0', '1024'],
+    ['min-free-disk', '10', 10, /10 MiB, not as GiB/, '10M', '10G'],
+    ['mem', '2GB', 2048, /2048 MiB.*"2GiB"/, '2G', '2GiB', '2Gi'],
+    ['backup-interval', '1M', '1M', /minutes, not months.*"1min" or "30d"/, '1m', '30M', '1Min'],
+    ['backup-keep', '1d6m', '1d6m', /minutes, not months/, '1d6min', '30d', '30'],
+    ['api-listen', '7443', '127.0.0.1:7443', /other machines cannot reach/, 'localhost:7443'],
+    ['metrics', '1', '127.0.0.1:1', /read as 127.0.0.1:1/, 'off'],
+    ['mesos', 'http://192.0.2.010:5050', 'http://192.0.2.010:5050', /which is 192.0.2.8/, 'http://192.0.2.10:5050', 'http://192.0.2.01'],
+    ['egress-proxy', 'u:secret@192.0.2.011:1', 'http://u:secret@192.0.2.011:1', /^(?!.*secret).*which is 192.0.2.9/],
+    ['egress', 'all', ['internet'], /excludes private networks/, 'internet', 'direct', 'off'],
+    ['egress', 'a.org https://pypi.org', ['a.org', 'pypi.org'], /"https:..pypi.org" opens every port/, 'https://pypi.org:443/'],
+    ['egress', '.example.org', ['example.org', '*.example.org'], /as well as its subdomains/, 'example.org,*.example.org'],
+    ['egress', '192.0.2.7/24', ['192.0.2.7/24'], /all of 192.0.2.0\/24/, '192.0.2.0/24', '192.0.2.7', '192.0.2.7/32'],
+  ];
+  for (const [flag, text, value, warning, ...clear] of cases)
+    test(`keeps its meaning, with a warning: ${flag} ${text}`, () => {
+      for (const way of everyWay(flag, text)) {
+        assert.deepEqual(way(), value);
+        assert.match(warnings.splice(0).join('\n'), warning);
+      }
+      for (const other of clear) for (const way of everyWay(flag, other)) way();
+      assert.deepEqual(warnings, []);
+    });
+
+  test('that YAML converts keeps its meaning, with a warning', () => {
+    const files: readonly (readonly [string, Partial<Settings>, RegExp])[] = [
+      ['backup-keep: 1.000', { backupKeep: 1 }, /key backup-keep \(line 1\): "1.000" .*as 1\. .*"1000"/],
+      ['%YAML 1.1\n---\nmem: 0512', { mem: 330 }, /read as 330/],
+      ['%YAML 1.1\n---\nname: no', { name: 'false' }, /reads no as false/],
+      ['ssh-user: True', { sshUser: 'true' }, /reads True as true/],
+      ['name: null', {}, /reads null as no value/],
+      ['hosts: [a, null]', { hosts: ['a'] }, /reads null as no value/],
+      ['backup-repository: ~', {}, /reads ~ as no value/],
+      ['egress: []', {}, /selects the default/],
+      ['egress:', {}, /selects the default/],
+    ];
+    for (const [text, expected, warning] of files) {
+      assert.deepEqual(fromFile(text), { ...readSettings([]), ...expected });
+      assert.match(warnings.splice(0).join('\n'), warning);
+    }
+    fromFile(
+      'tls: True\ncpus: 1.500\nmem: null\nname: "null"\ntls-cert: ~\ntls-key: null\nhosts: []\nimage:\ninspect: False\negress: False',
+    );
+    assert.deepEqual(warnings, []);
+  });
+
+  test('that looks like a server but is a folder gets a warning', () => {
+    for (const text of ['me@nas:/b', '192.0.2.1:b', 'nas.example.org:/b'])
+      assert.equal(read({ backupRepository: text }).backupRepository, join(root, 'work', text));
+    for (const text of ['./me@nas:/b', 'sftp:me@nas:/b', '/a.b:c']) read({ backupRepository: text });
+    assert.equal(warnings.filter((warning) => warning.includes('local folder')).length, 3);
+  });
+
+  test('gets no warning if it is overridden or refused', () => {
+    read({ config: file('mem: 2GB'), mem: '2G' });
+    assertRefused(() => read({ mem: '2TB' }), /not allowed/);
+    assert.deepEqual(warnings, []);
+  });
+
+  test('gets a warning in options that are no settings, and in a repeated list option', (t) => {
+    const write = t.mock.method(process.stderr, 'write', () => true);
+    const values = [timeoutMsOf({ timeout: '10' }), timeoutMsOf({ timeout: '10s' }), integerOption('days', '1.000', 1, 3650)];
+    values.push(integerOption('count', '010', 1, 99), integerOption('count', '10', 1, 99));
+    const up = withSettings(new Command(), 'up');
+    up.parseOptions(['--egress', 'a.org', '--egress', 'b.org', '--mem', '1G', '--mem', '2G']);
+    const printed = write.mock.calls.map((call) => String(call.arguments[0])).join('');
+    assert.deepEqual([...values, up.opts()['egress']], [10_000, 10_000, 1, 10, 10, 'b.org']);
+    assert.match(printed, /^.*"10" is read as seconds.*\n.*--days: .*"1000".*\n.*--count: .*octal.*\n.*--egress is repeated.*\n$/);
   });
 });
 
