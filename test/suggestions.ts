@@ -27,8 +27,8 @@ const foldersOf = {
   run: `${everyMode},targets/external`,
 };
 
-/** These create, remove or re-key a cluster, or run for long. Each has its own cluster tests. */
-const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rotate|verify|inspect|apply --image)\b/;
+/** These create, damage, remove or re-key a cluster, or run for long. Each has its own cluster tests. */
+const notRun = /^(up|down|rig|run|gateway|service|image|(un)?deploy|restore|rotate|chaos|verify|inspect|apply --image)\b/;
 
 /** What these commands answer if nothing is wrong. To know that, they must have reached the daemon. */
 const nothingToDo = /nothing to recover|no rollout|cannot do that while its state is serving/;

@@ -4,6 +4,7 @@ import { getTokens, issueCredentials, openInspectorTunnel, openSshTunnel, revoke
 import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
 import { getSettings, listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
+import { getHistory, startSwitchover } from './routes/failovers.ts';
 import { getHosts } from './routes/hosts.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
@@ -14,6 +15,8 @@ export const routes: readonly AnyRoute[] = [
   getStatus,
   sendOrder,
   tearDown,
+  startSwitchover,
+  getHistory,
   applyChange,
   abortRollout,
   getTokens,

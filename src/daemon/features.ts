@@ -6,15 +6,19 @@ import { backups } from './features/backups.ts';
 import { clusterRoutes } from './features/cluster-routes.ts';
 import { diagnosticRoutes } from './features/diagnostic-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
+import { history } from './features/history.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
 import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
+import { switchover } from './features/switchover.ts';
 import { tlsListener } from './features/tls-listener.ts';
 import { tlsRenewal } from './features/tls-renewal.ts';
 import { tokenRotation, keyRotation } from './features/rotation.ts';
 
 export const features: readonly Feature[] = [
   clusterRoutes,
+  switchover,
+  history,
   apply,
   accessRoutes,
   diagnosticRoutes,

@@ -4,11 +4,10 @@ import { hasCode } from '../api/errors.ts';
 import { defaultSocketPath } from '../api/socket-path.ts';
 import type { Options } from '../config/options.ts';
 import { fileSource, sourcesOf } from '../config/sources.ts';
-import { UsageError } from '../domain/errors.ts';
 import { readSettings, type SettingSource } from '../domain/settings.ts';
 import { completeStatus } from './local/access/earlier-release.ts';
 import { readDescription, clusterPaths } from './local/description.ts';
-import { notForDeployment } from './operations/misplaced.ts';
+import { needsLocalCluster, notForDeployment } from './operations/misplaced.ts';
 import { selectCluster, type Selection } from './selection.ts';
 import type { Cluster, Target } from './target.ts';
 
@@ -96,7 +95,5 @@ export function findLocalName(options: Options, command: string, instead: string
   const selection = selectCluster(options, process.env);
   if (selection.kind === 'local') return selection.name;
   if (selection.kind === 'deployed') throw notForDeployment(command, selection.name, instead.replace('NAME', selection.name));
-  throw new UsageError(`${command} needs a local cluster, because it works directly on the processes and files of this machine`, {
-    next: 'Run it with --name on the machine where `up` started the cluster.',
-  });
+  throw needsLocalCluster(command);
 }

@@ -3,11 +3,13 @@ import type { LoginGrant } from '../adapters/ssh/operator-login.ts';
 import type { ApiClient } from '../api/client.ts';
 import type { Verification } from '../api/routes/diagnostics.ts';
 import type { Options } from '../config/options.ts';
+import type { FaultName } from '../domain/fault-names.ts';
 import type { NamedContainer } from '../domain/find-container.ts';
 import type { Readiness } from '../domain/readiness.ts';
 import type { Settings } from '../domain/settings.ts';
 import type { Snapshot } from '../domain/snapshots.ts';
 import type { Output } from '../util/output.ts';
+import type { RoundSummary } from '../verify/chaos/round.ts';
 import type { RestoreRequest } from './backup/open-backup.ts';
 import type { Finding } from '../provision/checks/result.ts';
 import type { ChangeRequest } from './operations/change-request.ts';
@@ -36,6 +38,8 @@ export interface Target {
   readonly upgrade: (options: Options, output: Output, approve: ApproveUpgrade) => Promise<UpgradePlan>;
   readonly restore: (request: RestoreRequest, output: Output) => Promise<void>;
   readonly stop: (request: StopRequest, output: Output) => Promise<Stopped>;
+  /** Injects a fault, and resolves to the results of its rounds. @throws {UsageError} if the mode does not support that fault */
+  readonly chaos: (request: ChaosRequest) => Promise<readonly RoundSummary[]>;
   /** The settings that the cluster was last started or deployed with, by flag. URLs may contain passwords. */
   readonly startSettings: () => Promise<Readonly<Record<string, string>>>;
   /** The settings that apply where the command line gives none, by flag. */
@@ -76,6 +80,17 @@ export interface LogRequest {
   readonly part: string | undefined;
   readonly follow: boolean;
   readonly lines: number | undefined;
+}
+
+export interface ChaosRequest {
+  readonly fault: FaultName;
+  readonly count: number;
+  /** Determines the targets of the faults. */
+  readonly seed: number;
+  /** Called before the first fault, unless the cluster is local. It rejects to cancel. `kernels` counts those of the leader. */
+  readonly approve: (name: string, kernels: number) => Promise<void>;
+  readonly onProgress: (message: string) => void;
+  readonly onRound: (round: RoundSummary, number: number) => void;
 }
 
 export interface StopRequest {

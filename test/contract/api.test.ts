@@ -94,6 +94,7 @@ test('responses match the description', async () => {
     ['GET /v1/status'],
     ['GET /v1/tokens'],
     ['GET /v1/settings'],
+    ['GET /v1/history'],
     ['GET /v1/logs?lines=2'],
     ['POST /v1/rotate'],
     ['POST /v1/orders', { type: 'agent.undrain', hostname: 'a', comment: 'unknown fields are tolerated here' }],
@@ -113,6 +114,7 @@ test('bad requests get a JSON error that names the problem', async () => {
     ['GET /v1/ssh/tunnel?container=a', undefined, 400, /Upgrade: tcp/],
     ['POST /v1/orders', '{"type":', 400, /not JSON/],
     ['POST /v1/credentials', 'null', 400, /must be object/],
+    ['POST /v1/switchover', { candidate: 'nobody' }, 400, /no container is called "nobody"/],
     ['POST /v1/orders', { type: 'cluster.tearDown' }, 400, /type must be one of cluster.pause, .*etcd.recover/],
     ['POST /v1/orders', {}, 400, /type must be one of/],
     ['POST /v1/orders', 'null', 400, /must be object/],
@@ -185,7 +187,9 @@ test('revocation closes open connections and refuses new ones', async () => {
 
 test('commands refuse what they cannot do, and their hints repeat the selection', async () => {
   await assertRefused(['pause', '--socket', socket, '--name', 'other'], 2, /manages the cluster api\w+, not other/);
-  await assertRefused(['chaos', 'kill-leader', '--config', config], 2, /needs a local cluster/);
+  await assertRefused(['chaos', 'partition', '--config', config], 2, /needs a local cluster/);
+  await assertRefused(['chaos', 'kill-leader', '--yes', '--config', config], 1, /the cluster is not healthy/);
+  await assertRefused(['switchover', '--config', config], 1, /cannot switch over: etcd has no leader/);
   await assertRefused(['down', '--purge', '--socket', socket], 2, new RegExp(`regent down --socket ${socket}\``));
   await assertRefused(['down', '--config', config], 1, /not connected to Mesos/);
   await assertRefused(['drain', 'a', '--timeout', '1', '--config', config], 1, new RegExp(`timed out[^]*--watch --config ${config}\``));

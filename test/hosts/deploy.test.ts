@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
+import { checkKillLeader, checkSwitchover, historyOf } from './failover-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { slowTest } from '../extent.ts';
 import { runSuggestions } from '../suggestions.ts';
@@ -129,10 +130,22 @@ deployedTest('only members reach the services, and nothing crosses the network i
 deployedTest('containers stay reachable when sysctl files disable forwarding', () => checkSysctlReload(cluster));
 
 deployedTest('egress: internet reaches no address of any host', () => checkOtherAddressesAreClosed(cluster, client));
+
 deployedTest('a brick restarts while its peers are unresponsive', () => checkRestartWithoutPeers(cluster));
+
+deployedTest('switchover moves Jupyter to the named container, without a failed request', async (t) => {
+  const experience = await user.worksDuring(() => checkSwitchover(cluster));
+  t.diagnostic(describeExperience(experience));
+  assert.deepEqual(experience.failures, []);
+});
+
+deployedTest('chaos kill-leader needs a confirmation, and then loses no save', async (t) => {
+  t.diagnostic(describeExperience(await user.worksDuring(() => checkKillLeader(cluster))));
+});
 
 deployedTest('a power cut of the host with every leading role loses no save, and the host rejoins when it boots', async (t) => {
   const worst = await arrangeWorstHost(cluster);
+  const earlier = await historyOf(cluster);
   const experience = await user.worksDuring(async () => {
     await site.cut(worst);
     try {
@@ -147,6 +160,10 @@ deployedTest('a power cut of the host with every leading role loses no save, and
   });
   t.diagnostic(describeExperience(experience));
   assert.ok(experience.jupyters.size >= 2, 'the watch saw Jupyter move');
+  const history = await historyOf(cluster);
+  t.diagnostic(await cluster.run('history'));
+  assert.deepEqual(history.slice(0, earlier.length), earlier, 'the standby has the history of the lost daemon');
+  assert.partialDeepStrictEqual(history[earlier.length], { kind: 'failover', from: { agent: worst.name }, isLowerBound: true });
   await cluster.verify();
 });
 

@@ -154,6 +154,7 @@ const events: readonly AnyEventObject[] = [
   { type: 'cluster.resume' },
   { type: 'agent.drain', hostname: 'agent0' },
   { type: 'containers.spread', kernelWaitMs: 1_000 },
+  { type: 'leader.switchover', taskId: b },
   { type: 'cluster.scale', size },
   { type: 'cluster.scale', size: size + 1 },
   { type: 'etcd.recover', taskId: null },
@@ -361,12 +362,25 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         if (event.type === 'offer.assigned') assert.ok(!orders.drained.includes((event['offer'] as PlacementOffer).hostname));
       const moved = step.toldChildren.filter(({ event }) => event['cause'] === 'drain');
       assert.ok(new Set(moved.map(({ id }) => id)).size <= 1);
-      if (moved.length === 0 && !step.started.some(({ slot }) => slot === 'handOver')) return;
+      const isHandingOver = step.started.some(({ slot }) => slot === 'handOver') && !isEvent(step, 'leader.switchover');
+      if (moved.length === 0 && !isHandingOver) return;
       const { healthy, exposed, leader, size } = contextOf(step);
       assert.deepEqual(
         [reportsOf(step).filter(({ phase }) => phase === 'member').length, healthy.length, exposed.container],
         [size, size, leader?.taskId],
       );
+    },
+    'a switchover starts only while the leader serves, and only towards its candidate, a healthy voter': () => (step) => {
+      const started = step.started.find(({ slot }) => slot === 'handOver');
+      if (started === undefined || !isEvent(step, 'leader.switchover')) return;
+      const { listed, leader, exposed, orders } = contextOf(step);
+      const { avoid } = started.input as { avoid: readonly string[] };
+      assert.deepEqual(
+        listed.filter(({ name }) => !avoid.includes(name)),
+        [member(1)],
+      );
+      assert.deepEqual([leader?.taskId, exposed.container], [a, a]);
+      assert.ok(aliveIn(contextOf(step)).includes(b) && !orders.drained.includes('agent1'));
     },
     'the target size changes only after the store shows that etcd has formed': () => (step) => {
       const sizeIn = ({ context }: { context: unknown }): number | null => (context as ClusterContext).orders.size;

@@ -133,6 +133,14 @@ test('daemon and gateway serve metrics, and status --check and rotate --token wo
   assert.deepEqual([await logIn(old), await logIn(fresh)], [403, 200]);
 });
 
+test('switchover works over TLS, and history lists it', async () => {
+  const { leader } = await healthy();
+  const { to } = JSON.parse(await regent('switchover', '--json', ...overTls)) as { to: { taskId: string } };
+  assert.notEqual(to.taskId, leader);
+  assert.match(await regent('history', ...overTls), new RegExp(`switchover +${leader} \\S+ +${to.taskId} `));
+  assert.equal((await checkedRequest(socket, 'GET /v1/history')).status, 200);
+});
+
 test('drain empties an agent, and undrain with rebalance uses it again', async () => {
   await assertRefused(['drain', 'agent9', '--name', name], 2, /There are: agent1, agent2, agent3/);
   const agent = (await followers())[0]?.agent ?? '';

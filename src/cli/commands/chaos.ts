@@ -1,22 +1,30 @@
-import { UsageError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
 import { faultNames, type FaultName } from '../../domain/fault-names.ts';
-import type { Round } from '../../verify/chaos/round.ts';
+import type { RoundSummary } from '../../verify/chaos/round.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
-import { injectMix, injectRounds, type ChaosRun } from '../../targets/local/chaos/inject.ts';
-import { findLocalName } from '../../targets/find-target.ts';
+import { injectMix, type ChaosRun } from '../../targets/local/chaos/inject.ts';
+import { findLocalName, findTarget } from '../../targets/find-target.ts';
+import { rehearseOnServers } from '../../targets/operations/misplaced.ts';
+import { confirm } from '../confirm.ts';
 import { integerOption } from '../integer-option.ts';
 
-type ChaosOptions = Options & { readonly count: string; readonly seed: string };
-
-const onServers = 'Rehearse a failure by powering off one host, then run `./regent status`. Boot it, and run `./regent verify`.';
+type ChaosOptions = Options & { readonly count: string; readonly seed: string; readonly yes?: boolean };
 
 export async function chaos(options: ChaosOptions, output: Output, [name]: readonly string[]): Promise<number> {
-  const cluster = findLocalName(options, 'chaos', onServers);
   const fault = [...faultNames, 'mix' as const].find((each) => each === name);
   if (fault === undefined) throw new UsageError(`unknown fault "${name}"`, { next: `Available faults: ${faultNames.join(', ')}, mix.` });
-  const run = { cluster, count: positiveInteger('count', options.count), seed: positiveInteger('seed', options.seed) };
-  return fault === 'mix' ? mix(run, output) : repeat(fault, run, output);
+  const run = { count: positiveInteger('count', options.count), seed: positiveInteger('seed', options.seed) };
+  if (fault !== 'mix') return repeat(fault, run, options, output);
+  return mix({ ...run, cluster: findLocalName(options, 'chaos mix', rehearseOnServers) }, output);
+}
+
+async function confirmKill(name: string, kernels: number, count: number, output: Output): Promise<void> {
+  const effect =
+    `kills the leader of ${name}${count === 1 ? '' : ` ${count} times`}, with its running cells, kernels (now ${kernels}) ` +
+    'and files outside /shared';
+  if (!process.stdin.isTTY || output.json) throw new UsageError(`kill-leader ${effect}`, { next: 'Confirm that with --yes.' });
+  if (!(await confirm(`This ${effect}. Continue?`))) throw new RegentError('REGENT_CANCELLED', 'cancelled: nothing was killed');
 }
 
 function positiveInteger(flag: string, text: string): number {
@@ -24,9 +32,13 @@ function positiveInteger(flag: string, text: string): number {
   throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a positive integer.' });
 }
 
-async function repeat(name: FaultName, run: ChaosRun, output: Output): Promise<number> {
-  const { count, seed } = run;
-  const rounds = await injectRounds(run, name, {
+async function repeat(name: FaultName, { count, seed }: Omit<ChaosRun, 'cluster'>, options: ChaosOptions, output: Output): Promise<number> {
+  const target = await findTarget(options);
+  const rounds = await target.chaos({
+    fault: name,
+    count,
+    seed,
+    approve: async (cluster, kernels) => (options.yes === true ? undefined : confirmKill(cluster, kernels, count, output)),
     onProgress: (message) => output.quiet || output.err(`  ${message}\n`),
     onRound: (round, number) => output.quiet || output.err(`${round.ok ? '✓' : '✗'} ${number}/${count} ${describeRound(round)}\n`),
   });
@@ -39,7 +51,7 @@ async function repeat(name: FaultName, run: ChaosRun, output: Output): Promise<n
     closedAfterElectionMs: closed.length === 0 ? null : medianOf(closed),
     successorAfterMs: succeeded.length === 0 ? null : medianOf(succeeded),
   };
-  const unaskedElections = rounds.reduce((sum, round) => sum + round.unaskedElections, 0);
+  const unaskedElections = rounds.reduce((sum, round) => sum + (round.unaskedElections ?? 0), 0);
   const details = [
     closedText(median.closedAfterElectionMs),
     successorText(rounds[0]?.successor?.what, median.successorAfterMs),
@@ -61,14 +73,15 @@ async function mix(run: ChaosRun, output: Output): Promise<number> {
   return mixed.ok ? 0 : 1;
 }
 
-function describeRound(round: Round): string {
-  const { did, reason, serviceGapMs, repairedMs, heldLast, closedAfterElectionMs, successor, failedRequests, failedBecause } = round;
+function describeRound(round: RoundSummary): string {
+  const { did, reason, serviceGapMs, repairedMs, heldLast = [], closedAfterElectionMs = null, successor, failedRequests } = round;
+  const { failedBecause = [], unaskedElections = 0 } = round;
   const because = failedBecause.length === 0 ? '' : ` (${failedBecause.join('; ')})`;
   const head =
     `${did}${reason === null ? '' : ` (${reason})`}: ` +
     `downtime ${serviceGapMs} ms, healthy after ${repairedMs} ms${lastText(heldLast)}${closedText(closedAfterElectionMs)}` +
     `${successorText(successor?.what, successor?.afterMs)}${successor?.seen == null ? '' : `, ${successor.seen}`}` +
-    `${unaskedText(round.unaskedElections)}, ${failedRequests} failed requests${because}`;
+    `${unaskedText(unaskedElections)}${failedRequests === undefined ? '' : `, ${failedRequests} failed requests${because}`}`;
   return [head, ...round.failed.map((sentence) => `     ${sentence}`)].join('\n');
 }
 

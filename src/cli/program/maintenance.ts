@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Act } from './action.ts';
-import { common, withCluster, withKernelTimeout, appendToList, valueOption } from './options.ts';
+import { common, withCluster, withKernelTimeout, withTimeout, appendToList, valueOption } from './options.ts';
 import { settingSpecs } from '../../domain/settings.ts';
 
 const alsoStopsWaiting = '; also stop waiting for the other steps after this long, while the operation continues';
@@ -40,6 +40,12 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .description('resume automatic repair and failover')
     .addHelpText('after', '\nExample:\n  ./regent resume')
     .action(act(async () => (await import('../commands/resume.ts')).resume));
+
+  common(withTimeout(withCluster(program.command('switchover')), '2m'))
+    .description('move the etcd leader and Jupyter to another container; kernels keep running')
+    .argument('[container]', 'hostname or task id of the new leader (default: any healthy follower)')
+    .addHelpText('after', '\nExample:\n  ./regent switchover regent-1')
+    .action(act(async () => (await import('../commands/switchover.ts')).switchover));
 
   common(withKernelTimeout(withCluster(program.command('drain')), alsoStopsWaiting))
     .description('move all containers off a Mesos agent, one at a time')

@@ -19,6 +19,11 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent logs daemon --follow')
     .action(act(async () => (await import('../commands/logs.ts')).logs));
 
+  common(withCluster(program.command('history')))
+    .description('list the latest failovers, with cause and downtime')
+    .addHelpText('after', '\nExample:\n  ./regent history --json')
+    .action(act(async () => (await import('../commands/history.ts')).history));
+
   common(withCluster(program.command('report')))
     .description('write versions, settings, status, checks, events and logs to a file for support, without secrets')
     .argument('[file]', 'the file to create, or - for stdout (default: regent-report-TIME.txt)')
@@ -50,6 +55,7 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     .argument('<fault>', `${faultNames.join(', ')}; or mix: random, overlapping faults under a workload`)
     .option('--count <N>', 'number of rounds', '1')
     .option('--seed <S>', 'random seed for choosing targets', '1')
+    .option('--yes', 'do not ask; without a terminal, needed for kill-leader on servers')
     .addHelpText('after', '\nExample:\n  ./regent chaos kill-leader --count 5')
     .action(act(async () => (await import('../commands/chaos.ts')).chaos));
 

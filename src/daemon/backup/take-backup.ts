@@ -17,6 +17,7 @@ import type { Settings } from '../../domain/settings.ts';
 import { isActiveFollower, type ClusterStatus } from '../../domain/status.ts';
 import type { ContainerContext } from '../../machines/container/context.ts';
 import type { DaemonContext } from '../context.ts';
+import { failoversSecret } from '../history/store.ts';
 import { historySecret } from './history.ts';
 
 const identityOf = ({ settings }: DaemonContext): ClusterIdentity => ({ cluster: settings.name, clusterId: clusterIdOf(settings.keyFile) });
@@ -63,7 +64,7 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   const secrets = await exportSecrets({ servers, clusterName: settings.name, keyFile: settings.keyFile });
   return {
     ...readHostFiles({ ...settings, ...changedAtRunTime(daemon.status()) }, warn),
-    secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret)),
+    secrets: Object.fromEntries(Object.entries(secrets).filter(([name]) => name !== historySecret && name !== failoversSecret)),
   };
 }
 

@@ -55,7 +55,7 @@ export function createCollector(daemon: DaemonContext, counters: Counters): () =
       daemon.tls && daemon.tls.expiresMs / 1000,
     );
     scrape.counter('regent_failovers_total', 'Unplanned moves of Jupyter to another container.', counters.failovers);
-    scrape.counter('regent_switchovers_total', 'Moves of Jupyter for a rollout or a drain.', counters.switchovers);
+    scrape.counter('regent_switchovers_total', 'Moves of Jupyter for a switchover, a rollout or a drain.', counters.switchovers);
     scrape.counter(
       'regent_events_total',
       'Events by code.',

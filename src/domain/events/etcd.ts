@@ -23,6 +23,7 @@ export const etcdEvents = {
   'member.change_deferred': defineFailure('info', 'membership change deferred'),
   'leader.elected': defineEvent('info', { ...task, term: 'string' }, (f) => `${f.taskId} leads etcd in term ${f.term}`),
   'leader.died': defineEvent('warning', task, (f) => `the etcd leader ${f.taskId} died, triggering an election`),
+  'leader.transferring': defineEvent('info', taskAndReason, (f) => `transferring the leadership from ${f.taskId}: ${f.reason}`),
   'leader.transfer_failed': defineFailure('warning', 'cannot transfer the etcd leadership'),
   'quorum.lost': defineEvent(
     'error',

@@ -2,6 +2,7 @@
  * An incident lasts from when a healthy cluster becomes unhealthy until it is healthy again. Incidents are derived incrementally from the
  * feed's facts and event log.
  */
+import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
 import type { ClusterFacts, ContainerFacts } from '../facts.ts';
 import type { Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
@@ -40,9 +41,6 @@ export interface Fault {
   readonly endMs: number;
 }
 
-/** An incident is attributed only to an injected fault or a lost container within this time of its start. */
-const attributionWindowMs = 15_000;
-
 interface OpenIncident {
   readonly seq: Seq;
   readonly startMs: number;
@@ -53,11 +51,7 @@ interface OpenIncident {
   /** The containers of `before` that are gone. */
   lost: readonly ContainerFacts[];
   readonly steps: Step[];
-  silentMs: number;
-  silentSinceMs: number | null;
-  /** Since when Jupyter's container has been unresponsive. That counts as downtime only if the route then changes. */
-  suspectSinceMs: number | null;
-  epoch: number;
+  readonly downtime: DowntimeMeter;
   failures: number;
   lag: number;
 }
@@ -133,10 +127,7 @@ class IncidentReader {
       sentences: [],
       lost: [],
       steps: fault === null ? [] : [{ what: 'fault', atMs: fault.atMs, seq: fault.seq }],
-      silentMs: 0,
-      silentSinceMs: null,
-      suspectSinceMs: null,
-      epoch: before.exposure.epoch,
+      downtime: new DowntimeMeter(before.exposure.epoch),
       failures: 0,
       lag: 0,
     };
@@ -155,24 +146,13 @@ class IncidentReader {
     once('elected', facts.leader !== null && facts.leader.raftTerm !== before.leader?.raftTerm);
     once('exposed', facts.exposure.container !== null && facts.exposure.epoch > before.exposure.epoch);
     open.lag = Math.max(open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
-    noteDowntime(open, facts, atMs);
+    open.downtime.note(routeStateOf(facts), atMs);
   }
 }
 
-/** The probes alone miss a short failover, because the gateway queues them. A daemon that has not loaded the route yet reports epoch 0. */
-function noteDowntime(open: OpenIncident, facts: ClusterFacts, atMs: number): void {
-  const { epoch, container } = facts.exposure;
-  if (epoch > open.epoch) {
-    open.silentSinceMs = Math.min(open.silentSinceMs ?? atMs, open.suspectSinceMs ?? atMs);
-    open.epoch = epoch;
-  }
-  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === container && etcd.healthy);
-  open.suspectSinceMs = isServed ? null : (open.suspectSinceMs ?? atMs);
-  if (refusingIn(facts).length > 0 || (epoch > 0 && container === null)) open.silentSinceMs ??= atMs;
-  else if (open.silentSinceMs !== null) {
-    open.silentMs += atMs - open.silentSinceMs;
-    open.silentSinceMs = open.suspectSinceMs = null;
-  }
+function routeStateOf(facts: ClusterFacts): RouteState {
+  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === facts.exposure.container && etcd.healthy);
+  return { ...facts.exposure, isServed, isRefusing: refusingIn(facts).length > 0 };
 }
 
 function causeOf({ fault, sentences, lost }: OpenIncident): string {
@@ -182,9 +162,8 @@ function causeOf({ fault, sentences, lost }: OpenIncident): string {
 }
 
 function toIncident(open: OpenIncident, endMs: number | null, nowMs: number): Incident {
-  const { seq, startMs, steps, silentMs, silentSinceMs, failures, lag } = open;
-  const downtimeMs = silentMs + (silentSinceMs === null ? 0 : nowMs - silentSinceMs);
-  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs: downtimeMs, failures, lag };
+  const { seq, startMs, steps, downtime, failures, lag } = open;
+  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs: downtime.totalMs(nowMs), failures, lag };
 }
 
 const readers = new WeakMap<Store, IncidentReader>();

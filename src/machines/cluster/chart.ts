@@ -16,6 +16,7 @@ import { rolloutActions } from './rollout.actions.ts';
 import { rosterActions, rosterOf } from './roster.actions.ts';
 import { serviceActions } from './service.actions.ts';
 import { cluster } from './setup.ts';
+import { switchoverObstacle } from './switchover.ts';
 
 export const chart = cluster.extend({
   actions: {
@@ -51,6 +52,7 @@ export const chart = cluster.extend({
     hasRoomElsewhere: ({ context }, { offers }: On<'offers.received'>) => rebalanceMove(context, offers) !== null,
     isRemovalDue: ({ context }) => isRemovalDue(context),
     canRemove: ({ context }) => canRemove(context),
+    canSwitchOver: ({ context }, { taskId }: On<'leader.switchover'>) => switchoverObstacle(context, taskId) === null,
     hasStaleRoster: ({ context }) => !isSameRoster(rosterOf(context), context.roster),
     hasShortage: ({ context }) => context.shortage !== '',
     hasAvoidedAgents: ({ context }) => avoidedAgents(context.troubles).length > 0,

@@ -121,6 +121,8 @@ export type ClusterEvent =
   | EvacuationToCluster
   | { type: 'daemon.egress'; egress: string }
   | OperatorCommand
+  /** Transfers the leadership to this task or, with `null`, to any healthy follower. */
+  | { type: 'leader.switchover'; taskId: string | null }
   | { type: 'member.unresponsive'; taskId: string }
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };
@@ -139,6 +141,8 @@ export type ClusterTag =
   /** Mesos has accepted the subscription, and the framework id is stored. */
   | 'subscribed'
   | 'transferringLeadership'
+  /** The route is open, but Jupyter misses its probes. */
+  | 'jupyterUnresponsive'
   /** The quorum is lost, and no operator's recovery is in progress. */
   | 'awaitingRecovery'
   | 'tearingDown'

@@ -8,7 +8,16 @@ import { hasSharedAgent, nextMove, type Move } from '../../domain/spreading.ts';
 import { limits } from '../limits.ts';
 import { required } from '../params.ts';
 import { reported } from '../report.ts';
-import { containerOf, isAgentSuspect, rolloutView, specToLaunch, wantedSize, type ClusterContext, type On } from './context.ts';
+import {
+  containerOf,
+  isAgentSuspect,
+  rolloutView,
+  specToLaunch,
+  wantedSize,
+  type ClusterContext,
+  type On,
+  type Removal,
+} from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
 /** Whether each container is a healthy voter, so that etcd can spare one. */
@@ -137,21 +146,27 @@ export function rebalanceMove(context: ClusterContext, offered: readonly Placeme
   return nextMove(reports, offers, leader?.taskId ?? null);
 }
 
+/** Why a container that `leavingStep` names has to go. */
+function removalOf(context: ClusterContext, { taskId, slot, hostname }: ContainerReport): Removal {
+  if (leavingContainers(context).length === 0) return { taskId, why: 'replaced by a rollout', cause: 'rollout' };
+  if (slot >= wantedSize(context)) return { taskId, why: `scaling down to ${wantedSize(context)} containers`, cause: 'scale_down' };
+  const agent = required(hostname, 'a hostname');
+  return context.orders.drained.includes(agent)
+    ? { taskId, why: `its agent ${agent} is drained`, cause: 'drain' }
+    : { taskId, why: `its agent ${agent} is due for maintenance`, cause: 'maintenance' };
+}
+
 export const maintenanceActions = {
   /** Records the next removal and its cause. `leavingStep` yields no further one until the cluster is healthy again. */
   planRemoval: cluster.enqueueActions(({ context, enqueue }) => {
     const step = leavingStep(context);
     const report = step.kind === 'move' ? reportOfTask(context.reports, step.taskId) : undefined;
-    if (report === undefined) return;
-    if (leavingContainers(context).length === 0)
-      return enqueue.assign({ removal: { taskId: report.taskId, why: 'replaced by a rollout', cause: 'rollout' } });
-    const isSurplus = report.slot >= wantedSize(context);
-    const isDrained = report.hostname !== null && context.orders.drained.includes(report.hostname);
-    const cause = isSurplus ? 'scale_down' : isDrained ? 'drain' : 'maintenance';
-    const why = isSurplus
-      ? `scaling down to ${wantedSize(context)} containers`
-      : `its agent ${required(report.hostname, 'a hostname')} is ${isDrained ? 'drained' : 'due for maintenance'}`;
-    enqueue.assign({ removal: { taskId: report.taskId, why, cause } });
+    if (report !== undefined) enqueue.assign({ removal: removalOf(context, report) });
+  }),
+
+  reportHandOver: cluster.enqueueActions(({ context, enqueue }) => {
+    const leader = required(reportOfTask(context.reports, context.leader?.taskId ?? ''), "the leader's report");
+    enqueue.emit(reported(createEvent('leader.transferring', { taskId: leader.taskId, reason: removalOf(context, leader).why })));
   }),
 
   evict: cluster.enqueueActions(({ context, enqueue }) => {

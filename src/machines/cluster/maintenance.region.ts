@@ -1,5 +1,5 @@
-/** Planned changes: draining, scaling, rebalancing and the steps of a rollout. */
-import { and, assign, cancel, not, raise } from 'xstate';
+/** Planned changes: draining, scaling, rebalancing, switchovers and the steps of a rollout. */
+import { and, assertEvent, assign, cancel, not, raise } from 'xstate';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { drain, undrain, withKernelWait } from '../../domain/operator-commands.ts';
 import { retryState } from '../delays.ts';
@@ -9,9 +9,13 @@ import { clusterLabels as labels } from '../labels.ts';
 import { chart, exitOnFailure } from './chart.ts';
 import { memberNode, wantedSize } from './context.ts';
 import { kernelWaitMs, leavingStep, unfitToLead } from './maintenance.actions.ts';
+import { nonCandidates } from './switchover.ts';
 
 /** The timer id of a scale command that is deferred until the cluster has formed. A later command replaces it. */
 const waitingScale = 'waitingScale';
+
+/** Only idle states accept a switchover, so that it interrupts neither a write nor a removal. */
+const onSwitchover = { 'leader.switchover': { guard: withEvent('canSwitchOver'), target: 'switchingOver' } } as const;
 
 export const maintenance = chart.createStateConfig({
   meta: labels.maintained,
@@ -89,17 +93,18 @@ export const maintenance = chart.createStateConfig({
     recordingAgain: { ...retryState('recording', labels.recordingOrders), tags: 'savingCommand' },
     watching: {
       always: [
-        { guard: ({ context }) => leavingStep(context).kind === 'handOver', target: 'handingOver' },
+        { guard: ({ context }) => leavingStep(context).kind === 'handOver', target: 'handingOver', actions: 'reportHandOver' },
         { guard: ({ context }) => leavingStep(context).kind === 'move', target: 'evacuating', actions: 'planRemoval' },
         { guard: 'shouldRebalance', target: 'crowded' },
       ],
+      on: onSwitchover,
     },
     crowded: {
       meta: labels.crowded,
       description: 'Losing an agent with two of three containers would cost etcd its quorum.',
       always: { guard: not('shouldRebalance'), target: 'watching' },
       entry: assign({ rebalanceWaitMs: null }),
-      on: { 'containers.spread': { target: 'seekingRoom', actions: withEvent('noteRebalanceWait') } },
+      on: { ...onSwitchover, 'containers.spread': { target: 'seekingRoom', actions: withEvent('noteRebalanceWait') } },
       after: { spreadEveryMs: 'seekingRoom' },
     },
     seekingRoom: {
@@ -107,6 +112,7 @@ export const maintenance = chart.createStateConfig({
       entry: 'reviveOffers',
       always: { guard: not('shouldRebalance'), target: 'watching' },
       on: {
+        ...onSwitchover,
         'offers.received': { guard: withEvent('hasRoomElsewhere'), target: 'evacuating', actions: withEvent('planRebalance') },
         'containers.spread': { actions: [withEvent('noteRebalanceWait'), 'reviveOffers'] },
       },
@@ -151,6 +157,27 @@ export const maintenance = chart.createStateConfig({
         id: 'handOver',
         src: 'handOver',
         input: ({ context }) => ({ leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: unfitToLead(context) }),
+        onDone: 'pausing',
+        onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
+      },
+      after: { handOverMs: { target: 'pausing', actions: reportTimeout('leader.transfer_failed') } },
+    },
+    switchingOver: {
+      tags: 'transferringLeadership',
+      meta: labels.switchingOver,
+      description: 'Tried once and not stored. Jupyter follows the new leader as after any election.',
+      entry: {
+        type: 'report',
+        params: ({ context }) =>
+          createEvent('leader.transferring', { taskId: required(context.leader, 'a leader').taskId, reason: 'an operator asked for it' }),
+      },
+      invoke: {
+        id: 'switchOver',
+        src: 'handOver',
+        input: ({ context, event }) => {
+          assertEvent(event, 'leader.switchover');
+          return { leader: memberNode(context, required(context.leader, 'a leader').taskId), avoid: nonCandidates(context, event.taskId) };
+        },
         onDone: 'pausing',
         onError: { target: 'pausing', actions: reportError('leader.transfer_failed') },
       },

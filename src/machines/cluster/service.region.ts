@@ -21,6 +21,6 @@ export const service = chart.createStateConfig({
         },
       },
     },
-    silent: { meta: labels.silent },
+    silent: { tags: 'jupyterUnresponsive', meta: labels.silent },
   },
 });

@@ -6,6 +6,7 @@ import { sourcesOf } from '../../config/sources.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { readSettings } from '../../domain/settings.ts';
 import { apiCluster } from '../api-cluster.ts';
+import { needsLocalCluster } from '../operations/misplaced.ts';
 import { runIfApproved } from '../operations/upgrade-plan.ts';
 import type { Cluster, Target } from '../target.ts';
 import { readCredentials } from './credentials-file.ts';
@@ -44,6 +45,10 @@ export function externalTarget(selection: ExternalSelection, config: unknown, cl
       runIfApproved(await (await import('./upgrade.ts')).planUpgrade(await connect(), options, output), approve, output),
     restore: async (request, output) => (await import('./restore.ts')).restoreForRun(request, output),
     stop: async (request, output) => (await import('./stop.ts')).stopExternal(await connect(), request, output),
+    async chaos(request) {
+      if (request.fault !== 'kill-leader') throw needsLocalCluster(`chaos ${request.fault}`);
+      return (await import('../operations/kill-leader.ts')).killLeaderRounds(await connect(), request);
+    },
     startSettings: async () => (await (await connect()).api.call(getSettings, undefined)).settings,
     savedSettings: async () => ({}),
   };

@@ -23,6 +23,8 @@ export function localTarget(name: string): Target {
     upgrade: async (options, output, approve) => (await import('./upgrade/upgrade.ts')).upgradeLocal(name, options, output, approve),
     restore: async (request, output) => (await import('./restore/restore.ts')).restoreLocally(request, output),
     stop: async (request, output) => (await import('./lifecycle/stop.ts')).stopOnRequest(name, request, output),
+    chaos: async ({ fault, count, seed, ...reporter }) =>
+      (await import('./chaos/inject.ts')).injectRounds({ cluster: name, count, seed }, fault, reporter),
     async startSettings() {
       requireRoot();
       return readConfig(name) ?? savedSettings();

@@ -10,3 +10,12 @@ export const cannotStopDeployment = (name: string): UsageError =>
 
 export const upgradeNeedsFile = (name: string): UsageError =>
   new UsageError(`the cluster ${name} runs on servers`, { next: 'Run upgrade on a workstation, with --config and the cluster file.' });
+
+/** What to do on servers instead of a fault that needs a local cluster. */
+export const rehearseOnServers =
+  'Run `./regent chaos kill-leader`, or rehearse a failure by powering off one host. Boot it again, and run `./regent verify`.';
+
+export const needsLocalCluster = (command: string): UsageError =>
+  new UsageError(`${command} needs a local cluster, because it works directly on the processes and files of this machine`, {
+    next: 'Run it with --name on the machine where `up` started the cluster.',
+  });

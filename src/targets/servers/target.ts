@@ -3,7 +3,7 @@ import type { Options } from '../../config/options.ts';
 import { fileSource } from '../../config/sources.ts';
 import { UsageError } from '../../domain/errors.ts';
 import { printable } from '../../util/output.ts';
-import { cannotStopDeployment, upgradeNeedsFile } from '../operations/misplaced.ts';
+import { cannotStopDeployment, notForDeployment, rehearseOnServers, upgradeNeedsFile } from '../operations/misplaced.ts';
 import type { Target } from '../target.ts';
 import { deployedCluster, type Connection } from './access/cluster.ts';
 import type { DeployedSelection } from './access/selection.ts';
@@ -44,6 +44,10 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
     },
     restore: async (request, output) => (await import('./workstation/restore.ts')).restoreToServers(String(config), request, output),
     stop: () => Promise.reject(cannotStopDeployment(selection.name)),
+    async chaos(request) {
+      if (request.fault !== 'kill-leader') throw notForDeployment(`chaos ${request.fault}`, selection.name, rehearseOnServers);
+      return (await import('../operations/kill-leader.ts')).killLeaderRounds(serversCluster(await open()), request);
+    },
     async startSettings() {
       const { refresh, deployment } = (await open()).servers;
       return (await refresh().catch(deployment)).values;

@@ -41,6 +41,9 @@ export interface Round {
   readonly failed: readonly string[];
 }
 
+/** The results that need no access to the cluster's machines. Without it, `serviceGapMs` is the downtime that the daemon recorded. */
+export type RoundSummary = Pick<Round, 'did' | 'reason' | 'serviceGapMs' | 'repairedMs' | 'ok' | 'failed'> & Partial<Round>;
+
 /** A round's checks and timeouts, injectable so that tests need no cluster. */
 export interface RoundOptions {
   readonly verify: (cluster: ChaosCluster, only?: readonly string[]) => Promise<readonly ConditionResult[]>;

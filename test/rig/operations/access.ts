@@ -32,7 +32,7 @@ export function accessTests(): void {
     const read = (): Promise<string[]> => Promise.all([regent('token', '--url'), regent('ssh', `${name}-1`, 'id -un')]);
     const [url] = await read();
     const { cluster } = readClusterFiles(name);
-    const { 'backup-history': _, ...secrets } = await secretsOf(name, cluster);
+    const { 'backup-history': _, 'failover-history': __, ...secrets } = await secretsOf(name, cluster);
     const planted = join(cluster.logDir, 'planted');
     await stopDaemons(cluster);
     try {

@@ -82,7 +82,11 @@ test('commands for a local cluster name the alternative', async () => {
   const output = createOutput({ json: false, quiet: true, redraw: false });
   const config = file('a,b,c');
   await assert.rejects(down({ config, purge: true }, output), { code: 'REGENT_USAGE', next: /undeploy/ });
-  await assert.rejects(chaos({ config, count: '1', seed: '1' }, output, ['kill-leader']), { code: 'REGENT_USAGE', next: /powering off/ });
+  await assert.rejects(chaos({ config, count: '1', seed: '1' }, output, ['mix']), { code: 'REGENT_USAGE', next: /powering off/ });
+  await assert.rejects(chaos({ config, count: '1', seed: '1' }, output, ['partition']), {
+    code: 'REGENT_USAGE',
+    next: /chaos kill-leader/,
+  });
 });
 
 test('apply takes options and edited keys, and warns of edits that need a deploy', () => {

@@ -1,0 +1,89 @@
+/** Derives the failover history's entries from what one daemon observes. It reads no clock. */
+import { eventsSince, recordEvent } from '../../domain/event-log.ts';
+import type { EventCode, RegentEvent } from '../../domain/events/catalog.ts';
+import type { Failover, JupyterHost } from '../../domain/failovers.ts';
+import type { EventLogEntry } from '../../domain/status.ts';
+import { attributionWindowMs, DowntimeMeter, type RouteState } from '../../inspector/downtime.ts';
+
+/** Bounds the size of the stored history, because Mesos may attach a dump to a reason. */
+const maxCauseLength = 300;
+
+/** The events that can explain an outage, the most specific first. */
+const causeCodes: readonly EventCode[] = [
+  'quorum.lost',
+  'container.evicting',
+  'container.lost',
+  'leader.died',
+  'leader.transferring',
+  'jupyter.relocating',
+  'container.unreachable',
+  'jupyter.lease_revoked',
+  'jupyter.lease_expired',
+  'route.drain_cancelled',
+  'jupyter.unresponsive',
+  'jupyter.down',
+];
+
+export class FailoverTracker {
+  #meter = new DowntimeMeter(0);
+  #host: JupyterHost | null = null;
+  #hasSeenServing = false;
+  /** The possible causes since the route last opened. */
+  #events: readonly EventLogEntry[] = [];
+  #latest: Failover | null = null;
+
+  /**
+   * Starts from the stored route, after a takeover or a pause.
+   *
+   * @param host the container that served last; `null` for a new cluster
+   * @param suspectSinceMs since when Jupyter may have been down
+   */
+  resume(route: Pick<RouteState, 'epoch' | 'container'>, host: JupyterHost | null, suspectSinceMs: number): void {
+    this.#meter = new DowntimeMeter(route.epoch);
+    this.#meter.note({ ...route, isServed: false, isRefusing: false }, suspectSinceMs);
+    this.#host = host;
+    this.#hasSeenServing = false;
+  }
+
+  /** Returns the entry that this state completes, if any. `agent` is that of the routed container. */
+  noteRoute(route: Omit<RouteState, 'isRefusing'>, agent: string | null, atMs: number): Failover | null {
+    const startMs = this.#meter.note({ ...route, isRefusing: false }, atMs);
+    const isLowerBound = !this.#hasSeenServing;
+    this.#hasSeenServing ||= route.isServed;
+    if (startMs === null || route.container === null) return null;
+    const [from, to] = [this.#host, { taskId: route.container, agent }];
+    const events = eventsSince(this.#events, startMs - attributionWindowMs);
+    this.#host = to;
+    this.#events = [];
+    if (from === null) return null;
+    const event = causeCodes.flatMap((code) => events.filter((each) => each.code === code && concerns(each, from)))[0];
+    const kind = from.taskId === to.taskId ? 'restart' : event?.code === 'leader.transferring' ? 'switchover' : 'failover';
+    const unexplained = { cause: kind === 'restart' ? 'Jupyter exited' : 'etcd elected another leader', causeCode: null };
+    const cause = event === undefined ? unexplained : quote(event);
+    this.#latest = { atMs: startMs, kind, from, to, epoch: route.epoch, ...cause, downtimeMs: Math.round(atMs - startMs), isLowerBound };
+    return this.#latest;
+  }
+
+  /** Returns the latest entry with a better cause, if this event is one: a failover often ends before Mesos reports the loss. */
+  noteEvent(event: RegentEvent, atMs: number): Failover | null {
+    if (event.code === 'leader.transfer_failed') this.#events = this.#events.filter(({ code }) => code !== 'leader.transferring');
+    if (!causeCodes.includes(event.code)) return null;
+    this.#events = recordEvent(this.#events, event, atMs);
+    const latest = this.#latest;
+    const isLoss = (event.code === 'container.lost' || event.code === 'container.evicting') && event.fields.cause === 'failure';
+    if (!isLoss || latest?.kind !== 'failover' || !concerns(event, latest.from)) return null;
+    const isLate = atMs > latest.atMs + latest.downtimeMs + attributionWindowMs;
+    if (isLate || rankOf(event.code) >= rankOf(latest.causeCode)) return null;
+    this.#latest = { ...latest, ...quote(event) };
+    return this.#latest;
+  }
+}
+
+const concerns = ({ fields }: RegentEvent, { taskId }: JupyterHost): boolean => !('taskId' in fields) || fields.taskId === taskId;
+
+const rankOf = (code: string | null): number => (code === null ? Infinity : causeCodes.findIndex((each) => each === code));
+
+const quote = ({ code, sentence }: RegentEvent): Pick<Failover, 'cause' | 'causeCode'> => ({
+  cause: sentence.replaceAll(/\s+/g, ' ').slice(0, maxCauseLength),
+  causeCode: code,
+});

@@ -1,0 +1,49 @@
+/** Measures Jupyter's downtime from the states of its route, for the inspector's incidents and the failover history. */
+
+/** An outage is attributed only to an event within this time of it. */
+export const attributionWindowMs = 15_000;
+
+export interface RouteState {
+  /** 0 if the daemon has not loaded the route yet. */
+  readonly epoch: number;
+  readonly container: string | null;
+  /** Whether the routed container is believed to serve. */
+  readonly isServed: boolean;
+  /** Whether a gateway fails its probes. These alone miss a short failover, because the gateway queues them. */
+  readonly isRefusing: boolean;
+}
+
+export class DowntimeMeter {
+  #epoch: number;
+  #pastMs = 0;
+  #downSinceMs: number | null = null;
+  /** Since when Jupyter's container has been unresponsive. That counts as downtime only if the route then changes. */
+  #suspectSinceMs: number | null = null;
+
+  constructor(epoch: number) {
+    this.#epoch = epoch;
+  }
+
+  /** Returns the start of the outage that this state ends, or `null` if it ends none. */
+  note({ epoch, container, isServed, isRefusing }: RouteState, atMs: number): number | null {
+    if (epoch > this.#epoch) {
+      this.#downSinceMs = Math.min(this.#downSinceMs ?? atMs, this.#suspectSinceMs ?? atMs);
+      this.#epoch = epoch;
+    }
+    this.#suspectSinceMs = isServed ? null : (this.#suspectSinceMs ?? atMs);
+    if (isRefusing || (epoch > 0 && container === null)) {
+      this.#downSinceMs ??= atMs;
+      return null;
+    }
+    const startMs = this.#downSinceMs;
+    if (startMs === null) return null;
+    this.#pastMs += atMs - startMs;
+    this.#downSinceMs = this.#suspectSinceMs = null;
+    return startMs;
+  }
+
+  /** The sum of all outages, including an ongoing one. */
+  totalMs(nowMs: number): number {
+    return this.#pastMs + (this.#downSinceMs === null ? 0 : nowMs - this.#downSinceMs);
+  }
+}

@@ -1,0 +1,38 @@
+/** When an operator may move the leadership, and to which containers. */
+import { presentContainers, reportOfTask } from '../../domain/container-reports.ts';
+import { nameOf } from '../../domain/naming.ts';
+import { isActive } from '../../domain/rollout.ts';
+import type { ClusterContext } from './context.ts';
+import { unfitToLead } from './maintenance.actions.ts';
+
+/** Completes a sentence about the container; `null` if it may lead. */
+function objectionTo(context: ClusterContext, taskId: string): string | null {
+  if (taskId === context.leader?.taskId) return 'is the leader already';
+  const isVoter = context.listed.some(({ name, isLearner }) => name === taskId && !isLearner);
+  const phase = reportOfTask(context.reports, taskId)?.phase;
+  if (!isVoter) return 'is not a voting member of etcd';
+  if (phase !== 'member' || !context.healthy.includes(taskId)) return 'is not healthy';
+  return unfitToLead(context).includes(taskId) ? 'is about to be removed' : null;
+}
+
+/**
+ * Why the leadership cannot move now, or `null` if it can. Other members may be down, because a transfer changes no membership.
+ *
+ * @param candidate a task id; `null` for any follower
+ */
+export function switchoverObstacle(context: ClusterContext, candidate: string | null): string | null {
+  const { leader, exposed, reports, healthy } = context;
+  if (leader === null) return 'etcd has no leader';
+  const isPresent = presentContainers(reports, healthy).some(({ taskId }) => taskId === leader.taskId);
+  if (!isPresent || exposed.container !== leader.taskId) return 'Jupyter does not serve on the leader';
+  if (isActive(context.rollout)) return 'a rollout is in progress';
+  if (candidate === null)
+    return Object.values(reports).some(({ taskId }) => objectionTo(context, taskId) === null) ? null : 'no follower can lead';
+  const objection = objectionTo(context, candidate);
+  return objection === null ? null : `${nameOf(context.name, context.names, candidate) ?? candidate} ${objection}`;
+}
+
+/** The names of the etcd members that must not receive the leadership. */
+export function nonCandidates(context: ClusterContext, candidate: string | null): readonly string[] {
+  return context.listed.map(({ name }) => name).filter((name) => name !== (candidate ?? name) || objectionTo(context, name) !== null);
+}
