@@ -3,9 +3,9 @@
  * The container then follows or leads until it is lost and replaced. The actor lives as long as the cluster, so a replacement is a new task
  * but needs no new actor id.
  */
-import { assign, sendTo } from 'xstate';
+import { and, assign, sendTo } from 'xstate';
 import { createEvent } from '../domain/events/catalog.ts';
-import { initialContext, intentOf, nodeOf, relaunchBackoffMs } from './container/context.ts';
+import { initialContext, intentOf, nodeOf, relaunchBackoffMs, type ContainerContext } from './container/context.ts';
 import { container } from './container/setup.ts';
 import { retryState } from './delays.ts';
 import { limits } from './limits.ts';
@@ -13,6 +13,16 @@ import { required, withEvent } from './params.ts';
 import { reportTaskError, reportTaskTimeout } from './report.ts';
 import { reasonOf } from './slots.ts';
 import { containerLabels as labels } from './labels.ts';
+
+/** The container is then handled like one on a lost host. */
+const abandonUnconfirmed = {
+  target: '#container.abandoned',
+  actions: {
+    type: 'report',
+    params: ({ context }: { context: ContainerContext }) =>
+      createEvent('container.abandoned', { taskId: context.taskId, reason: 'Mesos has not confirmed the kill' }),
+  },
+} as const;
 
 export const containerMachine = container.createMachine({
   id: 'container',
@@ -345,19 +355,28 @@ export const containerMachine = container.createMachine({
 
     condemned: {
       id: 'condemned',
-      entry: {
-        type: 'report',
-        params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
-      },
+      entry: [
+        assign({ attempts: 0 }),
+        {
+          type: 'report',
+          params: ({ context }) => createEvent('container.evicting', { taskId: context.taskId, cause: context.cause, reason: context.why }),
+        },
+      ],
       initial: 'waiting',
       on: { 'framework.removed': { target: 'ending', actions: withEvent('noteReason') } },
       states: {
         waiting: {
           meta: labels.condemned,
-          description: 'A member is killed only while the others form a quorum.',
+          description: 'A member is killed or abandoned only while the others form a quorum.',
           entry: { type: 'notifyPhase', params: { phase: 'condemned' } },
-          always: { guard: 'hasNoMember', target: 'killing' },
-          on: { 'kill.granted': 'killing', 'task.changed': { guard: withEvent('isTerminal'), target: '#container.lost' } },
+          always: [
+            { guard: and(['hasNoMember', 'isKillOverdue']), ...abandonUnconfirmed },
+            { guard: 'hasNoMember', target: 'killing' },
+          ],
+          on: {
+            'kill.granted': [{ guard: 'isKillOverdue', ...abandonUnconfirmed }, { target: 'killing' }],
+            'task.changed': { guard: withEvent('isTerminal'), target: '#container.lost' },
+          },
           // Mesos sends no update for a task that exited while it was unreachable, or after its framework was removed.
           after: { reconcileTaskMs: { target: 'waiting', reenter: true, actions: 'reconcileTask' } },
         },
@@ -367,6 +386,8 @@ export const containerMachine = container.createMachine({
             id: 'killTask',
             src: 'killTask',
             input: ({ context }) => ({ taskId: context.taskId, agentId: context.agentId }),
+            // Only a KILL that the master accepted counts. Without a master, no replacement could be launched.
+            onDone: { actions: 'countAttempt' },
             onError: {
               actions: reportTaskError('container.kill_failed'),
             },
@@ -383,14 +404,7 @@ export const containerMachine = container.createMachine({
               },
               { guard: withEvent('isTerminalUnreachableOrUnknown'), target: '#container.lost' },
             ],
-            'kill.unconfirmed': {
-              target: '#container.abandoned',
-              actions: {
-                type: 'report',
-                params: ({ context }) =>
-                  createEvent('container.abandoned', { taskId: context.taskId, reason: 'Mesos has not confirmed the kill' }),
-              },
-            },
+            'kill.unconfirmed': abandonUnconfirmed,
           },
           // Other members may have died meanwhile, so the cluster must authorize each KILL again.
           after: { killMs: 'waiting' },

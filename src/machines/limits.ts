@@ -10,6 +10,8 @@ export const limits = {
   launchMs: 60_000,
   /** How long to wait for a terminal status before a kill is requested again. */
   killMs: 5_000,
+  /** Kills without a terminal status after which a container is abandoned, even if its etcd still responds. */
+  killAttempts: 3,
   /** A member that is unresponsive for this long, while the others form a quorum, is evicted. */
   unresponsiveMs: 8_000,
   /** An unresponsive container is abandoned if Mesos does not confirm its kill within this time. */

@@ -366,7 +366,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       if (moved.length === 0 && !isHandingOver) return;
       const { healthy, exposed, leader, size } = contextOf(step);
       assert.deepEqual(
-        [reportsOf(step).filter(({ phase }) => phase === 'member').length, healthy.length, exposed.container],
+        [reportsOf(step).filter(({ phase }) => phase === 'member' || phase === 'outOfReach').length, healthy.length, exposed.container],
         [size, size, leader?.taskId],
       );
     },

@@ -154,14 +154,14 @@ describeStatechart(containerMachine, {
     nodeWatch: () => [],
     cleanUp: () => [undefined],
   },
-  // `attempts` matters only while the container is alive or unreachable.
+  // `attempts` matters only while the container is alive, unreachable or condemned.
   shape: ({ address, hostKeyFingerprint, keepsJupyter, etcdStarted, attempts, failures }: Context, { value }) => [
     Math.min(failures, 2),
     address,
     hostKeyFingerprint,
     keepsJupyter,
     etcdStarted,
-    /alive|outOfReach/.test(JSON.stringify(value)) ? Math.min(attempts, 5) : 0,
+    /alive|outOfReach|condemned/.test(JSON.stringify(value)) ? Math.min(attempts, 5) : 0,
   ],
   maxTimings: fewTimings,
   alike: {
@@ -375,6 +375,14 @@ describeStatechart(containerMachine, {
         );
       }
       if (step.move?.kind === 'wait' && (step.to.matches('adopting') || step.to.matches('outOfReach'))) assert.equal(asks.length, 1);
+    },
+    'no more kills are sent once the master has accepted the allowed number': () => {
+      let accepted = 0;
+      return ({ from, answered, started }) => {
+        if (!from.matches('condemned')) accepted = 0;
+        if (answered?.slot === 'killTask' && answered.state === 'done') accepted += 1;
+        if (started.some(({ slot }) => slot === 'killTask')) assert.ok(accepted < limits.killAttempts);
+      };
     },
     'a task that waits for its kill is reconciled periodically': () => (step, run) => {
       if (step.to.matches({ condemned: 'waiting' }))

@@ -195,8 +195,8 @@ export const mutants: readonly Mutant[] = [
     'container',
     'kill-without-quorum',
     'a condemned member is killed at once',
-    "always: { guard: 'hasNoMember', target: 'killing' },",
-    "always: { target: 'killing' },",
+    "{ guard: 'hasNoMember', target: 'killing' },",
+    "{ target: 'killing' },",
   ),
   machine(
     'container',

@@ -1,10 +1,12 @@
-/** Three servers, one of which has a full disk. */
+/** Three servers, one of which has a full disk. Its Mesos agent cannot checkpoint and is down, but its container keeps running. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { SimContainer } from '../../src/sim/containers.ts';
 import { fillDisk } from '../../src/sim/faults/disks.ts';
 import { SimWorld } from '../../src/sim/world.ts';
+
+const leaderOf = (world: SimWorld): SimContainer => world.containers.all.get(world.leader ?? '') ?? assert.fail('no leader');
 
 function hasReplaced(world: SimWorld, { taskId }: SimContainer): boolean {
   return world.truth()?.members.filter(({ name, isLearner }) => !isLearner && name !== taskId).length === 3;
@@ -29,6 +31,45 @@ async function simulate(scenario: (world: SimWorld) => Promise<void>): Promise<v
     world.end();
   }
 }
+
+function stopAgent(world: SimWorld, { agentId }: SimContainer, unreachableAfterMs = 600_000): string {
+  const agent = world.mesos.agents.get(agentId) ?? assert.fail('no such agent');
+  world.mesos.agentTimeoutsMs.set(agentId, unreachableAfterMs);
+  agent.isUp = false;
+  world.reconsider();
+  return agentId;
+}
+
+test('a drain ends within 30 s although Mesos never confirms the kill of a responsive container', () =>
+  simulate(async (world) => {
+    const stuck = leaderOf(world);
+    world.give({ ...defaultCommands, drained: [stopAgent(world, stuck)] });
+    await reach(world, 30_000, () => hasReplaced(world, stuck));
+    assert.deepEqual(
+      world.eventsOf('container.abandoned').map(({ fields }) => fields.taskId),
+      [stuck.taskId],
+    );
+  }));
+
+test('a drain empties an agent that Mesos already reports as unreachable', () =>
+  simulate(async (world) => {
+    const stuck = leaderOf(world);
+    const agent = stopAgent(world, stuck, 1_000);
+    await reach(world, 10_000, () => world.eventsOf('container.unreachable').length > 0);
+    world.give({ ...defaultCommands, drained: [agent] });
+    await reach(world, 30_000, () => hasReplaced(world, stuck));
+  }));
+
+test('a container with an unconfirmed kill keeps its vote while the quorum needs it', () =>
+  simulate(async (world) => {
+    const stuck = leaderOf(world);
+    world.give({ ...defaultCommands, drained: [stopAgent(world, stuck)] });
+    await reach(world, 30_000, () => world.safety.isDoomed(stuck.taskId));
+    const other = world.containers.living.find(({ taskId }) => taskId !== stuck.taskId && taskId !== world.leader) ?? assert.fail();
+    world.containers.freeze(other.taskId, true);
+    await reach(world, 60_000, () => world.eventsOf('container.abandoned').length > 0);
+    assert.ok(hasReplaced(world, other));
+  }));
 
 test('the disk guard waits for the end of a pause and for a missing voter, and reports each wait once', () =>
   simulate(async (world) => {

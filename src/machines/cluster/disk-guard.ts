@@ -2,7 +2,7 @@
 import { decideOnDisks, isNews, type DiskDecision, type DiskUsage, type Management } from '../../domain/disk-guard.ts';
 import type { RegentEvent } from '../../domain/events/catalog.ts';
 import type { ClusterContext, ClusterEvent, ClusterTag } from './context.ts';
-import { isEtcdHealthy } from './maintenance.actions.ts';
+import { canSpareMember } from './maintenance.actions.ts';
 
 export const diskCheckEveryMs = 10_000;
 
@@ -19,7 +19,7 @@ interface Cluster {
 export function managementOf(snapshot: ClusterSnapshot): Management {
   if (snapshot.hasTag('paused')) return 'paused';
   if (!snapshot.hasTag('serving')) return 'unmanaged';
-  return isEtcdHealthy(snapshot.context) ? 'redundant' : 'degraded';
+  return canSpareMember(snapshot.context) ? 'redundant' : 'degraded';
 }
 
 /** Returns a function to call with each measurement, whose ids are task ids. */

@@ -20,16 +20,27 @@ import {
 } from './context.ts';
 import { assignWith, cluster, enqueueWith } from './setup.ts';
 
-/** Whether each container is a healthy voter, so that etcd can spare one. */
-export function isEtcdHealthy({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
+/** Whether each container is a healthy voter, so that etcd can spare one. Its agent may be unreachable. */
+export function canSpareMember({ reports, size, healthy, listed, leader }: ClusterContext): boolean {
   const all = Object.values(reports);
   return (
     all.length === size &&
-    all.every(({ phase, taskId }) => phase === 'member' && healthy.includes(taskId)) &&
+    all.every(({ phase, taskId }) => (phase === 'member' || phase === 'outOfReach') && healthy.includes(taskId)) &&
     listed.length === size &&
     listed.every(({ isLearner }) => !isLearner) &&
     leader !== null
   );
+}
+
+/** Whether no container is starting or failing. An unreachable agent must not block its own drain. */
+function areContainersStable(context: ClusterContext): boolean {
+  return Object.values(context.reports).every(
+    (report) => report.phase === 'member' || (report.phase === 'outOfReach' && isBeingDrained(context, report)),
+  );
+}
+
+function isEtcdHealthy(context: ClusterContext): boolean {
+  return canSpareMember(context) && areContainersStable(context);
 }
 
 function isClusterHealthy(context: ClusterContext): boolean {
@@ -109,7 +120,7 @@ export function avoidedByKernels(context: ClusterContext): readonly string[] {
  */
 export function isRemovalDue(context: ClusterContext): boolean {
   const { removal, reports, leader, rollout } = context;
-  if (removal === null || removal.taskId === leader?.taskId || Object.values(reports).some(({ phase }) => phase !== 'member')) return false;
+  if (removal === null || removal.taskId === leader?.taskId || !areContainersStable(context)) return false;
   const leaving = leavingContainers(context);
   if (removal.cause === 'rebalance') return leaving.length === 0 && !isActive(rollout) && hasSharedAgent(reports);
   if (removal.cause === 'rollout') return leaving.length === 0 && outdatedContainers(context).includes(removal.taskId);

@@ -105,6 +105,7 @@ export const container = setup({
     hasNoMember: ({ context }) => !context.etcdStarted,
     hasJoinedBefore: ({ context }) => context.etcdStarted,
     canTryAgain: ({ context }) => context.attempts < limits.provisionAttempts,
+    isKillOverdue: ({ context }) => context.attempts >= limits.killAttempts,
     isNewlyStarved: ({ context }, { waitMsPerS }: On<'cpu.short'>) => waitMsPerS !== null && context.cpuWaitMsPerS === null,
     /** The service was stopped on request, so its exit is not a failure. */
     isRequestedExit: (_, { wanted }: On<'service.died'>) => wanted,

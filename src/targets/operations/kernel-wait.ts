@@ -6,6 +6,7 @@ import type { ClusterStatus } from '../../domain/status.ts';
 import type { Options } from '../../config/options.ts';
 import { warn, type Output } from '../../util/output.ts';
 import { countdownOf, timeoutMsOf } from './deadline.ts';
+import { stallReporter } from './stall-report.ts';
 
 /** Part of a request. Without it, the daemon's default applies. */
 export interface KernelWaitRequest {
@@ -47,7 +48,8 @@ export function kernelReporter(output: Output): (status: ClusterStatus) => void 
 
 /** Like `ApiClient.until` with one deadline for all calls. The daemon bounds a wait for kernels, and the deadline restarts after it. */
 export function untilMoved(api: Pick<ApiClient, 'until'>, timeoutMs: number, output: Output): Until {
-  const report = kernelReporter(output);
+  const reporters = [kernelReporter(output), stallReporter(output)];
+  const report = (status: ClusterStatus): void => reporters.forEach((reporter) => reporter(status));
   let countdown = countdownOf(timeoutMs);
   return async (isDone) => {
     for (;;) {

@@ -7,7 +7,7 @@ import { maxKernelWaitMs } from '../../../src/domain/kernels.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
 
 const kernels = ['work.ipynb'];
-const base = { whole: false, containers: [{ taskId: 't', name: 'lab-1' }], decisions: [] };
+const base = { whole: false, containers: [{ taskId: 't', name: 'lab-1' }], decisions: [], waitingFor: [] };
 const waiting = { ...base, kernelWait: { taskId: 't', cause: 'drain', kernels, timeoutMs: 90_000 } };
 const interrupted = { ...base, decisions: [{ ...createEvent('kernel.interrupted', { taskId: 't', kernels }), atMs: 5 }] };
 
