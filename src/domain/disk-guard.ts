@@ -1,6 +1,6 @@
 /**
  * The disk guard's decision, for every mode and the simulator. Container engines cannot enforce a quota on every file system, so the guard
- * evicts the container that fills a disk.
+ * evicts the container that fills a disk. If it cannot, it moves Jupyter off that disk.
  */
 import { createEvent, type RegentEvent } from './events/catalog.ts';
 import { quorum } from './membership.ts';
@@ -13,6 +13,8 @@ export const defaultMinFreeMib = 1024;
 const minWrittenBytes = 256 * mib;
 /** Without a daemon, the host matters more than etcd's quorum below this much free space. */
 const criticalFreeBytes = 256 * mib;
+/** Containers on one disk are measured at different moments. Without this margin, Jupyter could move between them. */
+const minGainBytes = 256 * mib;
 
 export interface DiskUsage {
   readonly id: string;
@@ -29,11 +31,14 @@ export type Management = (typeof managementStates)[number];
 export interface GuardedCluster {
   readonly management: Management;
   readonly size: number;
+  /** Absent if the leadership cannot move, or if all containers share one disk. */
+  readonly leadership?: { readonly leader: string; readonly candidates: readonly string[] } | undefined;
 }
 
 export type DiskDecision =
   | { readonly kind: 'none' }
   | { readonly kind: 'evict'; readonly id: string; readonly event: RegentEvent }
+  | { readonly kind: 'moveLeader'; readonly to: string; readonly reason: string }
   /** `reason` stays the same while the obstacle does, so that it is reported once. */
   | { readonly kind: 'defer'; readonly reason: string; readonly event: RegentEvent };
 
@@ -45,6 +50,26 @@ export function largestWriter(usages: readonly DiskUsage[], minFreeBytes: number
 
 /** @param usages one for each running container that could be measured */
 export function decideOnDisks(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
+  const eviction = decideOnEviction(usages, minFreeBytes, cluster);
+  return eviction.kind === 'evict' ? eviction : (decideOnLeader(usages, minFreeBytes, cluster) ?? eviction);
+}
+
+function decideOnLeader(
+  usages: readonly DiskUsage[],
+  minFreeBytes: number,
+  { management, leadership }: GuardedCluster,
+): DiskDecision | null {
+  const leader = usages.find(({ id, freeBytes }) => id === leadership?.leader && freeBytes < minFreeBytes);
+  if (leader === undefined || management === 'paused') return null;
+  const neededBytes = Math.max(minFreeBytes, leader.freeBytes + minGainBytes);
+  const [best] = usages
+    .filter(({ id, freeBytes }) => leadership?.candidates.includes(id) && freeBytes >= neededBytes)
+    .toSorted((a, b) => b.freeBytes - a.freeBytes);
+  const reason = `only ${Math.floor(leader.freeBytes / mib)} MiB are free on its disk`;
+  return best === undefined ? null : { kind: 'moveLeader', to: best.id, reason };
+}
+
+function decideOnEviction(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
   const writer = largestWriter(usages, minFreeBytes);
   if (writer === null) return { kind: 'none' };
   const { id, freeBytes, writtenBytes } = writer;
@@ -63,8 +88,8 @@ function obstacleTo({ freeBytes }: DiskUsage, running: number, { management, siz
   return costsQuorum && freeBytes >= criticalFreeBytes ? 'no daemon is active, and etcd would lose its quorum' : null;
 }
 
-/** Whether the decision's event is worth reporting. */
-export function isNews(decision: DiskDecision, previous: DiskDecision): decision is Exclude<DiskDecision, { kind: 'none' }> {
+/** Whether the decision's event is worth reporting. The statechart reports a move. */
+export function isNews(decision: DiskDecision, previous: DiskDecision): decision is Extract<DiskDecision, { event: RegentEvent }> {
   if (decision.kind === 'defer' && previous.kind === 'defer') return decision.reason !== previous.reason;
-  return decision.kind !== 'none';
+  return 'event' in decision;
 }

@@ -139,7 +139,7 @@ const fields: Fields = {
   'leader.lost': {},
   'leader.settled': { leader: record({ taskId: text, memberId: text, raftTerm: text }, { clusterId: text }) },
   'leader.silent': { memberId: text },
-  'leader.switchover': { taskId: orNull(text) },
+  'leader.switchover': { taskId: orNull(text), why: text },
   'leader.vanished': { why: text },
   'member.joined': {},
   'member.removed': {},

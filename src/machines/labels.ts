@@ -38,7 +38,7 @@ export const clusterLabels = {
   resuming: waiting('resuming', 'the infra etcd to clear the pause', seeInfraEtcd),
   recordingOrders: waiting('storing a command', 'the infra etcd to store the command', seeInfraEtcd),
   handingOver: waiting('transferring leadership', 'the leadership to move off a container that is being removed', seeEtcd),
-  switchingOver: waiting('switching over', 'the leadership to move, as an operator asked', seeEtcd),
+  switchingOver: waiting('switching over', 'the leadership to move to the chosen follower', seeEtcd),
   tearingDown: waiting('tearing down', 'Mesos to remove the framework and its tasks', seeMaster),
   subscribing: waiting('subscribing', 'a Mesos master to accept the subscription', seeMaster),
   recording: waiting('recording the framework id', 'the infra etcd to store the framework id', seeInfraEtcd),

@@ -14,7 +14,7 @@ import type { JupyterClient } from './site/jupyter-client.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { describeExperience, User } from './site/user.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
-import { checkRestartWithoutPeers } from './storage-checks.ts';
+import { checkFullDisk, checkRestartWithoutPeers } from './storage-checks.ts';
 
 let site: Site;
 let cluster: DeployedCluster;
@@ -166,6 +166,8 @@ deployedTest('a power cut of the host with every leading role loses no save, and
   assert.partialDeepStrictEqual(history[earlier.length], { kind: 'failover', from: { agent: worst.name }, isLowerBound: true });
   await cluster.verify();
 });
+
+slowTest('Jupyter leaves a host with a full disk, and the host can be drained', (t) => withJournals(checkFullDisk(cluster, t)));
 
 deployedTest('undeploy removes services, files and network settings, and keeps the data on every host', async () => {
   await client.save('kept.txt', 'kept by undeploy');

@@ -1,9 +1,11 @@
-/** No storage process on a server needs a peer's glusterd to restart. */
+/** Faults of a server's storage processes and disk. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
 import { until } from '../patience.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 
+/** No storage process needs a peer's glusterd to restart. */
 export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promise<void> {
   const { name, site } = cluster;
   const own = site.server(1);
@@ -37,5 +39,34 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
     await cluster.systemctl(own, 'restart', 'glusterd');
     await successorsOf(restarted);
   }
+  await cluster.redundant();
+}
+
+/** Another program fills the disk of the leader's host. */
+export async function checkFullDisk(cluster: DeployedCluster, t: TestContext): Promise<void> {
+  const { containers } = await cluster.healthy();
+  const { agent } = containers.find(({ etcdMember }) => etcdMember === 'leader') ?? assert.fail('no leader');
+  const full = cluster.site.servers.find(({ name }) => name === agent) ?? assert.fail('no such server');
+  const folder = hostPaths(cluster.name).data;
+  assert.match(await full.host.sh(`findmnt --noheadings --output SOURCE --target ${folder}`), /^\/dev\/loop/, 'the host has its own disk');
+  const hasMoved = async (): Promise<boolean> => {
+    const status = (await cluster.activeDaemon())?.status;
+    return status?.containers.some((each) => each.taskId === status.exposure.container && each.agent !== agent) === true;
+  };
+  try {
+    // Both programs fail when no space is left.
+    await full.host.sh(
+      `cd ${folder}; fallocate -l $(df -B1 --output=size . | tail -1) ballast || head -c 100M /dev/zero >ballast-2 || true`,
+    );
+    const startMs = performance.now();
+    await until('Jupyter moves', hasMoved, 90_000, 500);
+    t.diagnostic(`Jupyter moved after ${Math.round(performance.now() - startMs)} ms`);
+    const { exitCode, stdout, stderr } = await cluster.attempt('drain', full.name, '--timeout', '3m');
+    t.diagnostic(`drained after ${Math.round(performance.now() - startMs)} ms: ${stderr}`);
+    assert.equal(exitCode, 0, stdout + stderr);
+  } finally {
+    await full.host.sh(`rm -f ${folder}/ballast*`);
+  }
+  await cluster.run('undrain', full.name);
   await cluster.redundant();
 }

@@ -13,6 +13,7 @@ import { hasSharedAgent } from '../../src/domain/spreading.ts';
 import { clusterMachine } from '../../src/machines/cluster.machine.ts';
 import type { ClusterContext } from '../../src/machines/cluster/context.ts';
 import { canRemove } from '../../src/machines/cluster/maintenance.actions.ts';
+import { switchoverObstacle } from '../../src/machines/cluster/switchover.ts';
 import type { ContainerInput } from '../../src/machines/container/context.ts';
 import { isProvisioned, type ContainerReport } from '../../src/domain/container-reports.ts';
 import { limits } from '../../src/machines/limits.ts';
@@ -154,7 +155,7 @@ const events: readonly AnyEventObject[] = [
   { type: 'cluster.resume' },
   { type: 'agent.drain', hostname: 'agent0' },
   { type: 'containers.spread', kernelWaitMs: 1_000 },
-  { type: 'leader.switchover', taskId: b },
+  { type: 'leader.switchover', taskId: b, why: 'asked' },
   { type: 'cluster.scale', size },
   { type: 'cluster.scale', size: size + 1 },
   { type: 'etcd.recover', taskId: null },
@@ -231,6 +232,9 @@ function novelty(run: Run): readonly string[] {
     `${context.size} containers, to be ${context.orders.size}`,
     // The maintenance region depends on the reports and not on other regions, so it is not paired with them.
     ...leaves.filter(isMaintenance),
+    ...leaves
+      .filter((leaf) => /seekingRoom/.test(leaf))
+      .map((leaf) => `${leaf}, can switch over ${switchoverObstacle(context, b) === null}`),
     context.removal === null ? 'no removal' : `removal by ${context.removal.cause}, allowed ${canRemove(context)}`,
     ...others.flatMap((one) => others.map((other) => `${one} and ${other}`)),
     ...leaves

@@ -91,3 +91,16 @@ test('the disk guard waits for the end of a pause and for a missing voter, and r
     await reach(world, 90_000, () => !writer.alive);
     assert.ok(hasReplaced(world, other));
   }));
+
+test('Jupyter leaves a disk that another program has filled, and no container is replaced', () =>
+  simulate(async (world) => {
+    const full = leaderOf(world);
+    stopAgent(world, full, 1_000);
+    await reach(world, 10_000, () => world.eventsOf('container.unreachable').length > 0);
+    fillDisk(world, full.agentId);
+    await reach(world, 12_000, () => ![null, full.taskId].includes(world.store.exposure.container));
+    assert.match(world.eventsOf('leader.transferring')[0]?.fields.reason ?? '', /MiB are free on its disk/);
+    const { service } = world;
+    await world.run(25_000);
+    assert.deepEqual([world.service, world.eventsOf('container.evicting')], [service, []]);
+  }));

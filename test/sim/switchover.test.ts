@@ -44,7 +44,7 @@ class Site {
   }
 
   switchOver(taskId: string | null): void {
-    this.world.daemons.order(this.world.daemonPlace, { type: 'leader.switchover', taskId });
+    this.world.daemons.order(this.world.daemonPlace, { type: 'leader.switchover', taskId, why: 'asked' });
   }
 
   async reach(isReached: () => boolean): Promise<void> {

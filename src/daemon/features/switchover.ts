@@ -15,6 +15,7 @@ export const switchover: Feature = ({ api, actor, status, onEvent }) => {
     const event = {
       type: 'leader.switchover',
       taskId: candidate === undefined ? null : findContainer(candidate, status().containers).taskId,
+      why: 'an operator asked for it',
     } as const;
     const obstacleIn = (snapshot: ClusterSnapshot): RegentError | null => {
       if (snapshot.hasTag('paused')) return notNow('the cluster is paused', 'Run `./regent resume` first.');

@@ -122,7 +122,7 @@ export type ClusterEvent =
   | { type: 'daemon.egress'; egress: string }
   | OperatorCommand
   /** Transfers the leadership to this task or, with `null`, to any healthy follower. */
-  | { type: 'leader.switchover'; taskId: string | null }
+  | { type: 'leader.switchover'; taskId: string | null; why: string }
   | { type: 'member.unresponsive'; taskId: string }
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };

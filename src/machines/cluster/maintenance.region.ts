@@ -168,8 +168,10 @@ export const maintenance = chart.createStateConfig({
       description: 'Tried once and not stored. Jupyter follows the new leader as after any election.',
       entry: {
         type: 'report',
-        params: ({ context }) =>
-          createEvent('leader.transferring', { taskId: required(context.leader, 'a leader').taskId, reason: 'an operator asked for it' }),
+        params: ({ context, event }) => {
+          assertEvent(event, 'leader.switchover');
+          return createEvent('leader.transferring', { taskId: required(context.leader, 'a leader').taskId, reason: event.why });
+        },
       },
       invoke: {
         id: 'switchOver',

@@ -1,4 +1,4 @@
-/** When an operator may move the leadership, and to which containers. */
+/** When an operator or the disk guard may move the leadership, and to which containers. */
 import { presentContainers, reportOfTask } from '../../domain/container-reports.ts';
 import { nameOf } from '../../domain/naming.ts';
 import { isActive } from '../../domain/rollout.ts';

@@ -47,3 +47,20 @@ test('a deferral is reported again only if its reason changes', () => {
   assert.equal(isNews(decide(writers(3, 8e8), 'paused'), paused), false);
   assert.equal(isNews(decide(writers(3, 8e8), 'degraded'), paused), true);
 });
+
+test('the leadership moves from a full disk to the candidate with most space, unless that gains little or the cluster is paused', () => {
+  const target = (freeBytes: readonly number[], management: Management = 'degraded'): string | null => {
+    const usages = freeBytes.map((free, k) => ({ id: `c${k}`, freeBytes: free, writtenBytes: 0 }));
+    const decision = decideOnDisks(usages, minFreeBytes, { management, size: 5, leadership: { leader: 'c0', candidates: ['c1', 'c2'] } });
+    return decision.kind === 'moveLeader' ? decision.to : null;
+  };
+  assert.equal(target([0, 2e9, 3e9, 9e9]), 'c2');
+  assert.equal(target([0, 2e9, 3e9], 'paused'), null);
+  for (const unmoved of [
+    [1e9, 9e9],
+    [0, 9e8, NaN],
+    [9.9e8, 1.1e9],
+    [NaN, 9e9],
+  ])
+    assert.equal(target(unmoved), null, unmoved.join());
+});
