@@ -55,7 +55,7 @@ export async function inside(containerId: string, script: string, user = noteboo
   return { status: exitCode ?? -1, out: stdout, err: stderr };
 }
 
-const usesMesosContainerizer = (): boolean => readClusterFiles(name).settings['containerizer'] === 'mesos';
+export const usesMesosContainerizer = (): boolean => readClusterFiles(name).settings['containerizer'] === 'mesos';
 
 /** The host's pid of a container's tini. */
 export async function initPid(containerId: string): Promise<number> {
