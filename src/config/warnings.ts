@@ -13,7 +13,12 @@ export function warnOnce(message: string): void {
 }
 
 /** The warnings about a setting's value. An invalid value has none, because it is refused. */
-export function doubtsAbout(spec: SettingSpec, typed: string | undefined, taken: string | undefined, entry?: ConfigEntry): readonly string[] {
+export function doubtsAbout(
+  spec: SettingSpec,
+  typed: string | undefined,
+  taken: string | undefined,
+  entry?: ConfigEntry,
+): readonly string[] {
   const { flag, placeholder, read, normalize, isPath } = spec;
   if (taken !== undefined && read(taken) === null) return [];
   const canonical = (text: string): string | null => [text, normalize?.(text) ?? text].find((each) => read(each) !== null) ?? null;
