@@ -67,8 +67,9 @@ test('status finds the cluster by name, file, socket and endpoint, without a loc
   }
 });
 
-test('every suggested command works with `run`', () =>
-  runSuggestions({ mode: 'run', selection: { config }, agent: 'agent1', run: (args) => tryRegent(...args) }));
+slowTest('every suggested command works with `run`', () =>
+  runSuggestions({ mode: 'run', selection: { config }, agent: 'agent1', run: (args) => tryRegent(...args) }),
+);
 
 test("the report has the daemon's settings and no secret, and says that other services' logs are missing", async () => {
   const [onHost, remote] = await Promise.all([regent('report', '-', '--config', config), regent('report', '-', ...overTls)]);

@@ -36,7 +36,7 @@ export async function openEtcdAuthority(clusterName: string, store: Pick<Cluster
       throw new RegentError(
         'REGENT_OLDER_CONTAINERS',
         `${clusterName} has containers of an older version, whose etcd is open to every program in them`,
-        { next: 'Run `./regent down`, then `./regent up`. Files in /shared stay.' },
+        { next: 'Run `./regent down`, then start the cluster again. Files in /shared stay.' },
       );
     return JSON.stringify(makeTlsAuthority(`etcd of ${clusterName}`));
   };

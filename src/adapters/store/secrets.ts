@@ -49,7 +49,7 @@ const isTlsAuthority = (secret: string): boolean => {
   }
 };
 
-const restart = 'run `./regent down` before and `./regent up` after it (on servers, `undeploy` and `deploy`); files in /shared stay';
+const restart = 'run `./regent down` (on servers, `undeploy`) before it, and start the cluster again afterwards; files in /shared stay';
 
 const kinds: Readonly<Record<string, SecretKind>> = {
   'jupyter-token': { hasShape: isToken, deleted: 'Jupyter then gets a new token, which `./regent token` prints' },

@@ -45,7 +45,16 @@ test('every suggested log exists on a local cluster, where a name selects the se
   const services = ['daemon', 'daemon-2', 'dockerd', 'gateway', 'infra-etcd', 'mesos-master', 'share-agent1', 'share-agent2'];
   for (const part of logsIn(sharedFolders)) assert.notDeepEqual(servicesNamed(part, services), [], part);
   assert.deepEqual(servicesNamed('share', services), ['share-agent1', 'share-agent2']);
-  assert.deepEqual(servicesNamed('daemon', services), ['daemon']);
+  assert.deepEqual(servicesNamed('daemon', services), ['daemon', 'daemon-2'], 'either may be the active one');
+  assert.deepEqual(servicesNamed('daemon-2', [...services, 'daemon-20']), ['daemon-2']);
+  assert.deepEqual(servicesNamed('share-agent1', [...services, 'share-agent10']), ['share-agent1']);
+});
+
+test('a message that appears in every mode suggests no command that only a local cluster has', () => {
+  assert.deepEqual(
+    suggestionsIn(sharedFolders).filter((command) => /^(up|rig|service|docker)\b/.test(command)),
+    [],
+  );
 });
 
 test("with `run`, every suggested log shows the daemon's events about that service, and where its own log is", async () => {

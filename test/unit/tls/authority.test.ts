@@ -97,7 +97,7 @@ describe('the CA of the cluster etcd', () => {
     const load = async () => ({ ...(await store.load()), intents: [intent] });
     await assert.rejects(openEtcdAuthority('c', { ...store, load }), {
       code: 'REGENT_OLDER_CONTAINERS',
-      next: 'Run `./regent down`, then `./regent up`. Files in /shared stay.',
+      next: 'Run `./regent down`, then start the cluster again. Files in /shared stay.',
     });
     const { certificate } = await openEtcdAuthority('c', store);
     assert.equal((await openEtcdAuthority('c', { ...store, load })).certificate, certificate, 'an existing CA is used');

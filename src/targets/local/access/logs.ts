@@ -26,9 +26,10 @@ export async function printLocalLogs(
       ['-n', String(lines), '-F', ...folders.map((folder) => join(folder, 'current')).filter((file) => existsSync(file))],
       output.out,
     );
+  const hasHeadings = folders.length > 1 || !parts.includes(part ?? '');
   for (const folder of folders) {
     const files = logFiles(folder);
-    if (!parts.includes(part ?? '') && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
+    if (hasHeadings && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
     const text = files.map((file) => readFileSync(file, 'utf8')).join('');
     if (lines !== 0)
       output.out(
@@ -43,9 +44,12 @@ export async function printLocalLogs(
   return 0;
 }
 
-/** A service's name on servers is a prefix of its names here, such as `share` of `share-agent1`, and `docker` of `dockerd`. */
+/**
+ * A service's name on servers is a prefix of its names here, such as `share` of `share-agent1`, and `docker` of `dockerd`.
+ * `daemon` includes the standbys, because any of them may be the active one.
+ */
 export function servicesNamed(part: string, services: readonly string[]): readonly string[] {
-  return services.includes(part) ? [part] : services.filter((service) => service.startsWith(part));
+  return part !== 'daemon' && services.includes(part) ? [part] : services.filter((service) => service.startsWith(part));
 }
 
 /**
