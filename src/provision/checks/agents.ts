@@ -1,16 +1,17 @@
 /** The guarantees of docs/security.md that depend on the flags of Mesos agents which Regent does not start. */
+import { localAddresses } from '../../adapters/local-addresses.ts';
 import { readMesosAccess } from '../../adapters/mesos/access.ts';
 import { agentsOf } from '../../adapters/mesos/operator.ts';
 import { agentFlagsOf } from '../../adapters/mesos-containerizer/agent.ts';
 import { errorMessageOf } from '../../domain/errors.ts';
 import type { Settings } from '../../domain/settings.ts';
-import type { CgroupVersion } from '../apache-mesos.ts';
+import { hostCgroupVersion, type CgroupVersion } from '../apache-mesos.ts';
 import { ok, skipped, warning, type Finding, type Problem } from './result.ts';
 
 type Flags = Readonly<Record<string, string>>;
 
 export interface AgentHosts {
-  /** `null` if the agents are on other hosts. */
+  /** `null` if the agents may be on other hosts. Mesos does not report it. */
   readonly cgroupVersion: CgroupVersion | null;
   /** Whether the agents start their executors through `executorWrapper`. */
   readonly hasExecutorWrapper: boolean;
@@ -18,6 +19,8 @@ export interface AgentHosts {
 
 interface Gap extends Problem {
   readonly id: string;
+  /** Set if the gap depends on a fact that is unknown. */
+  readonly isUncertain?: true;
 }
 
 const listOf = (flags: Flags, flag: string): readonly string[] => (flags[flag] ?? '').split(',').map((item) => item.trim());
@@ -35,6 +38,12 @@ export function missingGuarantees(flags: Flags, { cgroupVersion, hasExecutorWrap
       ? 'Remove cgroups/mem from --isolation, and restart the agents.'
       : 'No flag prevents this. Leave room in mem, or let `./regent deploy` install the agents.',
   };
+  const possibleOomGap: Gap = {
+    id: 'agent-cgroup',
+    message: `the cgroup version is not checked; ${oomGap.message}`,
+    fix: "Run this on an agent's host. Version 1 needs no action.",
+    isUncertain: true,
+  };
   const apiGap = {
     id: 'agent-api',
     message: "a notebook can use the agent's API, which runs any command as root on the host",
@@ -47,7 +56,7 @@ export function missingGuarantees(flags: Flags, { cgroupVersion, hasExecutorWrap
     ...needs('agent-processes', 'cgroups/pids', 'a container can start any number of processes and threads'),
     ...needs('agent-cpu', 'cgroups/cpu', 'containers have no CPU weight'),
     ...(cgroupVersion === 2 && hasExecutorWrapper ? [] : needs('agent-memory', 'cgroups/mem', 'mem is no limit, and containers may swap')),
-    ...(cgroupVersion !== 1 && has('cgroups/mem') ? [oomGap] : []),
+    ...(cgroupVersion !== 1 && has('cgroups/mem') ? [cgroupVersion === 2 ? oomGap : possibleOomGap] : []),
     ...(['readonly', 'readwrite'].every((realm) => flags[`authenticate_http_${realm}`] === 'true') ? [] : [apiGap]),
   ];
 }
@@ -62,15 +71,20 @@ export async function examineAgents({ mesos, ...settings }: Settings, hosts: Age
   const replies = await Promise.all(
     agents.map(async ({ hostname, address, port }) => {
       const flags = await agentFlagsOf(`${address}:${port}`, access).catch((cause: unknown) => void errors.push(errorMessageOf(cause)));
-      return flags !== undefined && listOf(flags, 'containerizers').includes('mesos') ? [{ hostname, flags }] : [];
+      return flags !== undefined && listOf(flags, 'containerizers').includes('mesos') ? [{ hostname, address, flags }] : [];
     }),
   );
   const examined = replies.flat().toSorted((one, other) => one.hostname.localeCompare(other.hostname));
-  const gaps = examined.flatMap(({ hostname, flags }) => missingGuarantees(flags, hosts).map((gap) => ({ ...gap, hostname })));
+  const own = localAddresses();
+  const gaps = examined.flatMap(({ hostname, address, flags }) => {
+    const cgroupVersion = hosts.cgroupVersion ?? (own.includes(address) ? hostCgroupVersion() : null);
+    return missingGuarantees(flags, { ...hosts, cgroupVersion }).map((gap) => ({ ...gap, hostname }));
+  });
   const findings = [...Map.groupBy(gaps, ({ id }) => id).values()].flatMap((same) =>
-    same
-      .slice(0, 1)
-      .map(({ id, message, fix }) => ({ id, ...warning(`${same.map(({ hostname }) => hostname).join(', ')}: ${message}`, fix) })),
+    same.slice(0, 1).map(({ id, message, fix, isUncertain = false }) => ({
+      id,
+      ...(isUncertain ? skipped : warning)(`${same.map(({ hostname }) => hostname).join(', ')}: ${message}`, fix),
+    })),
   );
   if (errors.length > 0) {
     const fix = "Run this where the agents' ports are reachable, with a mesos-principal that they accept.";

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { readSettings } from '../../../src/domain/settings.ts';
-import { containerizerFlags } from '../../../src/provision/apache-mesos.ts';
+import { containerizerFlags, hostCgroupVersion } from '../../../src/provision/apache-mesos.ts';
 import { examineAgents, missingGuarantees, type AgentHosts } from '../../../src/provision/checks/agents.ts';
 
 const authenticated = { containerizers: 'mesos', authenticate_http_readonly: 'true', authenticate_http_readwrite: 'true' };
@@ -31,7 +31,7 @@ test('each missing isolator is named by its guarantee', () => {
 
 test("on cgroup v2, a site's agent either destroys the container at the limit or has no limit", () => {
   assert.deepEqual(missing(complete, 2), ['oom']);
-  assert.deepEqual(missing(complete, null), ['oom']);
+  assert.deepEqual(missing(complete, null), ['cgroup']);
   assert.deepEqual(missing(complete.replace('cgroups/mem,', ''), 2), ['memory']);
 });
 
@@ -63,4 +63,17 @@ test('a finding lists the agents that it concerns, and an agent that refuses is 
     'warning agent-api d',
   ]);
   assert.deepEqual(await examine({ a: good, b: await serve(t, {}, 401) }), ['skipped agent-flags flags not read from 1 of 2']);
+});
+
+test('with `run`, only an agent that is known to have cgroup v2 gets its warning', async (t) => {
+  const at = await serve(t, { flags: { ...authenticated, isolation: complete } });
+  const examine = async (address: string): Promise<readonly string[]> => {
+    const agents = [{ active: true, pid: `slave(1)@${address}`, agent_info: { hostname: 'a' } }];
+    const mesos = `http://${await serve(t, { type: 'GET_AGENTS', get_agents: { agents } })}`;
+    const settings = { ...readSettings([]), mesos, containerizer: 'mesos' } as const;
+    return (await examineAgents(settings, { cgroupVersion: null, hasExecutorWrapper: false })).map(({ status, id }) => `${status} ${id}`);
+  };
+  assert.deepEqual(await examine(at), [hostCgroupVersion() === 2 ? 'warning agent-oom' : 'ok agent-flags']);
+  // A name is none of this machine's addresses, so it stands for another host.
+  assert.deepEqual(await examine(at.replace('127.0.0.1', 'localhost')), ['skipped agent-cgroup']);
 });
