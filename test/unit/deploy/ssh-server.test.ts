@@ -10,6 +10,7 @@ import { serversOverSsh } from '../../../src/targets/servers/access/servers.ts';
 import { imageArtifact } from '../../../src/targets/servers/workstation/artifacts.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { SshServer } from '../../../src/targets/servers/ssh-server.ts';
+import { noRouting } from '../../../src/targets/servers/parts/firewall.ts';
 import { SshHost } from '../../../src/targets/servers/ssh.ts';
 import { transfer } from '../../../src/targets/servers/steps/supply.ts';
 
@@ -60,6 +61,18 @@ test('the survey and an operator command find the cluster that a host runs under
   mkdirSync(join(root, 'd/etc/regent-lab'));
   writeFileSync(join(root, 'd/etc/regent-lab/ledger.json'), '{}');
   assert.deepEqual((await connect('d').survey()).otherClusters, ['lob']);
+});
+
+test('the survey finds forwarding that an earlier release has enabled and left open', async () => {
+  const config = join(root, 'e/etc/regent-lab');
+  mkdirSync(config, { recursive: true });
+  const isOpenWith = async (file: string, content: string): Promise<boolean> => {
+    writeFileSync(join(config, file), content);
+    return (await connect('e').survey()).hasOpenForwarding;
+  };
+  assert.equal(await isOpenWith('firewall.nft', 'table inet regent-lab {}'), false);
+  assert.equal(await isOpenWith('forwarding-was-off', ''), true);
+  assert.equal(await isOpenWith('firewall.nft', noRouting.join('\n')), false);
 });
 
 test('the lock admits one command, and ends with its connection', async (t) => {

@@ -19,7 +19,7 @@ export const meshDevice = (cluster: string): string => `regent-wg${createHash('s
 export const meshMtu = ({ hosts }: Pick<Deployment, 'hosts'>): number => Math.min(...hosts.map(({ mtu }) => mtu)) - overheadBytes;
 
 /** A site's own Calico routes its pool itself. */
-export const routesPool = ({ calico }: Deployment): boolean => calico.kind !== 'external';
+export const routesPool = ({ calico }: Pick<Deployment, 'calico'>): boolean => calico.kind !== 'external';
 
 const secretName = ({ index }: Host): string => `mesh/${index}`;
 const createKey = (): string => generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();

@@ -1,11 +1,17 @@
 /** The plan as the operator reads it. */
 import { isControlHost, type Host } from '../deployment.ts';
+import { routesPool } from '../parts/mesh.ts';
 import { inParallel } from '../server.ts';
 import { deploymentAt, type Plan } from './plan.ts';
 
 /** One line per step; none if nothing differs. */
 export async function describePlan(plan: Plan): Promise<readonly string[]> {
-  return [...hostChanges(plan), ...settingChanges(plan), ...byHosts([...supplies(plan), ...(await previews(plan))])];
+  return [
+    ...hostChanges(plan),
+    ...settingChanges(plan),
+    ...byHosts([...supplies(plan), ...(await previews(plan))]),
+    ...routingChanges(plan),
+  ];
 }
 
 interface HostLine {
@@ -45,6 +51,19 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
       .filter((flag) => before.values[flag] !== after.values[flag])
       .map((flag) => `change ${flag} from ${shown(before.values[flag])} to ${shown(after.values[flag])}`),
   ];
+}
+
+/** Loopback, the links of any cluster, and Docker's bridges, whose traffic has NAT. */
+const unaffectedLink = /^(lo$|regent-wg|cali|vxlan\.calico$|docker\d|br-[\da-f]{12}$)/;
+
+/** A site may have come to rely on the forwarding that an earlier release left open, such as for a VPN without NAT. */
+function routingChanges({ supplies: hosts, target }: Plan): readonly string[] {
+  return hosts.flatMap(({ server, facts: { hasOpenForwarding, addresses } }) => {
+    const links = [...new Set(addresses.map(({ device }) => device))].filter((device) => !unaffectedLink.test(device));
+    if (!hasOpenForwarding || !routesPool(target.deployment) || links.length < 2) return [];
+    const advice = 'To keep it a router, first see Forwarding in docs/servers.md';
+    return `warning: ${server.label} stops routing between ${links.join(' and ')}, which cuts a VPN without NAT. ${advice}`;
+  });
 }
 
 function supplies(plan: Plan): readonly HostLine[] {
