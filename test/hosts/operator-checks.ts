@@ -117,18 +117,21 @@ export async function checkReport(cluster: DeployedCluster): Promise<void> {
   const { host } = cluster.site.server(1);
   const stored = JSON.parse(readFileSync(host.path(hostPaths(cluster.name).secrets), 'utf8')) as Record<string, string>;
   const secrets = { ...stored, token: new URL(cluster.url).searchParams.get('token') ?? assert.fail('the URL has no token') };
-  const lines = [...Object.values(secrets), 'planted above'].map((line) => `MESSAGE=${line}\n`);
+  // logger reads one field per line, and joins the messages.
+  const lines = [...Object.values(secrets), 'planted above'].flatMap((text) => text.match(/.+/g) ?? []).map((line) => `MESSAGE=${line}\n`);
   await host.sh('logger --journald; journalctl --sync', {
     input: `OBJECT_SYSTEMD_UNIT=${unitName(cluster.name, 'daemon')}\n${lines.join('')}`,
   });
   const last = cluster.site.server(3);
   await last.host.sh('systemctl stop ssh');
-  const report = await cluster.run('report', '-').finally(() => last.host.sh('systemctl start ssh'));
+  const { exitCode, stdout: report, stderr } = await cluster.attempt('report', '-', '--timeout', '5m');
+  await last.host.sh('systemctl start ssh');
+  assert.equal(exitCode, 0, stderr);
   assertSections(report, {
     status: /^host3 /m,
     events: /"code":/,
     settings: /^floating-address /m,
-    doctor: /^ok +host1/m,
+    doctor: /^error +host3 +host3 is unreachable/m,
     'daemon log': /planted above/,
     'all logs': /Z host2 \S+: /,
   });

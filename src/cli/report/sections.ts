@@ -13,7 +13,7 @@ import { createOutput, table, type Output } from '../../util/output.ts';
 import { withTimeout } from '../../util/wait.ts';
 import { findingsTable } from '../commands/doctor.ts';
 import { statusText } from '../status-text.ts';
-import { passwordsOf, redact, type SettingValues } from './redact.ts';
+import { passwordsIn, passwordsOf, redact, type SettingValues } from './redact.ts';
 
 export interface Section {
   readonly title: string;
@@ -27,7 +27,7 @@ const logLines = { daemon: 1_000, all: 300 };
 
 /** Everything in the result is redacted. */
 export async function collectSections(target: Target, options: Options, timeoutMs: number): Promise<readonly Section[]> {
-  const passwords: string[] = [];
+  const passwords = [...passwordsIn(process.env)];
   const settingsText = (values: SettingValues): string => {
     passwords.push(...passwordsOf(values));
     return table(Object.entries(values).map(([flag, value = '']) => [flag, withoutCredentials(value)]));

@@ -2,9 +2,12 @@
 
 const maxEchoLength = 100;
 
+/** A scheme, or the user of a proxy that is written without one. A port in a list of hosts is no password. */
+const beforeCredentials = /^(\w+:){1,2}\/\/|^(sftp|s3|rest):|^[^\s:/,[]+:(?!\d+[\s,=])/i;
+
 /** A value without the user and password of its URL, if it is one. */
 export function withoutCredentials(text: string): string {
-  const [start, end] = [/^(\w+:){1,2}\/\/|^(sftp|s3|rest):/i.exec(text)?.[0].length ?? 0, text.lastIndexOf('@')];
+  const [start, end] = [beforeCredentials.exec(text)?.[0].length ?? 0, text.lastIndexOf('@')];
   return start > 0 && end > start ? `${text.slice(0, start)}…${text.slice(end)}` : text;
 }
 

@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
 import { makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
 import { report } from '../../../src/cli/commands/report.ts';
-import { passwordsOf, redact } from '../../../src/cli/report/redact.ts';
+import { passwordsIn, passwordsOf, redact } from '../../../src/cli/report/redact.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import { assertSections, missingFrom } from '../../report.ts';
 import { tracesIn } from '../../rig/find-secrets.ts';
@@ -57,6 +57,18 @@ test('unknown secrets are recognized by their context', () => {
     'password: SECRET',
     'Authorization: Basic SECRET',
     'Cookie: a=b; session=SECRET',
+    'GET https://files.example.org/a.deb?X-Goog-Credential=SECRET&code=SECRET&jwt=SECRET',
+    'Looking in indexes: https://dl.example.org/SECRETSECRET/team/simple/'.replaceAll('SECRET', 'hunter'),
+    'https_proxy=me:SECRET@proxy',
+    "{'password': 'a SECRET', 'AWS_SECRET_ACCESS_KEY': 'SECRET'}",
+    "export RESTIC_PASSWORD='a SECRET' SECRET_KEY=SECRET DB_PASS=SECRET",
+    'aws_secret_access_key = SECRET',
+    'AWS_SESSION_TOKEN: SECRET',
+    'X-Api-Key: SECRET',
+    'etcdctl --user=root:SECRET, curl -u me:SECRET',
+    JSON.stringify({ argv: ['etcdctl', '--password', 'SECRET'] }),
+    // The line is cut inside the password.
+    `${'x '.repeat(2_038)}http://me:SECRET-${'y'.repeat(99)}@proxy:1`,
     JSON.stringify({ password: 'a "SECRET', jupyterToken: 'SECRET', inner: JSON.stringify({ secret: 'SECRET' }) }),
   ];
   for (const line of lines) assert.doesNotMatch(redact(line.replace(/\bSECRET\b/g, 'hunter'), []), /hunter/, line);
@@ -67,6 +79,8 @@ test("Regent's tokens and keys are recognized without any context", () => {
     token: randomBytes(32).toString('hex'),
     password: randomBytes(24).toString('hex'),
     wireguard: `aZ0${randomBytes(32).toString('base64').slice(3)}`,
+    withoutDigits: `${'aZ+'.repeat(14)}A=`,
+    urlSafe: `pypi-${'aBc1-DeF_'.repeat(4)}`,
     ssh: makeKeyPair('test').privateKey,
     tls: makeTlsAuthority('test').privateKey,
   };
@@ -82,6 +96,7 @@ test('what support needs stays readable', () => {
     '{"url":"https://192.0.2.1:443/lab","host":"admin@192.0.2.11:22","taskId":"lab-s1-g22-i1","code":"token.rotated"}',
     'backup-password-file  /var/lib/regent/lab2/restored/backup-password-file',
     'framework 3f2b8a1c-9d4e-4c7a-8b1f-2a6d9e0c5b73 at zk://a:2181/mesos',
+    'agent 3f2b8a1c-9d4e-4c7a-8b1f-2a6d9e0c5b73-S0 at http://192.0.2.1:5050/api/v1/scheduler',
     '-----BEGIN PRIVATE KEY-----',
   ];
   assert.deepEqual(redact([...text, 'the next line'].join('\n'), []).split('\n'), text.with(-1, '[redacted]').concat('the next line'));
@@ -105,6 +120,30 @@ test("the passwords in the settings' URLs and files are removed from any line, a
   assert.match(missingFrom(text), /daemon log: .*eu-west-1/);
   assert.doesNotMatch(text, /xy-word|horse|bucket-word|etcd\W+word|mesos-word/);
   assert.deepEqual(passwordsOf({ 'backup-password-file': '/dev/zero', 'mesos-secret-file': folder }), []);
+});
+
+test('a password is removed even if its setting is invalid, or if it stands in place of its file', async () => {
+  const keys = {
+    hosts: 'a,b,c',
+    'ssh-config': file('ProxyCommand false\n'),
+    'egress-proxy': `me:hunter/"hunter ${'long '.repeat(20)}@proxy`,
+    'infra-etcd-login': 'regent:hunter',
+    'mesos-package': 'https://files.example.org/mesos.deb?download=hunter',
+  };
+  const text = await printed({ config: file(JSON.stringify({ name: `r${process.pid}`, ...keys })) });
+  assertSections(text, { "this command's settings": /^egress-proxy .*@proxy$/m, doctor: /egress-proxy.*not allowed/ });
+  assert.doesNotMatch(text, /hunter/);
+});
+
+test('the secrets of the environment and of the requirements file are removed from any line', () => {
+  const environment = { RESTIC_PASSWORD: 'restic-word', PIP_INDEX_URL: 'https://me:index-word@a/', HOME: '/home/operator' };
+  const requirements = file('--index-url https://me:wheel-word@a/simple\n');
+  const passwords = [...passwordsIn(environment), ...passwordsOf({ requirements })];
+  assert.equal(redact('restic-word index-word wheel-word /home/operator', passwords), `${'[redacted] '.repeat(3)}/home/operator`);
+});
+
+test('a password that is a common word does not hide the context of another', () => {
+  assert.doesNotMatch(redact('password=hunter {"secret":"hunter"}', ['password', 'secret']), /hunter/);
 });
 
 test('a log that stalls keeps its lines, and a route that an earlier release lacks names the fix', async () => {
