@@ -15,6 +15,7 @@ export const assertRunning = (report: string): void =>
     versions: /^Regent +\d/,
     status: /^Cluster /,
     events: /^\d{4}-.*"code":/,
+    history: /^(No failover|TIME )/,
     settings: /^name +\w+$/m,
     doctor: /^ok /m,
     'daemon log': /"event":"decision"/,

@@ -12,6 +12,7 @@ import { tryRead } from '../../util/files.ts';
 import { createOutput, table, type Output } from '../../util/output.ts';
 import { withTimeout } from '../../util/wait.ts';
 import { findingsTable } from '../commands/doctor.ts';
+import { printHistory } from '../commands/history.ts';
 import { statusText } from '../status-text.ts';
 import { passwordsIn, passwordsOf, redact, type SettingValues } from './redact.ts';
 
@@ -46,6 +47,7 @@ export async function collectSections(target: Target, options: Options, timeoutM
       if ('text' in shown) err('no daemon responds; its log has the earlier events');
       else for (const { atMs, ...event } of shown.status.decisions) out(`${new Date(atMs).toISOString()} ${JSON.stringify(event)}\n`);
     },
+    history: async (output) => printHistory(await cluster, output),
     settings: async ({ out }) => out(settingsText(await target.startSettings())),
     // Only values, because the file's comments may hold anything.
     "this command's settings": async ({ out }) =>

@@ -36,7 +36,9 @@ async function printed(options: Record<string, unknown>, path = '-'): Promise<st
 async function withDaemon<T>(respond: RequestListener, work: (socket: string) => Promise<T>): Promise<T> {
   const socket = join(folder, `${(files += 1)}.sock`);
   const server = createServer((request, response) =>
-    request.url === '/v1/status' ? response.end('{"name":"ops","decisions":[]}') : respond(request, response),
+    /^\/v1\/(status|history)$/.test(request.url ?? '')
+      ? response.end('{"name":"ops","decisions":[],"failovers":[]}')
+      : respond(request, response),
   );
   await once(server.listen(socket), 'listening');
   return work(socket).finally(() => server.close().closeAllConnections());
@@ -151,7 +153,7 @@ test('a log that stalls keeps its lines, and a route that an earlier release lac
     ({ url }, response) => (url === '/v1/settings' ? response.writeHead(404).end() : response.write('{"line":"last words"}\n')),
     (socket) => printed({ socket, timeout: '3s' }),
   );
-  assertSections(text, { 'daemon log': /^last words/ });
+  assertSections(text, { history: /^No failover of ops/, 'daemon log': /^last words/ });
   for (const reason of [/daemon log: no answer within 3 s/, /settings: .*earlier release.* Upgrade/, /doctor: .*not checked/])
     assert.match(missingFrom(text), reason);
 });
@@ -160,7 +162,7 @@ test('with every host unreachable, the report has the values of the file, and sa
   const keys = { hosts: 'a,b,c', 'floating-address': 'none', 'ssh-config': file('ProxyCommand false\n'), 'egress-proxy': 'u:pw@proxy:1' };
   const text = await printed({ config: file(`# root password is hunter\n${JSON.stringify({ name: `r${process.pid}`, ...keys })}`) });
   assertSections(text, { versions: /^Regent/, "this command's settings": /^hosts +a,b,c$/m, doctor: /^error +preflight/ });
-  for (const title of ['status', 'events', 'settings', 'daemon log', 'all logs'])
+  for (const title of ['status', 'events', 'history', 'settings', 'daemon log', 'all logs'])
     assert.match(missingFrom(text), new RegExp(`^  ${title}: cannot read the deployment`, 'm'));
   assert.doesNotMatch(text, /hunter|u:pw/);
 });
