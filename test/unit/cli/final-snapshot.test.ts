@@ -11,7 +11,7 @@ const survey = (responding: readonly MemberProgress[], ...unresponsive: string[]
 /** The steps that are taken if the members report these surveys in turn. The last one repeats. */
 const stepsFor = (...surveys: Survey[]): Promise<readonly string[]> => stepsWith([], surveys);
 
-/** @param listings the newest snapshot's revision in each listing after the writes have stopped */
+/** @param listings the newest snapshot's revision in each listing after the writes have stopped; `own:` marks the saved file */
 async function stepsWith(listings: string[], surveys: Survey[]): Promise<readonly string[]> {
   const steps: string[] = [];
   const record = (step: string): Promise<void> => Promise.resolve(void steps.push(step));
@@ -20,10 +20,13 @@ async function stepsWith(listings: string[], surveys: Survey[]): Promise<readonl
     wake: (ids) => record(`wake ${ids.join()}`),
     stopJupyter: () => record('stop Jupyter'),
     cancelSnapshots: () =>
-      Promise.resolve(listings.splice(0, 1).map((revision) => ({ file: '', revision, takenAt: '', bytes: 0, isFormer: false }))),
+      Promise.resolve(
+        listings.splice(0, 1).map((file) => ({ file, revision: file.replace('own:', ''), takenAt: '', bytes: 0, isFormer: false })),
+      ),
     async save(sources) {
       await record(`save ${sources.map(({ id }) => id).join()}`);
-      return { revision: sources[0]?.revision ?? assert.fail(), snapshots: [] };
+      const file = listings.find((listed) => listed.startsWith('own:')) ?? null;
+      return { revision: sources[0]?.revision ?? assert.fail(), snapshots: [], file };
     },
   };
   await takeFinalSnapshot(members, () => record('stop writes'));
@@ -47,6 +50,11 @@ describe('the final snapshot', () => {
   test("is saved again if the daemon's snapshot of an earlier revision has finished after it", async () => {
     assert.deepEqual(await stepsWith(['4', '5'], [survey([leader('a', 5n)])]), ['save a', 'stop writes', 'save a']);
     assert.deepEqual(await stepsWith(['5'], [survey([leader('a', 5n)])]), ['save a', 'stop writes']);
+  });
+
+  test("is accepted although its file has a lower revision than the member's: etcd is empty, or a last delete was compacted", async () => {
+    assert.deepEqual(await stepsWith(['own:0', 'own:0', 'own:0'], [survey([leader('a', 1n)])]), ['save a', 'stop writes']);
+    assert.deepEqual(await stepsWith(['8', 'own:3', 'own:3'], [survey([leader('a', 9n)])]), ['save a', 'stop writes', 'save a']);
   });
 
   test('ignores the higher revision of a member that a forced new cluster left behind', async () => {

@@ -32,7 +32,8 @@ export async function takeFinalSnapshot(members: Members, stopWrites: () => Prom
     const latest = ranked[0]?.revision;
     // A snapshot that the daemon started earlier may finish later. The next start would restore it, without the latest writes.
     const [newest] = await members.cancelSnapshots(now.responding);
-    const isOvertaken = newest !== undefined && BigInt(newest.revision) < saved.revision;
+    // A file's revision is that of its last key, which is below the member's if etcd is empty or has compacted a final delete.
+    const isOvertaken = newest !== undefined && newest.file !== saved.file && BigInt(newest.revision) < saved.revision;
     if (latest === saved.revision && !isOvertaken) return newest ?? saved.snapshots[0] ?? null;
     if (saves === maxSaves) throw new RegentError('REGENT_SNAPSHOT_FAILED', 'a client keeps writing to the only etcd member');
     const upToDate = ranked.filter(({ revision }) => revision === latest);

@@ -19,6 +19,8 @@ export interface Saved {
   readonly revision: bigint;
   /** Newest first. */
   readonly snapshots: readonly Snapshot[];
+  /** The file that was written; `null` if none was, or if another snapshot finished meanwhile. */
+  readonly file: string | null;
 }
 
 export interface Members {
@@ -63,10 +65,12 @@ export async function openMembers(cluster: LocalCluster): Promise<Members> {
   async function saveFrom(shell: RootShell, revision: bigint, mayLag: boolean): Promise<Saved> {
     const existing = JSON.parse(await run(shell, ['list'])) as readonly Snapshot[];
     const [newest] = existing;
-    if (mayLag && newest?.isFormer === false && BigInt(newest.revision) > revision) return { revision, snapshots: existing };
+    if (mayLag && newest?.isFormer === false && BigInt(newest.revision) > revision) return { revision, snapshots: existing, file: null };
     // Wait for the next second, because snapshots are ordered by a timestamp in whole seconds.
     if (newest !== undefined) await delay(Math.max(0, Math.min(1_000, Date.parse(newest.takenAt) + 1_000 - Date.now())));
-    return { revision, snapshots: JSON.parse(await run(shell, ['save', String(snapshotsKept)], saveTimeoutMs)) as readonly Snapshot[] };
+    const snapshots = JSON.parse(await run(shell, ['save', String(snapshotsKept)], saveTimeoutMs)) as readonly Snapshot[];
+    const [added, another] = snapshots.filter(({ file }) => !existing.some((old) => old.file === file));
+    return { revision, snapshots, file: another === undefined ? (added?.file ?? null) : null };
   }
 
   return {
