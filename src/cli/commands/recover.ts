@@ -23,13 +23,14 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
   const snapshot = wanted === undefined ? null : chooseSnapshot(wanted, status.snapshots);
   if (!isLost && snapshot === null) throw nothingToRecover(status);
   const survivor = isLost && from !== undefined ? findContainer(from, status.containers) : null;
+  const advice = snapshot === null ? adviseAhead(status, survivor?.taskId) : wanted === 'newest' ? adviseFormer(status.snapshots) : [];
 
   if (options.yes !== true) {
     const restoring =
       snapshot === null
         ? []
         : [`This replaces all etcd keys with those of the ${describeSnapshot(snapshot)}. The current keys are saved first.`];
-    throw new UsageError([...(isLost ? describeRecovery(status, survivor?.taskId) : []), ...restoring].join('\n'), {
+    throw new UsageError([...(isLost ? describeRecovery(status, survivor?.taskId) : []), ...restoring, ...advice].join('\n'), {
       next: 'To proceed, add --yes.',
     });
   }
@@ -40,8 +41,8 @@ export async function recover(options: RecoverOptions, output: Output): Promise<
     ...(snapshot === null ? [] : await restoreSnapshot(api, snapshot.file, countdown)),
   ].map(({ sentence }) => sentence);
   const { whole } = await api.status();
-  if (output.json) output.out(`${JSON.stringify({ name, did, whole })}\n`);
-  else output.out(`${did.join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
+  if (output.json) output.out(`${JSON.stringify({ name, did, whole, ...(advice.length > 0 && { advice }) })}\n`);
+  else output.out(`${[...did, ...advice].join('\n')}\n${whole ? '' : 'The cluster is not healthy yet; see `./regent status`.\n'}`);
   return 0;
 }
 
@@ -61,6 +62,26 @@ function describeRecovery({ quorumLoss, containers, snapshots: [newest] }: Clust
       : `The newest snapshot has revision ${newest.revision} and is ${describeAge((Date.now() - Date.parse(newest.takenAt)) / 1_000)} old.`,
     ...(hosts === '' ? [] : [`Keep ${hosts} off or isolated: a Jupyter that still runs there could write to /shared.`]),
   ];
+}
+
+const restoreCommand = ({ file }: Snapshot): string => `\`./regent recover --snapshot ${file} --yes\``;
+
+/** A recovered cluster takes a snapshot at once, so `newest` then no longer selects the one from before the loss. */
+function adviseAhead({ quorumLoss, snapshots }: ClusterStatus, chosen: string | undefined): readonly string[] {
+  const newest = findSnapshot('newest', snapshots);
+  if (newest === undefined || newest.isFormer || quorumLoss?.revision === undefined) return [];
+  if (BigInt(newest.revision) > BigInt(quorumLoss.revision))
+    return [`The last snapshot before the loss is ahead of the survivor. To restore its keys, run ${restoreCommand(newest)}.`];
+  return chosen === undefined || chosen === quorumLoss.survivor
+    ? []
+    : [`The last snapshot before the loss may be ahead of this survivor. To restore its keys, run ${restoreCommand(newest)}.`];
+}
+
+/** Warns if `newest` selects the first snapshot of the running etcd cluster, which may hold only what a lagging survivor had. */
+function adviseFormer(snapshots: readonly Snapshot[]): readonly string[] {
+  const [newest, previous] = snapshots.filter(({ isUndo }) => isUndo !== true);
+  if (newest?.isFormer !== false || previous?.isFormer !== true) return [];
+  return [`"newest" is the first snapshot since etcd was started or recovered. For the keys from before, run ${restoreCommand(previous)}.`];
 }
 
 const list = (snapshots: readonly Snapshot[]): string => `Snapshots:\n${snapshots.map((each) => `  ${describeSnapshot(each)}`).join('\n')}`;

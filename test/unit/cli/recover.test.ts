@@ -11,7 +11,11 @@ import { UsageError } from '../../../src/domain/errors.ts';
 import type { QuorumLoss } from '../../../src/domain/quorum-advice.ts';
 import type { Output } from '../../../src/util/output.ts';
 
-async function dryRun(quorumLoss: QuorumLoss | undefined, options: { readonly from?: string } = {}): Promise<string> {
+async function dryRun(
+  quorumLoss: QuorumLoss | undefined,
+  options: { readonly from?: string; readonly snapshot?: string } = {},
+  overrides: object = {},
+): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'regent-recover-'));
   const socket = join(folder.path, 'socket');
   const status = {
@@ -23,6 +27,7 @@ async function dryRun(quorumLoss: QuorumLoss | undefined, options: { readonly fr
     waitingFor: [],
     electionTimes: {},
     quorumLoss,
+    ...overrides,
   };
   const methods = new Set<string | undefined>();
   await using server = createServer(({ method }, response) => {
@@ -55,4 +60,18 @@ test('without a survivor, the dry run says that the snapshot is used', async () 
 
 test('the dry run works with a daemon of an earlier release', async () => {
   assert.match(await dryRun(undefined), /from the most up-to-date survivor[^]*Keep the hosts of the other members off/);
+});
+
+test('the dry run says how to restore a snapshot that is ahead of the survivor', async () => {
+  assert.match(await dryRun({ ...withSurvivor, revision: '39' }), /`\.\/regent recover --snapshot a\.db --yes`/);
+  assert.doesNotMatch(await dryRun(withSurvivor), /--snapshot/);
+});
+
+test('"newest" points to the previous etcd cluster while it selects the first snapshot of the current one', async () => {
+  const restore = (...files: string[]): Promise<string> => {
+    const snapshots = files.map((file) => ({ file, revision: '1', takenAt: '', bytes: 1, isFormer: file === 'old.db' }));
+    return dryRun(undefined, { snapshot: 'newest' }, { state: 'serving.membership.whole', snapshots });
+  };
+  assert.match(await restore('first.db', 'old.db'), /`\.\/regent recover --snapshot old\.db --yes`/);
+  assert.doesNotMatch(await restore('second.db', 'first.db', 'old.db'), /old\.db/);
 });
