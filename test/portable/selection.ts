@@ -20,7 +20,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'docker/{api-version,client}',
   ],
   'need POSIX signals, users or file modes': [
-    'cli/{frozen,log-in}',
+    'cli/{frozen,log-in,logs}',
     'demo/demo',
     'inspector/{command,recording}',
     'store/{infra-etcd,key-file}',

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
 import { clusterPaths } from '../description.ts';
 import { readClusterFiles } from './cluster-files.ts';
@@ -7,26 +7,36 @@ import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
 import type { Output } from '../../../util/output.ts';
 
-export async function printLocalLogs(
-  cluster: string,
-  part: string | undefined,
-  { follow, lines }: { readonly follow: boolean; readonly lines: number | undefined },
-  output: Output,
-): Promise<number> {
+interface Range {
+  readonly follow: boolean;
+  readonly lines: number | undefined;
+}
+
+export async function printLocalLogs(cluster: string, part: string | undefined, range: Range, output: Output): Promise<number> {
   requireRoot();
   // Logs outlive `down`. If there are none, `readClusterFiles` reports the missing cluster.
   const logDir = existsSync(clusterPaths(cluster).log) ? clusterPaths(cluster).log : readClusterFiles(cluster).cluster.logDir;
+  return printLogsIn(logDir, part, range, output);
+}
+
+export async function printLogsIn(
+  logDir: string,
+  part: string | undefined,
+  { follow, lines }: Range,
+  output: Pick<Output, 'out'>,
+): Promise<number> {
   const parts = readdirSync(logDir).sort();
   const folders = (part === undefined ? parts : servicesNamed(part, parts)).map((name) => join(logDir, name));
   if (part !== undefined && folders.length === 0)
     throw new UsageError(`unknown service "${part}"`, { next: `Services with logs: ${parts.join(', ')}.` });
+  if (part === 'daemon' && folders.length > 1) return printMerged(folders, { follow, lines }, output);
   if (follow)
     return runInteractively(
       'tail',
       ['-n', String(lines), '-F', ...folders.map((folder) => join(folder, 'current')).filter((file) => existsSync(file))],
       output.out,
     );
-  const hasHeadings = folders.length > 1 || !parts.includes(part ?? '');
+  const hasHeadings = !parts.includes(part ?? '');
   for (const folder of folders) {
     const files = logFiles(folder);
     if (hasHeadings && files.length > 0) output.out(`==> ${join(folder, 'current')} <==\n`);
@@ -42,6 +52,39 @@ export async function printLocalLogs(
       );
   }
   return 0;
+}
+
+/** Prints one log without headings, so that it stays valid input for `jq`. */
+async function printMerged(folders: readonly string[], { follow, lines }: Range, output: Pick<Output, 'out'>): Promise<number> {
+  const logs = folders.map((folder) => logFiles(folder).map((file) => ({ file, content: readFileSync(file) })));
+  const merged = logs
+    .flatMap((files) => timedLines(files.map(({ content }) => content.toString()).join('')))
+    .sort((a, b) => a.atMs - b.atMs);
+  const shown = lines === undefined ? merged : merged.slice(Math.max(0, merged.length - lines));
+  output.out(shown.map(({ line }) => line).join(''));
+  if (!follow) return 0;
+  const current = logs.flat().filter(({ file }) => basename(file) === 'current');
+  return Math.max(0, ...(await Promise.all(current.map(({ file, content }) => followFrom(file, content.length, output)))));
+}
+
+/** A line without a time, such as one of a stack trace, stays behind its predecessor. */
+function timedLines(text: string): readonly { readonly atMs: number; readonly line: string }[] {
+  let atMs = 0;
+  return (text.match(/[^\n]+/g) ?? []).map((line) => {
+    atMs = Number(/"time":(\d+)/.exec(line)?.[1] ?? atMs);
+    return { atMs, line: `${line}\n` };
+  });
+}
+
+/** Prints only complete lines, because other files are followed at the same time. */
+function followFrom(file: string, offset: number, output: Pick<Output, 'out'>): Promise<number> {
+  let rest = '';
+  return runInteractively('tail', ['-c', `+${offset + 1}`, '-F', file], (more) => {
+    const text = rest + more;
+    const end = text.lastIndexOf('\n') + 1;
+    output.out(text.slice(0, end));
+    rest = text.slice(end);
+  });
 }
 
 /**
