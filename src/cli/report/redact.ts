@@ -25,6 +25,8 @@ const privateKey = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^]{0,16384}?-----END [A-Z
 const secretWords = 'token|passw(?:or)?d|passphrase|_pass|secret|cookie|signature|(?:api|access|private|secret)[_-]?key(?:_id)?';
 /** The name itself is already gone if it is also a known password. */
 const secretName = `(?:${secretWords}|${RegExp.escape(redacted)})`;
+/** An option or variable with its separator, in a shell command or in JSON. */
+const loginName = String.raw`(?:--user|_USER|[\s"]-u)(?:[= ]|: |\\?"[:,]\s?)`;
 
 /** These complement the inspector's patterns, which leave more of a program's data readable. */
 const patterns: readonly RegExp[] = [
@@ -35,7 +37,8 @@ const patterns: readonly RegExp[] = [
   /(?<=[?&][\w.%-]+=)[^\s&"]+/g,
   // A proxy is often written without a scheme.
   /(?<=(?:^|[\s="'])[\w.%-]+:)(?!\d+[,=])[^\s/"']+(?=@[\w.-])/g,
-  /(?<=(?:--user[= ]|\s-u )[^\s:]+:)[^\s"]+/g,
+  // A login as `user:password`, with or without quotes.
+  new RegExp(String.raw`(?<=${loginName}\\?"[^\s:"]+:)[^"]+|(?<=${loginName}'[^\s:']+:)[^']+|(?<=${loginName}[^\s:"]+:)[^\s"]+`, 'g'),
   new RegExp(String.raw`(?<=${secretName}\\?"?\s?[:=]\s?\\?"|--[\w-]*${secretName}\\?",\s?\\?")(?:[^"\\]|\\.)+`, 'gi'),
   new RegExp(String.raw`(?<=${secretName}'?\s?[:=]\s?')[^']+`, 'gi'),
   new RegExp(String.raw`(?<=${secretName}(?:=| = )|(?:${secretWords}): |--[\w-]*${secretName} )[^\s&"']+`, 'gi'),

@@ -68,6 +68,11 @@ test('unknown secrets are recognized by their context', () => {
     'AWS_SESSION_TOKEN: SECRET',
     'X-Api-Key: SECRET',
     'etcdctl --user=root:SECRET, curl -u me:SECRET',
+    'etcdctl --user root:SECRET',
+    'ETCDCTL_USER=root:SECRET etcdctl get a',
+    `export ETCDCTL_USER="root:a SECRET"; etcdctl --user 'root:a SECRET'`,
+    JSON.stringify({ argv: ['etcdctl', '--user', 'root:SECRET'], env: { ETCDCTL_USER: 'root:SECRET' } }),
+    JSON.stringify({ command: 'ETCDCTL_USER="root:SECRET" etcdctl' }),
     JSON.stringify({ argv: ['etcdctl', '--password', 'SECRET'] }),
     // The line is cut inside the password.
     `${'x '.repeat(2_038)}http://me:SECRET-${'y'.repeat(99)}@proxy:1`,
