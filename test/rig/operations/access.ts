@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { readClusterFiles, socketPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { startDaemons, stopDaemons } from '../../../src/targets/local/lifecycle/stop-daemons.ts';
 import { checkedRequest } from '../../api/conformance.ts';
-import { tryRegent as tryCommandLine } from '../../api/processes.ts';
+import { startCommandProcess } from '../../api/command-process.ts';
+import { slowTest } from '../../extent.ts';
 import { assertRunning, assertSections, missingFrom } from '../../report.ts';
 import { runSuggestions } from '../../suggestions.ts';
 import { secretsOf, tracesIn } from '../find-secrets.ts';
@@ -19,10 +20,12 @@ export function accessTests(): void {
     assert.match(JSON.stringify(body['notChecked']), /"C2","what":"all of it/);
   });
 
-  test('every suggested command works on a local cluster', () =>
-    runSuggestions({ mode: 'up', selection: { name }, agent: 'agent1', run: (args) => tryCommandLine(...args) }));
+  test('every suggested command works on a local cluster', async () => {
+    using commands = startCommandProcess();
+    await runSuggestions({ mode: 'up', selection: { name }, agent: 'agent1', run: commands.run });
+  });
 
-  test('the report of a local cluster is complete', async () => {
+  slowTest('the report of a local cluster is complete', async () => {
     const report = await regent('report', '-');
     assertRunning(report);
     assert.equal(missingFrom(report), '');
