@@ -23,6 +23,8 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly collectors: Map<string, () => Promise<(scrape: Scrape) => void>>;
   /** Awaited after `apply` has stored a change. Each resolves to warnings. */
   readonly afterApply: Set<() => Promise<readonly string[]>>;
+  /** The task ids of the containers that the disk guard last found unfit for Jupyter. */
+  readonly onFullDisk: Set<string>;
   /** Runs once, when this daemon has acquired the lease. A daemon that loses it exits. Errors are logged. */
   readonly onActive: (hook: () => unknown) => void;
   /** Awaited before the adapters close. Errors are logged. */

@@ -59,6 +59,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     extendStatus: (fields) => void statusFields.push(fields),
     collectors: new Map(),
     afterApply: new Set(),
+    onFullDisk: new Set(),
     onActive: (hook) => void activeHooks.push(hook),
     onStop: (hook) => void stopHooks.push(hook),
   };

@@ -31,8 +31,13 @@ export type Management = (typeof managementStates)[number];
 export interface GuardedCluster {
   readonly management: Management;
   readonly size: number;
-  /** Absent if the leadership cannot move, or if all containers share one disk. */
-  readonly leadership?: { readonly leader: string; readonly candidates: readonly string[] } | undefined;
+}
+
+export interface Leadership {
+  readonly leader: string;
+  readonly candidates: readonly string[];
+  /** Why the leadership cannot move now; `null` if it can. */
+  readonly obstacle: string | null;
 }
 
 export type DiskDecision =
@@ -48,28 +53,29 @@ export function largestWriter(usages: readonly DiskUsage[], minFreeBytes: number
   return candidates.toSorted((a, b) => b.writtenBytes - a.writtenBytes)[0] ?? null;
 }
 
-/** @param usages one for each running container that could be measured */
-export function decideOnDisks(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
-  const eviction = decideOnEviction(usages, minFreeBytes, cluster);
-  return eviction.kind === 'evict' ? eviction : (decideOnLeader(usages, minFreeBytes, cluster) ?? eviction);
+/** The containers that must not receive Jupyter. There are none if every disk is full, because no place is better then. */
+export function unfitForJupyter(usages: readonly DiskUsage[], minFreeBytes: number): readonly string[] {
+  const hasSpace = usages.some(({ freeBytes }) => freeBytes >= minFreeBytes);
+  return usages.filter(({ freeBytes }) => hasSpace && freeBytes < minFreeBytes).map(({ id }) => id);
 }
 
-function decideOnLeader(
-  usages: readonly DiskUsage[],
-  minFreeBytes: number,
-  { management, leadership }: GuardedCluster,
-): DiskDecision | null {
-  const leader = usages.find(({ id, freeBytes }) => id === leadership?.leader && freeBytes < minFreeBytes);
-  if (leader === undefined || management === 'paused') return null;
+/** Whether to move Jupyter, if no container is evicted. */
+export function decideOnLeader(usages: readonly DiskUsage[], minFreeBytes: number, leadership: Leadership): DiskDecision {
+  const leader = usages.find(({ id, freeBytes }) => id === leadership.leader && freeBytes < minFreeBytes);
+  if (leader === undefined) return { kind: 'none' };
   const neededBytes = Math.max(minFreeBytes, leader.freeBytes + minGainBytes);
   const [best] = usages
-    .filter(({ id, freeBytes }) => leadership?.candidates.includes(id) && freeBytes >= neededBytes)
+    .filter(({ id, freeBytes }) => leadership.candidates.includes(id) && freeBytes >= neededBytes)
     .toSorted((a, b) => b.freeBytes - a.freeBytes);
-  const reason = `only ${Math.floor(leader.freeBytes / mib)} MiB are free on its disk`;
-  return best === undefined ? null : { kind: 'moveLeader', to: best.id, reason };
+  const freeMib = Math.floor(leader.freeBytes / mib);
+  if (best !== undefined && leadership.obstacle === null)
+    return { kind: 'moveLeader', to: best.id, reason: `only ${freeMib} MiB are free on its disk` };
+  const reason = leadership.obstacle ?? 'no follower has enough space';
+  return { kind: 'defer', reason, event: createEvent('disk.move_deferred', { containerId: leader.id, freeMib, reason }) };
 }
 
-function decideOnEviction(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
+/** Whether to evict a container. @param usages one for each running container that could be measured */
+export function decideOnDisks(usages: readonly DiskUsage[], minFreeBytes: number, cluster: GuardedCluster): DiskDecision {
   const writer = largestWriter(usages, minFreeBytes);
   if (writer === null) return { kind: 'none' };
   const { id, freeBytes, writtenBytes } = writer;

@@ -104,3 +104,17 @@ test('Jupyter leaves a disk that another program has filled, and no container is
     await world.run(25_000);
     assert.deepEqual([world.service, world.eventsOf('container.evicting')], [service, []]);
   }));
+
+test('the disk guard reports once why Jupyter stays on a full disk, and moves it when the obstacle is gone', () =>
+  simulate(async (world) => {
+    const full = leaderOf(world);
+    world.give({ ...defaultCommands, isPaused: true });
+    fillDisk(world, full.agentId);
+    await world.run(35_000);
+    assert.deepEqual(
+      world.eventsOf('disk.move_deferred').map(({ fields }) => [fields.containerId, fields.reason]),
+      [[full.taskId, 'the cluster is paused']],
+    );
+    world.give(defaultCommands);
+    await reach(world, 30_000, () => ![null, full.taskId].includes(world.store.exposure.container));
+  }));

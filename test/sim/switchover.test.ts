@@ -2,9 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterActor } from '../../src/daemon/cluster-logic.ts';
+import type { DaemonContext } from '../../src/daemon/context.ts';
+import { switchover } from '../../src/daemon/features/switchover.ts';
 import { watchFailovers } from '../../src/daemon/history/watch.ts';
 import { withFailovers, type Failover } from '../../src/domain/failovers.ts';
+import type { RegentEvent } from '../../src/domain/events/catalog.ts';
 import type { ClusterContext } from '../../src/machines/cluster/context.ts';
+import { createDiskGuard } from '../../src/machines/cluster/disk-guard.ts';
 import { switchoverObstacle } from '../../src/machines/cluster/switchover.ts';
 import { loseHost } from '../../src/sim/faults/hosts.ts';
 import { SimWorld } from '../../src/sim/world.ts';
@@ -35,8 +39,26 @@ class Site {
     return this.world.containers.living.map(({ taskId }) => taskId).filter((taskId) => taskId !== this.leader);
   }
 
+  get actor(): ClusterActor {
+    return this.world.daemons.actorOf(this.world.daemonPlace ?? '') ?? assert.fail('no daemon');
+  }
+
   get context(): ClusterContext {
-    return this.world.daemons.actorOf(this.world.daemonPlace ?? '')?.getSnapshot().context ?? assert.fail('no daemon');
+    return this.actor.getSnapshot().context;
+  }
+
+  /** Calls the active daemon's handler of `POST /v1/switchover`. */
+  async request(body: { candidate?: string; leader?: string }, fullDisks: readonly string[] = []): Promise<{ epoch: number }> {
+    let handler: (given: typeof body) => Promise<{ epoch: number }> = () => assert.fail('no handler');
+    await switchover({
+      api: { handle: (_: unknown, given: typeof handler) => (handler = given) },
+      actor: this.actor,
+      status: () => ({ containers: this.world.containers.living.map(({ taskId }) => ({ taskId, name: taskId })) }),
+      onEvent: () => () => undefined,
+      onFullDisk: new Set(fullDisks),
+    } as unknown as DaemonContext);
+    const [response] = await Promise.all([handler(body), this.settle()]);
+    return response;
   }
 
   agentOf(taskId: string): string {
@@ -118,6 +140,44 @@ test('the leader, an unknown task and an unresponsive follower are refused, and 
     assert.deepEqual(world.eventsOf('leader.transferring'), []);
     site.switchOver(null);
     await site.reach(() => site.context.exposed.container === other);
+  }));
+
+test('a request that is repeated after it has taken effect succeeds, and moves nothing', () =>
+  simulate(async (site, world) => {
+    const [leader, candidate = '', other = ''] = [site.leader, ...site.followers];
+    await site.request({ candidate, leader });
+    for (const body of [{ candidate, leader }, { leader }])
+      assert.equal((await site.request(body)).epoch, site.context.exposed.epoch - 1, 'the client waits for a later epoch');
+    assert.deepEqual([site.leader, world.eventsOf('leader.transferring').length], [candidate, 1]);
+    await assert.rejects(site.request({ candidate: other, leader }), /the leader has changed/);
+  }));
+
+test('a container on a full disk is refused, and never chosen by default', () =>
+  simulate(async (site) => {
+    for (const index of [0, 1]) {
+      const [full = '', other] = [site.followers[index], site.followers[1 - index]];
+      await site.request({}, [full]);
+      assert.equal(site.leader, other);
+    }
+    const [candidate = ''] = site.followers;
+    await assert.rejects(site.request({ candidate }, [candidate]), /is on a full disk/);
+    await assert.rejects(site.request({}, site.followers), /is on a full disk/);
+  }));
+
+test('the disk guard reports a move that the statechart would drop, and a deferred eviction too', () =>
+  simulate(async (site) => {
+    const { leader, followers, context } = site;
+    const events: RegentEvent[] = [];
+    const snapshot = { context: { ...context, size: 5 }, hasTag: (tag: string) => tag === 'serving', can: () => false };
+    const guard = createDiskGuard({ getSnapshot: () => snapshot, send: () => undefined }, 1e9, (event) => events.push(event));
+    const usages = [{ id: leader, freeBytes: 0, writtenBytes: 1e9 }, ...followers.map((id) => ({ id, freeBytes: 9e9, writtenBytes: 0 }))];
+    guard(usages);
+    guard(usages);
+    assert.partialDeepStrictEqual(events, [
+      { code: 'disk.eviction_deferred' },
+      { code: 'disk.move_deferred', fields: { reason: 'a planned change is in progress' } },
+    ]);
+    assert.equal(events.length, 2);
   }));
 
 test('a drain is a switchover with its reason, and a container on the drained agent is no candidate', () =>

@@ -33,7 +33,7 @@ export const startSwitchover = route({
   summary: 'Transfer the etcd leadership; Jupyter then follows',
   request: s.object({
     candidate: s.optional(s.string('A hostname or task id. Default: any healthy follower')),
-    leader: s.optional(s.string('Refuse unless this task leads, which makes the request safe to repeat')),
+    leader: s.optional(s.string('Move nothing unless this task leads, which makes the request safe to repeat')),
   }),
   response: s.object({ epoch: s.integer("The route's epoch before the transfer") }),
 });

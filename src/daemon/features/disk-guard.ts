@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ConnectionPool } from '../../adapters/ssh/pool.ts';
 import { script } from '../../adapters/ssh/scripts.ts';
 import type { Feature } from '../context.ts';
-import { defaultMinFreeMib, type DiskUsage } from '../../domain/disk-guard.ts';
+import { defaultMinFreeMib, unfitForJupyter, type DiskUsage } from '../../domain/disk-guard.ts';
 import { createDiskGuard, diskCheckEveryMs } from '../../machines/cluster/disk-guard.ts';
 import type { Node } from '../../ports/node-shell.ts';
 
@@ -30,8 +30,12 @@ export const diskGuard: Feature = (daemon) => {
 
   daemon.onActive(async () => {
     const guard = createDiskGuard(daemon.actor, minFreeBytes, daemon.emit);
-    while (await delay(diskCheckEveryMs, true, { signal: stopped.signal }).catch(() => false))
-      guard((await Promise.all(daemon.nodes().map(measure))).flat());
+    while (await delay(diskCheckEveryMs, true, { signal: stopped.signal }).catch(() => false)) {
+      const usages = (await Promise.all(daemon.nodes().map(measure))).flat();
+      daemon.onFullDisk.clear();
+      for (const taskId of unfitForJupyter(usages, minFreeBytes)) daemon.onFullDisk.add(taskId);
+      guard(usages);
+    }
   });
   daemon.onStop(() => {
     stopped.abort();

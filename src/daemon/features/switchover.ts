@@ -2,31 +2,50 @@ import { waitFor } from 'xstate';
 import { startSwitchover } from '../../api/routes/failovers.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { findContainer } from '../../domain/find-container.ts';
+import type { ClusterEvent } from '../../machines/cluster/context.ts';
 import { switchoverObstacle } from '../../machines/cluster/switchover.ts';
 import { limits } from '../../machines/limits.ts';
 import type { ClusterSnapshot } from '../cluster-logic.ts';
 import type { Feature } from '../context.ts';
 
-export const switchover: Feature = ({ api, actor, status, onEvent }) => {
+export const switchover: Feature = ({ api, actor, status, onEvent, onFullDisk }) => {
   const settle = (isSettled: (snapshot: ClusterSnapshot) => boolean, timeout: number): Promise<unknown> =>
     waitFor(actor, isSettled, { timeout }).catch(() => undefined);
 
+  /** `null` leaves the choice to the transfer, which knows nothing about disks. */
+  const defaultCandidate = ({ context }: ClusterSnapshot): string | null => {
+    const followers = context.healthy.filter((taskId) => switchoverObstacle(context, taskId) === null);
+    if (!followers.some((taskId) => onFullDisk.has(taskId))) return null;
+    return followers.find((taskId) => !onFullDisk.has(taskId)) ?? followers[0] ?? null;
+  };
+
   api.handle(startSwitchover, async ({ candidate, leader }) => {
-    const event = {
+    // A daemon that has just taken over does not know the leader yet.
+    if (leader !== undefined) await settle((snapshot) => snapshot.context.leader !== null || snapshot.hasTag('paused'), limits.storeMs);
+    const wanted = candidate === undefined ? null : findContainer(candidate, status().containers).taskId;
+    const { leader: actual, exposed } = actor.getSnapshot().context;
+    // The request is a repetition, and has taken effect. The route may have followed already.
+    if (leader !== undefined && actual !== null && actual.taskId !== leader && actual.taskId === (wanted ?? actual.taskId))
+      return { epoch: exposed.container === actual.taskId ? exposed.epoch - 1 : exposed.epoch };
+
+    const eventIn = (snapshot: ClusterSnapshot): Extract<ClusterEvent, { type: 'leader.switchover' }> => ({
       type: 'leader.switchover',
-      taskId: candidate === undefined ? null : findContainer(candidate, status().containers).taskId,
+      taskId: wanted ?? defaultCandidate(snapshot),
       why: 'an operator asked for it',
-    } as const;
+    });
     const obstacleIn = (snapshot: ClusterSnapshot): RegentError | null => {
       if (snapshot.hasTag('paused')) return notNow('the cluster is paused', 'Run `./regent resume` first.');
       const current = snapshot.context.leader?.taskId;
       if (leader !== undefined && current !== undefined && current !== leader) return notNow(`the leader has changed to ${current}`);
-      const obstacle = switchoverObstacle(snapshot.context, event.taskId);
-      return obstacle === null ? null : notNow(obstacle);
+      const { taskId } = eventIn(snapshot);
+      const obstacle = switchoverObstacle(snapshot.context, taskId);
+      if (obstacle !== null) return notNow(obstacle);
+      return taskId !== null && onFullDisk.has(taskId) ? notNow(`${taskId} is on a full disk`, 'Free up space on its host.') : null;
     };
     // The statechart may be storing a command, or pausing after its last step.
-    await settle((snapshot) => snapshot.can(event) || obstacleIn(snapshot) !== null, limits.storeMs);
+    await settle((snapshot) => snapshot.can(eventIn(snapshot)) || obstacleIn(snapshot) !== null, limits.storeMs);
     const snapshot = actor.getSnapshot();
+    const event = eventIn(snapshot);
     const obstacle = obstacleIn(snapshot) ?? (snapshot.can(event) ? null : notNow('another planned change is in progress'));
     if (obstacle !== null) throw obstacle;
 

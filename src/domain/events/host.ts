@@ -31,6 +31,11 @@ export const hostEvents = {
       `only ${f.freeMib} MiB of disk space left, but ${f.reason}: keeping container ${f.containerId}, which wrote ${f.writtenMib} MiB ` +
       'outside /shared',
   ),
+  'disk.move_deferred': defineEvent(
+    'warning',
+    { containerId: 'string', freeMib: 'number', reason: 'string' },
+    (f) => `only ${f.freeMib} MiB of disk space left, but ${f.reason}: Jupyter stays in container ${f.containerId}`,
+  ),
   'host.resource_restored': defineEvent('warning', { resource: 'string' }, (f) => `restored ${f.resource}, which another program removed`),
   'host.firewall_reopened': defineEvent(
     'warning',

@@ -1,5 +1,13 @@
 /** Applies the disk guard's decisions to the cluster's statechart, for the daemon and the simulator. */
-import { decideOnDisks, isNews, type DiskDecision, type DiskUsage, type GuardedCluster, type Management } from '../../domain/disk-guard.ts';
+import {
+  decideOnDisks,
+  decideOnLeader,
+  isNews,
+  type DiskDecision,
+  type DiskUsage,
+  type Leadership,
+  type Management,
+} from '../../domain/disk-guard.ts';
 import type { RegentEvent } from '../../domain/events/catalog.ts';
 import type { ClusterContext, ClusterEvent, ClusterTag } from './context.ts';
 import { canSpareMember } from './maintenance.actions.ts';
@@ -10,6 +18,7 @@ export const diskCheckEveryMs = 10_000;
 interface ClusterSnapshot {
   readonly context: ClusterContext;
   hasTag(tag: ClusterTag): boolean;
+  can(event: ClusterEvent): boolean;
 }
 
 interface Cluster {
@@ -23,9 +32,18 @@ export function managementOf(snapshot: ClusterSnapshot): Management {
   return canSpareMember(snapshot.context) ? 'redundant' : 'degraded';
 }
 
-function leadershipOf(context: ClusterContext): GuardedCluster['leadership'] {
+function obstacleToMove(snapshot: ClusterSnapshot): string | null {
+  if (snapshot.hasTag('paused')) return 'the cluster is paused';
+  const isAccepted = snapshot.can({ type: 'leader.switchover', taskId: null, why: '' });
+  return switchoverObstacle(snapshot.context, null) ?? (isAccepted ? null : 'a planned change is in progress');
+}
+
+/** `null` while the leadership is changing anyway. */
+function leadershipOf(snapshot: ClusterSnapshot): Leadership | null {
+  const { context } = snapshot;
+  if (context.leader === null || snapshot.hasTag('transferringLeadership')) return null;
   const candidates = context.healthy.filter((taskId) => switchoverObstacle(context, taskId) === null);
-  return context.leader === null ? undefined : { leader: context.leader.taskId, candidates };
+  return { leader: context.leader.taskId, candidates, obstacle: obstacleToMove(snapshot) };
 }
 
 /** Returns a function to call with each measurement, whose ids are task ids. */
@@ -34,7 +52,8 @@ export function createDiskGuard(
   minFreeBytes: number,
   report: (event: RegentEvent) => void,
 ): (usages: readonly DiskUsage[]) => void {
-  let previous: DiskDecision = { kind: 'none' };
+  const none: DiskDecision = { kind: 'none' };
+  let previous: { readonly eviction: DiskDecision; readonly move: DiskDecision } = { eviction: none, move: none };
   return (measured) => {
     const snapshot = cluster.getSnapshot();
     const { size, reports } = snapshot.context;
@@ -43,10 +62,13 @@ export function createDiskGuard(
     if (management === 'unmanaged') return;
     // A container may have been replaced during the measurement.
     const usages = measured.filter(({ id }) => Object.values(reports).some(({ taskId }) => taskId === id));
-    const decision = decideOnDisks(usages, minFreeBytes, { management, size, leadership: leadershipOf(snapshot.context) });
-    if (isNews(decision, previous)) report(decision.event);
-    if (decision.kind === 'evict') cluster.send({ type: 'service.condemn', taskId: decision.id, why: "it filled its agent's disk" });
-    if (decision.kind === 'moveLeader') cluster.send({ type: 'leader.switchover', taskId: decision.to, why: decision.reason });
-    previous = decision;
+    const eviction = decideOnDisks(usages, minFreeBytes, { management, size });
+    const leadership = leadershipOf(snapshot);
+    const move = eviction.kind === 'evict' || leadership === null ? none : decideOnLeader(usages, minFreeBytes, leadership);
+    if (isNews(eviction, previous.eviction)) report(eviction.event);
+    if (isNews(move, previous.move)) report(move.event);
+    if (eviction.kind === 'evict') cluster.send({ type: 'service.condemn', taskId: eviction.id, why: "it filled its agent's disk" });
+    if (move.kind === 'moveLeader') cluster.send({ type: 'leader.switchover', taskId: move.to, why: move.reason });
+    previous = { eviction, move };
   };
 }

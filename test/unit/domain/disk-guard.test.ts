@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   decideOnDisks,
+  decideOnLeader,
   isNews,
   largestWriter,
+  unfitForJupyter,
   type DiskDecision,
   type DiskUsage,
   type Management,
@@ -49,13 +51,13 @@ test('a deferral is reported again only if its reason changes', () => {
 });
 
 test('the leadership moves from a full disk to the candidate with most space, unless that gains little or the cluster is paused', () => {
-  const target = (freeBytes: readonly number[], management: Management = 'degraded'): string | null => {
+  const target = (freeBytes: readonly number[], obstacle: string | null = null): string | null => {
     const usages = freeBytes.map((free, k) => ({ id: `c${k}`, freeBytes: free, writtenBytes: 0 }));
-    const decision = decideOnDisks(usages, minFreeBytes, { management, size: 5, leadership: { leader: 'c0', candidates: ['c1', 'c2'] } });
+    const decision = decideOnLeader(usages, minFreeBytes, { leader: 'c0', candidates: ['c1', 'c2'], obstacle });
     return decision.kind === 'moveLeader' ? decision.to : null;
   };
   assert.equal(target([0, 2e9, 3e9, 9e9]), 'c2');
-  assert.equal(target([0, 2e9, 3e9], 'paused'), null);
+  assert.equal(target([0, 2e9, 3e9], 'the cluster is paused'), null);
   for (const unmoved of [
     [1e9, 9e9],
     [0, 9e8, NaN],
@@ -63,4 +65,9 @@ test('the leadership moves from a full disk to the candidate with most space, un
     [NaN, 9e9],
   ])
     assert.equal(target(unmoved), null, unmoved.join());
+});
+
+test('a container on a full disk is unfit for Jupyter, unless every disk is full', () => {
+  assert.deepEqual(unfitForJupyter([...writers(2, 0), { id: 'other', freeBytes: 9e9, writtenBytes: 0 }], minFreeBytes), ['c1', 'c2']);
+  assert.deepEqual(unfitForJupyter(writers(3, 0), minFreeBytes), []);
 });
