@@ -2,7 +2,7 @@
  * Queries over the reports of all containers: which are present, which should be etcd members, and whose etcd may be queried. etcd knows
  * which members are healthy, while the reports hold the view of Mesos and of each container's statechart. Decisions need both.
  */
-import type { SparedMember, WantedMember } from './membership.ts';
+import type { ListedMember, SparedMember, WantedMember } from './membership.ts';
 import type { ReachableNode } from './observations.ts';
 import type { ContainerSpec } from './container-spec.ts';
 
@@ -54,6 +54,16 @@ export function presentContainers(reports: ContainerReports, healthy: readonly s
 
 export function presentNodes(reports: ContainerReports, healthy: readonly string[]): readonly ReachableNode[] {
   return presentContainers(reports, healthy).map(({ taskId, address }) => ({ taskId, address }));
+}
+
+/**
+ * Whether an initial member may still have to choose the snapshot that it starts from. Only an initial member is a voter before its etcd
+ * has responded. Until the members have been listed, any starting container may be one.
+ */
+export function isSeeding(reports: ContainerReports, healthy: readonly string[], listed: readonly ListedMember[]): boolean {
+  return Object.values(reports)
+    .filter(({ taskId, phase }) => ['launching', 'provisioning', 'joining'].includes(phase) && !healthy.includes(taskId))
+    .some(({ taskId }) => listed.length === 0 || listed.some(({ name, isLearner }) => name === taskId && !isLearner));
 }
 
 /**

@@ -119,6 +119,7 @@ const fields: Fields = {
   decision: { sentence: text },
   'etcd.start': { initialCluster: text, initialClusterState: oneOf('new', 'existing') },
   'etcd.identified': { clusterId: text, leader: text },
+  'etcd.observed': { healthy: list(text), voters: list(text), isSeeding: flag },
   'etcd.recover': { taskId: orNull(text) },
   'etcd.restore': { file: text },
   'etcd.snapshot': {},

@@ -141,6 +141,7 @@ export type SnapshotsToCluster = { type: 'snapshots.kept'; kept: readonly Snapsh
 export type ClusterToSnapshots =
   | { type: 'nodes.changed'; nodes: readonly ReachableNode[] }
   | { type: 'etcd.identified'; clusterId: string; leader: string }
+  | { type: 'etcd.observed'; healthy: readonly string[]; voters: readonly string[]; isSeeding: boolean }
   | SnapshotCommand;
 
 export type RolloutCommand =

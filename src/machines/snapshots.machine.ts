@@ -2,7 +2,7 @@
  * Takes snapshots of the cluster etcd: when the newest is too old or belongs to a previous etcd cluster, on an operator's request, and
  * before a restore. A failed snapshot does not affect the cluster.
  */
-import { assign, sendParent, setup } from 'xstate';
+import { assign, not, sendParent, setup } from 'xstate';
 import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { ReachableNode } from '../domain/observations.ts';
 import type { SnapshotCommand } from '../domain/operator-commands.ts';
@@ -26,6 +26,13 @@ interface SnapshotsContext {
   listedFor: string;
   /** The task id of the last known leader. */
   leader: string | null;
+  /** The task ids of the members that know a leader, and of all voters. */
+  healthy: readonly string[];
+  voters: readonly string[];
+  /** The task ids of the containers that have failed as a source since the last election, the latest last. */
+  failedOn: readonly string[];
+  /** Whether an initial member may still have to choose its snapshot. */
+  isSeeding: boolean;
   /** The age of the newest snapshot when it was listed or taken; `null` if the running etcd cluster has none. */
   ageMs: number | null;
 }
@@ -47,6 +54,10 @@ export const snapshotsMachine = setup({
     /** Only a list from the leader can make a snapshot due early. Another member may be empty, or left over from before a recovery. */
     noteAge: assign(({ context }, ageMs: number | null) => ({ ageMs: context.listedFor === '' ? 0 : ageMs })),
     resetAge: assign({ ageMs: 0 }),
+    noteFailure: assign(({ context }) => {
+      const taskId = sourceNode(context)?.taskId;
+      return taskId === undefined ? {} : { failedOn: [...context.failedOn.filter((other) => other !== taskId), taskId] };
+    }),
     forgetWanted: assign({ wanted: null }),
     notifySnapshots: sendParent((_, kept: readonly Snapshot[]): SnapshotsToCluster => ({ type: 'snapshots.kept', kept })),
     report: sendParent((_, event: RegentEvent) => reported(event)),
@@ -55,19 +66,33 @@ export const snapshotsMachine = setup({
     hasNodes: ({ context }) => context.nodes.length > 0,
     hasWanted: ({ context }) => context.wanted !== null,
     hasQueued: ({ context }) => context.queue.length > 0,
+    isSeeding: ({ context }) => context.isSeeding,
     isListOutdated: ({ context }) => leaderNode(context) !== undefined && context.listedFor !== context.clusterId,
   },
   delays: {
-    ...delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotMs'),
+    ...delaysOf('restoreMs', 'snapshotAgainMs', 'snapshotEveryMs', 'snapshotMs'),
     snapshotDue: ({ context: { ageMs } }) => (ageMs === null ? 0 : Math.max(0, limits.snapshotEveryMs - ageMs)),
   },
 }).createMachine({
   id: 'snapshots',
-  context: { nodes: [], wanted: null, queue: [], clusterId: '', listedFor: '', leader: null, ageMs: 0 },
+  context: {
+    nodes: [],
+    wanted: null,
+    queue: [],
+    clusterId: '',
+    listedFor: '',
+    leader: null,
+    healthy: [],
+    voters: [],
+    failedOn: [],
+    isSeeding: false,
+    ageMs: 0,
+  },
   initial: 'unknown',
   on: {
     'nodes.changed': { actions: assign({ nodes: ({ event }) => event.nodes }) },
-    'etcd.identified': { actions: assign(({ event: { clusterId, leader } }) => ({ clusterId, leader })) },
+    'etcd.identified': { actions: assign(({ event: { clusterId, leader } }) => ({ clusterId, leader, failedOn: [] })) },
+    'etcd.observed': { actions: assign(({ event: { healthy, voters, isSeeding } }) => ({ healthy, voters, isSeeding })) },
     'etcd.snapshot': { actions: withEvent('enqueue') },
     'etcd.restore': { actions: withEvent('enqueue') },
   },
@@ -102,7 +127,13 @@ export const snapshotsMachine = setup({
       meta: labels.resting,
       entry: 'forgetWanted',
       always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }],
-      after: { snapshotDue: [{ guard: 'hasNodes', target: 'taking' }, { target: 'unknown' }] },
+      after: { snapshotDue: [{ guard: 'hasNodes', target: 'due' }, { target: 'unknown' }] },
+    },
+    due: {
+      meta: labels.resting,
+      description: 'Each initial member starts from the newest snapshot, so a new one would put a late member into another etcd cluster.',
+      always: [startQueued, { guard: 'isListOutdated', target: 'unknown' }, { guard: not('isSeeding'), target: 'taking' }],
+      after: { snapshotEveryMs: 'taking' },
     },
     taking: {
       tags: 'busy',
@@ -126,9 +157,9 @@ export const snapshotsMachine = setup({
     failed: {
       meta: labels.failed,
       description: 'A restore requires a snapshot of the current data.',
-      entry: 'forgetWanted',
+      entry: ['forgetWanted', 'noteFailure'],
       always: startQueued,
-      after: { snapshotAgainMs: 'taking' },
+      after: { snapshotAgainMs: 'due' },
     },
     restoring: {
       tags: 'busy',
@@ -171,11 +202,19 @@ function fileToRestore({ wanted }: SnapshotsContext): string {
   return required(wanted, 'a snapshot to restore');
 }
 
-function leaderNode({ nodes, leader }: SnapshotsContext): ReachableNode | undefined {
-  return nodes.find(({ taskId }) => taskId === leader);
+/** The last known leader, while it is healthy. If it is lost together with the quorum, no successor is announced. */
+function leaderNode({ nodes, leader, healthy }: SnapshotsContext): ReachableNode | undefined {
+  return nodes.find(({ taskId }) => taskId === leader && healthy.includes(taskId));
 }
 
-/** The leader has every acknowledged write. `null` if no container is running: a command or a retry can still start, and then fails. */
+/**
+ * The leader has every acknowledged write. Without a quorum, the voters take turns until one succeeds, starting with the last leader; a
+ * learner may be empty. `null` if no container is running: a command or a retry can still start, and then fails.
+ */
 function sourceNode(context: SnapshotsContext): ReachableNode | null {
-  return leaderNode(context) ?? context.nodes[0] ?? null;
+  const { nodes, leader, healthy, voters, failedOn } = context;
+  const turnOf = ({ taskId }: ReachableNode): number =>
+    failedOn.includes(taskId) ? failedOn.indexOf(taskId) : taskId === leader ? -2 : -1;
+  const [voter] = nodes.filter(({ taskId }) => voters.includes(taskId)).toSorted((a, b) => turnOf(a) - turnOf(b));
+  return leaderNode(context) ?? nodes.find(({ taskId }) => healthy.includes(taskId)) ?? voter ?? nodes[0] ?? null;
 }

@@ -14,6 +14,8 @@ describeStatechart(snapshotsMachine, {
     { type: 'nodes.changed', nodes: [] },
     { type: 'nodes.changed', nodes: [a] },
     { type: 'etcd.identified', clusterId: 'another', leader: 'a' },
+    { type: 'etcd.observed', healthy: ['a'], voters: ['a'], isSeeding: false },
+    { type: 'etcd.observed', healthy: [], voters: [], isSeeding: true },
     { type: 'etcd.snapshot' },
     { type: 'etcd.restore', file: 'one.db' },
   ],

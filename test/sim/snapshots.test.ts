@@ -38,3 +38,29 @@ for (const survivors of [1, 0])
     assert.equal(world.containers.snapshots.length, before + 1);
     world.end();
   });
+
+for (const changesDaemon of [false, true])
+  test(`no snapshot is taken until a late initial member has chosen its own${changesDaemon ? ', even by a new daemon' : ''}`, async () => {
+    const world = await healthyWorld();
+    const { containers } = world;
+    const before = containers.snapshots.length;
+    const old = new Set(containers.living.map(({ taskId }) => taskId));
+    const fresh = () => containers.living.filter(({ taskId }) => !old.has(taskId));
+    for (const taskId of old) world.kill(taskId);
+    assert.ok(await world.run(60_000, () => fresh().length === 3));
+    const late = fresh().find(({ isMember }) => !isMember) ?? assert.fail();
+    const isThere = containers.share.isThere.bind(containers.share);
+    containers.share.isThere = (agentId) => agentId !== late.agentId && isThere(agentId);
+    assert.ok(await world.run(60_000, () => fresh().filter(({ isMember }) => isMember).length === 2));
+    if (changesDaemon) {
+      world.killDaemon();
+      world.restartDaemon();
+    }
+    await world.run(8_000);
+    assert.deepEqual([late.alive, late.isMember, containers.snapshots.length], [true, false, before]);
+    containers.share.isThere = isThere;
+    assert.ok(await world.run(60_000, () => world.isHealthy()));
+    await world.run(soonMs);
+    assert.equal(containers.snapshots.length, before + 1);
+    world.end();
+  });

@@ -1,6 +1,6 @@
 /** Actions that span all containers: spawning their actors, forwarding their reports and authorizing kills. */
 import { rememberAddresses } from '../../domain/addresses.ts';
-import { etcdEndpoints, presentNodes, sparedMembers, stillHealthy, wantedMembers } from '../../domain/container-reports.ts';
+import { etcdEndpoints, isSeeding, presentNodes, sparedMembers, stillHealthy, wantedMembers } from '../../domain/container-reports.ts';
 import { canLose, isMemberOf, type ListedMember } from '../../domain/membership.ts';
 import { emptyNames } from '../../domain/naming.ts';
 import { containerId, containerInputs, containerOf, interruptedBootstrapMembers, isFormed, votersOf, type On } from './context.ts';
@@ -27,7 +27,7 @@ export const containersActions = {
 
   /** Sends the current set of containers to every actor that depends on it. */
   broadcast: cluster.enqueueActions(({ context, enqueue }) => {
-    const { reports, healthy, leader } = context;
+    const { reports, healthy, leader, listed } = context;
     const endpoints = etcdEndpoints(reports);
     enqueue.sendTo('membership', {
       type: 'members.wanted',
@@ -39,9 +39,11 @@ export const containersActions = {
     if (endpoints.length > 0) enqueue.sendTo('leaderWatch', { type: 'members.changed', endpoints, voters: votersOf(context) });
     const nodes = presentNodes(reports, healthy);
     enqueue.sendTo('storage', { type: 'nodes.changed', nodes });
-    // Without a leader, the first node takes the snapshots. Healthy members come first: the others may lack acknowledged writes.
+    // Healthy members come first: the others may lack acknowledged writes.
     const healthyFirst = nodes.toSorted((a, b) => Number(healthy.includes(b.taskId)) - Number(healthy.includes(a.taskId)));
     enqueue.sendTo('snapshots', { type: 'nodes.changed', nodes: healthyFirst });
+    const voters = listed.flatMap(({ name, isLearner }) => (isLearner ? [] : [name]));
+    enqueue.sendTo('snapshots', { type: 'etcd.observed', healthy, voters, isSeeding: isSeeding(reports, healthy, listed) });
   }),
 
   /** A Jupyter on an agent that is marked gone may still run, so the gateway chart must stop it or wait for its serving lease to expire. */
