@@ -63,7 +63,7 @@ const harmlessAdapters = [
   'backup/{access,host-files,stored-secrets}',
   'calico/{collector,inventory,isolation}',
   'etcd/measure',
-  '{gateway-client,heal-backlog,host-probe,readiness}',
+  '{gateway-client,heal-backlog,host-probe,local-addresses,readiness}',
   'mesos/{access,operator}',
   'ssh/{operator-login,renewal,scripts}',
   'store/{infra-etcd,key-file,route-key}',
