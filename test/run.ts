@@ -128,7 +128,7 @@ function selectedSuites(): Map<string, Suite> {
 function stepsOf(name: string, suite: Suite): ScheduledStep[] {
   const all = globSync(
     suite.folders.map((folder) => `test/${folder}/**/*.test.ts`),
-    { cwd: root },
+    { cwd: root, exclude: process.env['REGENT_TEST_MESOS'] === undefined ? ['test/vm/mesos.test.ts'] : [] },
   ).toSorted();
   const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : [...all, ...(suite.borrowed ?? [])];
   const steps: ScheduledStep[] = [];
@@ -183,7 +183,7 @@ Options for contract, which compares with recordings of a real Mesos and a real 
   --calico-bin DIR  use the Calico programs in this folder instead of the embedded ones
 
 engines tests the security guarantees, kernels and storage on the Mesos and Calico in the folders that
-REGENT_TEST_MESOS and REGENT_TEST_CALICO name.
+REGENT_TEST_MESOS and REGENT_TEST_CALICO name. With REGENT_TEST_MESOS, vm also tests that Mesos on cgroup v2.
 
 Options for vm, which boots Debian 12 and 13 under QEMU:
   --kvm           use KVM instead of software emulation
@@ -214,6 +214,9 @@ if (options.kvm === true) {
   if (!existsSync('/dev/kvm')) refuse('--kvm: this machine has no /dev/kvm.', 3);
   process.env['REGENT_TEST_KVM'] = '1';
 }
+const mesosFolder = process.env['REGENT_TEST_MESOS'];
+if (requested.includes('vm') && mesosFolder !== undefined && !existsSync(`${mesosFolder}/.`))
+  refuse(`vm: "${mesosFolder}" is not a folder.`, 3);
 if (requested.includes('engines')) {
   const folders = ['REGENT_TEST_MESOS', 'REGENT_TEST_CALICO'].flatMap((variable) => process.env[variable] ?? []);
   if (folders.length === 0) refuse('engines needs REGENT_TEST_MESOS, REGENT_TEST_CALICO or both: the folders of their programs.');

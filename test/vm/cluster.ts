@@ -1,6 +1,6 @@
 /** The guest's local cluster as its operator and its users see it, and the stages that every guest runs. */
 import assert from 'node:assert/strict';
-import type { ClusterStatus } from '../../src/domain/status.ts';
+import type { ClusterStatus, ContainerStatus } from '../../src/domain/status.ts';
 import { JupyterClient } from '../hosts/site/jupyter-client.ts';
 import { until } from '../patience.ts';
 import { slowdown, type Guest } from './guest.ts';
@@ -11,6 +11,14 @@ const upOutput = '/root/up.txt';
 
 export const regent = (guest: Guest, args: string): Promise<string> => guest.sh(`cd /opt/regent && ./regent ${args}`, 600_000);
 
+export const tasksOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).sort();
+
+export function leaderOf({ containers, leader }: ClusterStatus): ContainerStatus {
+  const container = containers.find(({ taskId }) => taskId === leader);
+  assert.ok(container);
+  return container;
+}
+
 /** Asks the daemon's socket, because starting Node is slow under emulation. */
 export async function untilHealthy(guest: Guest, holds: (status: ClusterStatus) => boolean = () => true): Promise<ClusterStatus> {
   const probe = async (): Promise<ClusterStatus | null> => {
@@ -19,6 +27,11 @@ export async function untilHealthy(guest: Guest, holds: (status: ClusterStatus) 
     return status?.whole === true && holds(status) ? status : null;
   };
   return until('the cluster is healthy', probe, 120_000 * slowdown, 1_000 * slowdown);
+}
+
+export async function up(guest: Guest, options = ''): Promise<void> {
+  assert.match(await regent(guest, `up ${options} | tee ${upOutput}`), /^Jupyter +http:\/\/127\.0\.0\.1:8888\/lab\?token=/m);
+  assert.equal((await untilHealthy(guest)).containers.length, 3);
 }
 
 /** Uses the URL that the first `up` printed. */
@@ -33,12 +46,16 @@ export async function withJupyter(guest: Guest, use: (jupyter: JupyterClient) =>
   }
 }
 
-export const firstStart: Stages = {
+export const guestFacts: Stages = {
   async 'the guest has cgroup v2, systemd, AppArmor, swap and a noexec /run'(guest) {
     const facts = `systemctl is-system-running --wait; stat -f -c %T /sys/fs/cgroup; aa-enabled; swapon --noheadings --show=TYPE
       findmnt --noheadings --output OPTIONS /run | grep -o noexec`;
     assert.deepEqual((await guest.sh(facts)).trim().split('\n'), ['running', 'cgroup2fs', 'Yes', 'partition', 'noexec']);
   },
+};
+
+export const firstStart: Stages = {
+  ...guestFacts,
 
   async 'doctor finds no error'(guest) {
     const report = await regent(guest, 'doctor');
@@ -46,10 +63,7 @@ export const firstStart: Stages = {
     assert.doesNotMatch(report, /^skipped/m);
   },
 
-  async 'up prints the URL of a healthy cluster'(guest) {
-    assert.match(await regent(guest, `up | tee ${upOutput}`), /^Jupyter +http:\/\/127\.0\.0\.1:8888\/lab\?token=/m);
-    assert.equal((await untilHealthy(guest)).containers.length, 3);
-  },
+  'up prints the URL of a healthy cluster': (guest) => up(guest),
 
   async 'verify passes'(guest) {
     assert.match(await regent(guest, 'verify'), /C9/);

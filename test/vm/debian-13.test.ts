@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
-import type { ClusterStatus, ContainerStatus } from '../../src/domain/status.ts';
 import { until } from '../patience.ts';
-import { firstStart, regent, untilHealthy, withJupyter } from './cluster.ts';
+import { firstStart, leaderOf, regent, tasksOf, untilHealthy, withJupyter } from './cluster.ts';
 import { slowdown } from './guest.ts';
 import { runStages } from './stages.ts';
 
@@ -9,13 +8,6 @@ const docker = 'docker -H unix:///run/regent/regent/docker.sock';
 const cgroup = '/sys/fs/cgroup/regent-regent';
 const notebook = (source: string): string =>
   JSON.stringify({ cells: [{ cell_type: 'markdown', id: 'a', metadata: {}, source }], metadata: {}, nbformat: 4, nbformat_minor: 5 });
-const tasksOf = ({ containers }: ClusterStatus): readonly string[] => containers.map(({ taskId }) => taskId).sort();
-
-function leaderOf({ containers, leader }: ClusterStatus): ContainerStatus {
-  const container = containers.find(({ taskId }) => taskId === leader);
-  assert.ok(container);
-  return container;
-}
 
 await runStages(13, {
   ...firstStart,

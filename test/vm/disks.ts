@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
+import { withLock } from '../../src/util/lock.ts';
 import { command } from '../../src/util/process.ts';
 import { suites, type DebianRelease } from '../hosts/base.ts';
 import { linkOrCopy, thisCheckout } from '../hosts/test-host.ts';
@@ -11,24 +12,30 @@ const script = join(import.meta.dirname, 'system.sh');
 const slow = { timeoutMs: 900_000 };
 
 export const diskNames = ['root', 'checkout', 'swap'] as const;
+/** Where the guest finds the Mesos installation that `createDisks` was given. */
+export const guestMesos = '/opt/regent/.cache/mesos';
 
 /** Resolves to the folder that system.sh has filled. */
 export async function buildSystem(release: DebianRelease): Promise<string> {
   const hash = createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 12);
   const folder = join(cacheDirectory(), 'vm', `${suites[release]}-${hash}`);
-  if (existsSync(folder)) return folder;
-  const partial = `${folder}.partial`;
-  await command('rm', ['-rf', '--one-file-system', partial], slow);
-  mkdirSync(partial, { recursive: true });
-  await command(script, [partial, suites[release]], slow);
-  renameSync(partial, folder);
+  const build = async (): Promise<void> => {
+    if (existsSync(folder)) return;
+    const partial = `${folder}.partial`;
+    await command('rm', ['-rf', '--one-file-system', partial], slow);
+    mkdirSync(partial, { recursive: true });
+    await command(script, [partial, suites[release]], slow);
+    renameSync(partial, folder);
+  };
+  // Guests of the same release share the system.
+  await withLock(suites[release], 2 * slow.timeoutMs, build, join(cacheDirectory(), 'vm', 'locks'));
   return folder;
 }
 
 /** Creates NAME.qcow2 in the folder for each of `diskNames`. Only that format can hold a saved guest. */
-export async function createDisks(folder: string, system: string): Promise<void> {
+export async function createDisks(folder: string, system: string, mesos?: string): Promise<void> {
   const images = { root: join(system, 'root.img'), checkout: join(folder, 'checkout.img'), swap: join(folder, 'swap.img') };
-  await packCheckout(join(folder, 'checkout'), images.checkout);
+  await packCheckout(join(folder, 'checkout'), images.checkout, mesos);
   await command('truncate', ['--size=4G', images.swap]);
   await command('mkswap', ['--label=swap', images.swap]);
   for (const name of diskNames)
@@ -36,12 +43,13 @@ export async function createDisks(folder: string, system: string): Promise<void>
 }
 
 /** The guest is offline, so the copy includes the modules and the node image. */
-async function packCheckout(copy: string, image: string): Promise<void> {
+async function packCheckout(copy: string, image: string, mesos?: string): Promise<void> {
   mkdirSync(join(copy, '.cache'), { recursive: true });
   const sources = readdirSync(thisCheckout).filter((entry) => !['.git', '.cache', 'node_modules'].includes(entry));
   await command('cp', ['--archive', ...sources.map((entry) => join(thisCheckout, entry)), copy], slow);
   await linkOrCopy(join(thisCheckout, 'node_modules'), join(copy, 'node_modules'));
   for (const entry of ['image', 'bin']) await linkOrCopy(join(cacheDirectory(), entry), join(copy, '.cache', entry));
+  if (mesos !== undefined) await linkOrCopy(mesos, join(copy, '.cache', 'mesos'));
   await command(
     'mke2fs',
     ['-q', '-t', 'ext4', '-L', 'checkout', '-E', 'lazy_itable_init=0,lazy_journal_init=0', '-d', copy, image, '8G'],

@@ -21,11 +21,12 @@ interface Progress {
   readonly passed: readonly string[];
 }
 
-export async function runStages(release: DebianRelease, stages: Stages): Promise<void> {
+/** @param mesos the folder of a Mesos installation to copy into the guest */
+export async function runStages(release: DebianRelease, stages: Stages, mesos?: string): Promise<void> {
   const system = await buildSystem(release);
-  const folder = join(cacheDirectory(), 'vm', `debian-${release}`);
+  const folder = join(cacheDirectory(), 'vm', `debian-${release}${mesos === undefined ? '' : '-mesos'}`);
   const progressFile = join(folder, 'progress.json');
-  const inputs = [system, commandVersion(), nodeImage().tag, readFileSync(join(thisCheckout, 'regent'), 'utf8')].join('\n');
+  const inputs = [system, commandVersion(), nodeImage().tag, readFileSync(join(thisCheckout, 'regent'), 'utf8'), mesos].join('\n');
   const saved = existsSync(progressFile) ? (JSON.parse(readFileSync(progressFile, 'utf8')) as Progress) : null;
   const passed = saved?.inputs === inputs ? [...saved.passed] : [];
   const guest = new Guest(folder, system);
@@ -39,12 +40,12 @@ export async function runStages(release: DebianRelease, stages: Stages): Promise
   else {
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
-    await createDisks(folder, system);
+    await createDisks(folder, system, mesos);
     await guest.boot();
   }
 
   for (const [name, stage] of Object.entries(stages))
-    test(`Debian ${release}: ${name}`, async (t) => {
+    test(`Debian ${release}${mesos === undefined ? '' : ' with Mesos'}: ${name}`, async (t) => {
       if (passed.includes(name)) return t.skip('passed in an earlier run of this code');
       if (hasFailed) return t.skip('an earlier stage failed');
       hasFailed = true;
