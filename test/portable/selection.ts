@@ -27,7 +27,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'prerequisites',
   ],
   'use /proc, /run or other Linux paths': [
-    'adapters/slow-store',
+    'adapters/{mesos-containers,slow-store}',
     'backup/input',
     'cli/{cluster-selection,deployed,down,environment,join-mesos,report}',
     'store/daemon-lock',

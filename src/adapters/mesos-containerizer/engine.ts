@@ -5,6 +5,7 @@
 import { readlinkSync } from 'node:fs';
 import { RegentError } from '../../domain/errors.ts';
 import type { ContainerEngine } from '../../ports/container-engine.ts';
+import { tryRead } from '../../util/files.ts';
 import { findDescendant, findNearest } from '../processes.ts';
 import { queryAgent, type AgentAccess, type AgentQuery } from './agent.ts';
 import { runInside } from './enter.ts';
@@ -38,10 +39,18 @@ const containersQuery: AgentQuery<readonly Container[]> = {
  * @param requestTimeoutMs timeout of a request to an agent
  */
 export function createMesosContainers(agents: readonly string[], access: AgentAccess, requestTimeoutMs = 10_000): ContainerEngine {
-  const all = async (): Promise<readonly Container[]> =>
-    (await Promise.all(agents.map((agent) => queryAgent(agent, access, containersQuery, requestTimeoutMs)))).flat();
+  let executors = new Map<string, { readonly pid: number; readonly startTime: string | null }>();
 
+  async function all(): Promise<readonly Container[]> {
+    const containers = (await Promise.all(agents.map((agent) => queryAgent(agent, access, containersQuery, requestTimeoutMs)))).flat();
+    executors = new Map(containers.map(({ id, pid }) => [id, { pid, startTime: startTimeOf(pid) }]));
+    return containers;
+  }
+
+  /** Asks no agent while the listed executor lives: commands in containers have the cluster's CPU weight, and can starve the agents. */
   async function pidOf(id: string): Promise<number> {
+    const known = executors.get(id);
+    if (known !== undefined && known.startTime !== null && known.startTime === startTimeOf(known.pid)) return known.pid;
     const found = (await all()).find((container) => container.id === id);
     if (found === undefined) throw new RegentError('REGENT_MESOS_CONTAINER', `no agent runs the container ${id}`);
     return found.pid;
@@ -78,6 +87,12 @@ export function createMesosContainers(agents: readonly string[], access: AgentAc
 function taskProcess(containerPid: number): number | null {
   const outside = mountNamespace(containerPid);
   return findNearest(containerPid, (pid) => pid !== containerPid && ![null, outside].includes(mountNamespace(pid)));
+}
+
+/** Field 22 of /proc/PID/stat (proc(5)), which tells a process from a later one with the same pid. `null` if it has exited. */
+function startTimeOf(pid: number): string | null {
+  const stat = tryRead(`/proc/${pid}/stat`);
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null;
 }
 
 function mountNamespace(pid: number): string | null {
