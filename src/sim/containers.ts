@@ -66,6 +66,8 @@ export interface ContainerRules {
   /** Called before a daemon stops a serving Jupyter that it considers a stray. */
   readonly strayEnded: (container: SimContainer) => void;
   readonly hostsWritten: (container: SimContainer) => void;
+  /** Called before a snapshot is added, with the one that was the newest until then. */
+  readonly snapshotSaved?: (container: SimContainer, taken: Snapshot, previous: Snapshot | undefined) => void;
   readonly rosterReceived?: (container: SimContainer) => void;
   readonly kernelsSaved?: (container: SimContainer) => void;
 }
@@ -133,6 +135,12 @@ export class SimContainers {
   /** File names of the etcd snapshots, newest first. */
   get snapshots(): readonly string[] {
     return this.#snapshots.map(({ file }) => file);
+  }
+
+  /** Whether the newest snapshot belongs to the etcd cluster that this member runs in. */
+  hasCurrentSnapshot(taskId: Place): boolean {
+    const newest = this.#snapshots.find(({ cluster }) => cluster === clusterOf(taskId));
+    return newest !== undefined && newest.clusterId === this.#etcd.clusterIdOf(taskId);
   }
 
   get living(): readonly SimContainer[] {
@@ -531,6 +539,7 @@ export class SimContainers {
       isFormer: false,
       isUndo,
     };
+    this.#rules.snapshotSaved?.(container, taken, others[0]);
     this.#snapshots = [taken, ...this.#snapshots];
     return [taken, ...others];
   }

@@ -45,6 +45,8 @@ export class SimDaemons {
   away = 0;
   /** Whether a daemon has torn down the cluster. */
   isTornDown = false;
+  /** Virtual time at which a daemon last exited by itself. */
+  lastExitMs = 0;
   readonly #running = new Map<Place, ClusterActor>();
   readonly #clock: VirtualClock;
   readonly #random: Random;
@@ -98,6 +100,7 @@ export class SimDaemons {
       error: (error) => failed(place, error),
       complete: () => {
         if (!this.#running.delete(place)) return;
+        this.lastExitMs = this.#clock.now();
         this.isTornDown ||= actor.getSnapshot().hasTag('tornDown');
         decided(place, createEvent('daemon.note', { text: 'the daemon exited' }));
         this.#network.end(place);

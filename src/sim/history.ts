@@ -49,6 +49,8 @@ export interface History {
 
 /** Deadline for convergence after the last fault. It is well above a statechart's longest timeout, that of a launch (60 s). */
 const convergenceTimeoutMs = 150_000;
+/** How long after the end of all faults a daemon may still exit, because a fault has cost it its lease. It is twice the longest lease. */
+const deposedWithinMs = 10_000;
 /** Deadline for replacing a container that was stopped for rebalancing. */
 const rebalanceTimeoutMs = 20_000;
 /** Deadline for the teardown. Faults that are injected during it last at most 30 s. */
@@ -66,14 +68,13 @@ export function runHistory({ compose, among = faults, ...options }: HistoryOptio
 /** Executes a schedule. The same schedule always gives the same run, byte for byte. */
 export async function executeSchedule(schedule: Schedule, { compose, inspect, onStory, onEnd }: Watchers = {}): Promise<History> {
   const { seed, size, agents, gateways, standbys, rounds, last } = schedule;
-  const onQuorumLoss = seed % 2 === 0 ? 'auto' : 'accept-loss';
   const world: SimWorld = new SimWorld({
     seed,
     size,
     agents,
     gateways,
     standbys,
-    onQuorumLoss,
+    onQuorumLoss: seed % 2 === 0 ? 'auto' : seed % 10 === 3 ? 'ask' : 'accept-loss',
     placement: seed % 4 < 2 ? 'spread' : 'leader',
     ...(compose === undefined ? {} : { compose }),
     ...(onStory === undefined ? {} : { onStory }),
@@ -114,6 +115,8 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
       world.violations[0] ??
       world.failedCheck() ??
       (world.user.acknowledged === saved ? 'the user can no longer save a notebook' : null) ??
+      (world.containers.hasCurrentSnapshot(world.leader ?? '') ? null : 'the running etcd cluster has no snapshot') ??
+      lateRestart(world, overMs) ??
       (world.service === before ? null : `"${before}" changed to "${world.service}" without a fault`);
     if (missing !== null) return finish(world.violations[0] ?? `unhealthy again after recovery: ${missing}`);
   }
@@ -125,6 +128,11 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
   world.clock.setTimeout(() => last.forEach(execute), Math.max(0, ...strikesAfterMs));
   const left = await tearDown(world);
   return finish(world.violations[0] ?? left);
+}
+
+/** Describes a daemon's exit that no fault explains; `null` if there is none. A restart must not be what repairs the cluster. */
+function lateRestart({ daemons }: SimWorld, overMs: number): string | null {
+  return daemons.lastExitMs > overMs + deposedWithinMs ? `a daemon exited at ${daemons.lastExitMs} ms, without a fault` : null;
 }
 
 /** Whether a container was just stopped for rebalancing. That happens at most once a minute, so the cluster is healthy in between. */

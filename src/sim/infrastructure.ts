@@ -39,6 +39,7 @@ export class SimInfrastructure {
       jupyterStarted: (container) => of(container.taskId)?.jupyterStarted(container),
       strayEnded: (container) => of(container.taskId)?.strayEnded(container),
       hostsWritten: (container) => of(container.taskId)?.hostsWritten(container),
+      snapshotSaved: (container, ...rest) => of(container.taskId)?.snapshotSaved?.(container, ...rest),
       rosterReceived: (container) => of(container.taskId)?.rosterReceived?.(container),
       kernelsSaved: (container) => of(container.taskId)?.kernelsSaved?.(container),
     });

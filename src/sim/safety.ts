@@ -57,6 +57,11 @@ export class SafetyChecker {
       jupyterStarted: (container) => this.#jupyter(container),
       strayEnded: ({ taskId }) => this.#stray(taskId),
       hostsWritten: (container) => this.#hosts(container),
+      // After the loss of all members, etcd starts from the newest snapshot, so that one must have the latest data.
+      snapshotSaved: ({ taskId }, { revision }, previous) => {
+        if (previous !== undefined && Number(revision) < Number(previous.revision))
+          this.#broken(`a snapshot of ${taskId} at revision ${revision} supersedes one at revision ${previous.revision}`);
+      },
       launching: (taskId, tasks) => this.#launch(taskId, tasks),
     };
   }

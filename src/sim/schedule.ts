@@ -52,7 +52,7 @@ const meanIntervalMs = 4_500;
 const maxUsualFaults = 8;
 const maxBurstFaults = 30;
 /** A recovery fails only if several of these overlap, which a uniform draw from all faults almost never produces. */
-const quorumFaults = ['kill-majority', 'power-cut-hosts', 'power-cut-host', 'partition-host'];
+const quorumFaults = ['kill-majority', 'power-cut-hosts', 'power-cut-survivor', 'power-cut-host', 'partition-host'];
 
 export function drawSchedule({ seed, among, size, rounds = 2, strikes }: ScheduleOptions): Schedule {
   // The seed differs from the world's, or the first faults would correlate with the world's first delays.

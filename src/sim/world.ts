@@ -91,6 +91,7 @@ export class SimWorld {
   #sizeAskedFor: number;
   /** Whether the last pause or resume command that a daemon received was a pause. It may not be stored yet. */
   #pauseAskedFor = false;
+  /** Whether an operator has confirmed a recovery that has not happened yet. */
   #isLossAccepted = false;
 
   constructor(options: WorldOptions) {
@@ -166,6 +167,7 @@ export class SimWorld {
       decided: (place, event) => {
         this.log(place, event.sentence, { event });
         this.safety.said(place, event);
+        if (event.code === 'quorum.recovered' || event.code === 'etcd.all_members_lost') this.#isLossAccepted = false;
       },
       failed: (place, error) => this.#violated(`the statechart of ${place} failed: ${String(error)}`),
       ended: (place) => this.safety.daemonEnded(place),

@@ -639,6 +639,13 @@ export const mutants: readonly Mutant[] = [
     '!canLose(context.listed, [...healthy, ...context.listed.map(({ name }) => name)], [...leaving, taskId].slice(0, 0))',
   ),
   part(
+    'cluster/membership.region',
+    'recovery-deadlock',
+    'a forced recovery without a survivor is retried forever, so `recover` is never accepted',
+    "retryState([{ guard: 'hasLostQuorum', target: '#cluster.serving.membership.quorumLost' }, { target: 'asking' }])",
+    "retryState('asking')",
+  ),
+  part(
     'cluster/naming.region',
     'names-not-audited',
     'hosts tables that other hands have changed stay wrong',

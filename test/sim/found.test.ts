@@ -129,6 +129,11 @@ const regressions: readonly Regression[] = [
       { atMs: 54314, fault: 'scale', seed: 1952503391 },
     ],
   },
+  {
+    what: 'the daemon asks for a recovery if the host of the last survivor has lost power, and the advice restores the cluster',
+    world: { seed: 5, size: 3, agents: 5, gateways: 1, standbys: 0 },
+    strikes: [{ atMs: 21029, fault: 'power-cut-survivor', seed: 604630078 }],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {

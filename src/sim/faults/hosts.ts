@@ -107,6 +107,25 @@ function loseSeveralHosts(world: SimWorld, random: Random): TemporaryFault | nul
   return { did: `overlapping power cuts of ${hosts.join(', ')}, each for at least ${forMs} ms`, forMs };
 }
 
+/** Mesos confirms the death of most members, but not that of the last one, so the daemon tries to recover from a dead survivor. */
+function loseSurvivor(world: SimWorld, random: Random): TemporaryFault | null {
+  const living = world.containers.livingOf(world.name);
+  if (living.length === 0) return null;
+  const { agentId } = random.pick(living);
+  const forMs = random.int(1_000, 20_000);
+  const soon = (): number => (random.chance(0.5) ? 0 : random.int(1, 3_000));
+  world.clock.setTimeout(() => {
+    world.log('fault', `the host of ${agentId} loses power`);
+    loseHostForGood(world, random, agentId, forMs);
+  }, soon());
+  world.clock.setTimeout(() => {
+    const others = living.flatMap((container) => (container.agentId === agentId ? [] : container.taskId));
+    world.log('fault', `SIGKILL to the containers on the other hosts: ${others.join(', ')}`);
+    for (const taskId of others) world.kill(taskId);
+  }, soon());
+  return { did: `a power cut of ${agentId} for at least ${forMs} ms overlaps the death of all other containers`, forMs };
+}
+
 export const hostFaults: readonly Fault[] = [
   {
     name: 'power-cut-host',
@@ -122,5 +141,10 @@ export const hostFaults: readonly Fault[] = [
     name: 'power-cut-hosts',
     help: 'several hosts lose power; if etcd loses its quorum, their agents stay down until an operator recovers it',
     strike: loseSeveralHosts,
+  },
+  {
+    name: 'power-cut-survivor',
+    help: 'one host loses power just before or after the containers on all other hosts die',
+    strike: loseSurvivor,
   },
 ];
