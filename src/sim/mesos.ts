@@ -61,6 +61,8 @@ export class SimMesos {
   readonly #removed = new Set<string>();
   /** Launches that have not reached their agents yet. */
   readonly #travelling = new Set<SimTask>();
+  /** Tasks that have reached their agent, but have no container yet. */
+  readonly #preparing = new Set<SimTask>();
   readonly #streams: SimStreams;
   readonly #allocator: SimAllocator;
   readonly #calls: MasterCalls = {
@@ -138,6 +140,15 @@ export class SimMesos {
     const task = this.tasks.get(taskId);
     if (task === undefined || task.phase === 'ended') return;
     this.#reportLater(task, why, this.#random.int(10, 80));
+  }
+
+  /** Ends the tasks whose containers this agent has not started yet, as a power cut does. */
+  abortLaunches(agentId: Place, why: string): void {
+    for (const task of this.#preparing) {
+      if (task.agentId !== agentId) continue;
+      this.#preparing.delete(task);
+      this.containerEnded(task.taskId, why);
+    }
   }
 
   /**
@@ -318,10 +329,11 @@ export class SimMesos {
     this.#network.send(masterPlace, agentId, () => {
       if (!agent.isUp || term !== this.#master.term) return;
       this.#travelling.delete(task);
+      this.#preparing.add(task);
       const slowMs = this.#containers.slowStartMs;
       this.#clock.setTimeout(
         () => {
-          if (task.phase !== 'starting') return;
+          if (!this.#preparing.delete(task) || task.phase !== 'starting') return;
           if (defectOf(image) === 'missing' || this.broken.get(agentId) === 'launches' || this.#random.chance(this.failingLaunches))
             return this.#report(agent, () => this.#update(task, 'ended', 'TASK_FAILED, REASON_CONTAINER_LAUNCH_FAILED'));
           const container = this.#containers.run(taskId, agentId, image);

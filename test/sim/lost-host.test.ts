@@ -107,3 +107,17 @@ test('a Jupyter that only the daemons have lost stops before the next one starts
     await reach(world, 4_500, () => ![null, old.taskId].includes(world.store.exposure.container));
     assert.equal(old.jupyter, 'down');
   }));
+
+test('a host that loses power does not finish a launch', async () => {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  world.startDaemon();
+  assert.ok(await world.run(60_000, () => world.mesos.tasks.size > 0));
+  const [{ taskId, agentId } = assert.fail('no task')] = world.mesos.tasks.values();
+  // The launch reaches the agent within 4 ms, and the container starts after at least 50 ms.
+  world.clock.setTimeout(() => {
+    loseHost(world, world.random, agentId, 'power cut', { activeDaemon: false, leadingMaster: false, storeLeader: false });
+  }, 20);
+  await world.run(5_000);
+  assert.equal(world.containers.all.has(taskId), false);
+  world.end();
+});

@@ -29,7 +29,9 @@ export function loseHost(world: SimWorld, random: Random, agentId: Place, failur
   if (roles.leadingMaster) mesos.failOver(random.int(6_000, 12_000));
   if (roles.storeLeader) world.store.elect(random.int(500, 1_000));
   if (failure === 'power cut') {
-    for (const taskId of tasksOn(world, agentId)) world.kill(taskId, 'TASK_GONE, the host rebooted');
+    const why = 'TASK_GONE, the host rebooted';
+    for (const taskId of tasksOn(world, agentId)) world.kill(taskId, why);
+    mesos.abortLaunches(agentId, why);
     for (const place of daemons) world.daemons.kill(place);
     gateway.kill();
   }
