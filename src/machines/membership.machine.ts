@@ -7,7 +7,6 @@ import { createEvent, eventKey, type RegentEvent } from '../domain/events/catalo
 import {
   initialCluster,
   nextMembershipStep,
-  peerUrlOf,
   quorum,
   type ListedMember,
   type MembershipStep,
@@ -33,6 +32,8 @@ interface MembershipContext {
   size: number;
   formed: boolean;
   wanted: readonly WantedMember[];
+  /** The containers of the latest bootstrap, including those that have died since. */
+  initialMembers: readonly WantedMember[];
   spared: readonly SparedMember[];
   /** The containers whose etcd may respond. */
   endpoints: readonly ReachableNode[];
@@ -84,7 +85,7 @@ export const membershipMachine = setup({
     })),
     notifyFormationFailed: sendParent(({ context }): MembershipToCluster => ({
       type: 'membership.formationFailed',
-      taskIds: context.wanted.map((container) => container.taskId),
+      taskIds: context.initialMembers.map((container) => container.taskId),
     })),
     /** Reports the current step, unless it was reported recently. Retries therefore do not flood the event log. */
     reportMembershipStep: enqueueActions(({ context, enqueue }) => {
@@ -117,6 +118,7 @@ export const membershipMachine = setup({
     size: input.size,
     formed: input.formed,
     wanted: [],
+    initialMembers: [],
     spared: [],
     endpoints: [],
     listed: [],
@@ -161,6 +163,7 @@ export const membershipMachine = setup({
         bootstrapping: {
           meta: labels.bootstrapping,
           entry: [
+            assign({ initialMembers: ({ context }) => context.wanted }),
             { type: 'report', params: ({ context }) => createEvent('etcd.bootstrapping', { size: context.wanted.length }) },
             'requestBootstrap',
           ],
@@ -170,14 +173,15 @@ export const membershipMachine = setup({
                 // The containers changed, but a leader was elected or a quorum of the initial members is healthy. The cluster exists, so
                 // repair it.
                 guard: ({ context, event }) =>
-                  !sameContainers(context.wanted, event.wanted) &&
-                  (event.formed || healthyInitialMembers(context.wanted, event.wanted) >= quorum(context.size)),
+                  remaining(context, event.wanted).length < context.size &&
+                  (event.formed || remaining(context, event.wanted).filter(({ healthy }) => healthy).length >= quorum(context.size)),
                 target: '#membership.listing',
                 actions: [withEvent('noteWanted'), assign({ formed: true })],
               },
               {
-                // An initial member died before the first election, so the bootstrap starts again.
-                guard: ({ context, event }) => !sameContainers(context.wanted, event.wanted),
+                // Too few initial members are left for an election, so the bootstrap starts again. A quorum is kept: it may have elected a
+                // leader and accepted writes since the last poll.
+                guard: ({ context, event }) => remaining(context, event.wanted).length < quorum(context.size),
                 target: 'failed',
                 actions: ['notifyFormationFailed', withEvent('noteWanted')],
               },
@@ -314,13 +318,9 @@ function refused(what: string, error: unknown): MembershipStep {
   return { kind: 'wait', why: `etcd has not ${what} a member yet: ${reasonOf(error)}` };
 }
 
-function sameContainers(a: readonly WantedMember[], b: readonly WantedMember[]): boolean {
-  const ids = (list: readonly WantedMember[]): string => list.map((container) => peerUrlOf(container.address) + container.taskId).join();
-  return ids(a) === ids(b);
-}
-
-function healthyInitialMembers(initial: readonly WantedMember[], now: readonly WantedMember[]): number {
-  return now.filter((container) => container.healthy && initial.some(({ taskId }) => taskId === container.taskId)).length;
+/** The initial members that are still wanted, at the address that they were started with. */
+function remaining({ initialMembers }: MembershipContext, wanted: readonly WantedMember[]): readonly WantedMember[] {
+  return wanted.filter((now) => initialMembers.some(({ taskId, address }) => taskId === now.taskId && address === now.address));
 }
 
 function eventOf(step: MembershipStep): RegentEvent | null {

@@ -26,6 +26,7 @@ const fresh = { started: false, healthy: false };
 const wantedSets: readonly (readonly WantedMember[])[] = [
   [],
   [container('a'), container('b')],
+  [container('a', { healthy: false }), container('b', { healthy: false })],
   [container('a', fresh), container('b', fresh), container('c', fresh)],
   [container('a', { healthy: false }), container('b', fresh), container('c', fresh)],
   [container('a'), container('b'), container('c')],
@@ -44,6 +45,7 @@ const lists: readonly (readonly ListedMember[])[] = [
 interface Context {
   formed: boolean;
   wanted: readonly WantedMember[];
+  initialMembers: readonly WantedMember[];
   listed: readonly ListedMember[];
   step: MembershipStep;
 }
@@ -68,7 +70,7 @@ describeStatechart(membershipMachine, {
     { type: 'members.dead' },
   ],
   answers: { listMembers: () => lists, addLearner: () => [undefined], promoteMember: () => [undefined], removeMember: () => [undefined] },
-  shape: ({ formed, wanted, listed, step }: Context) => [formed, wanted, listed, step.kind],
+  shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [formed, wanted, formed ? [] : initialMembers.map(({ taskId }) => taskId), listed, step.kind],
   silent: Object.fromEntries(
     ['adding', 'promoting', 'removing'].map((state) => [
       `membership.${state} after membershipCallMs`,
@@ -141,7 +143,7 @@ describeStatechart(membershipMachine, {
         }
       };
     },
-    'losing an initial member before the first election restarts the bootstrap after a delay': () => {
+    'losing most initial members before the first election restarts the bootstrap after a delay': () => {
       let initialMembers: readonly unknown[] | null = null;
       let failedAtMs: number | null = null;
       return ({ told, atMs, from, to, move }) => {
@@ -152,12 +154,11 @@ describeStatechart(membershipMachine, {
           from.matches({ forming: 'bootstrapping' })
         ) {
           const wanted = move.event['wanted'] as readonly WantedMember[];
-          const ids = wanted.map(({ taskId }) => taskId);
           const lives =
             move.event['formed'] === true ||
-            wanted.filter(({ taskId, healthy }) => healthy && initialMembers?.includes(taskId) === true).length >= 2;
+            wanted.filter(({ taskId }) => initialMembers?.includes(taskId) === true).length >= 2;
           const failed = told.find(({ type }) => type === 'membership.formationFailed');
-          assert.deepEqual(failed?.['taskIds'], ids.join() === initialMembers.join() || lives ? undefined : initialMembers);
+          assert.deepEqual(failed?.['taskIds'], lives ? undefined : initialMembers);
           if (failed !== undefined) {
             failedAtMs = atMs;
             assert.ok(to.matches({ forming: 'failed' }));

@@ -590,8 +590,8 @@ export const mutants: readonly Mutant[] = [
     'membership',
     'formed-forgotten',
     'a cluster that has elected is begun again when a founder dies',
-    '(event.formed || healthyInitialMembers',
-    '(healthyInitialMembers',
+    '(event.formed || remaining',
+    '(remaining',
   ),
   machine(
     'membership',

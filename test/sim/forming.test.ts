@@ -15,3 +15,22 @@ test('an initial member that dies right after the first election is replaced lik
     assert.ok(isRepaired, `seed ${seed}: ${world.violations[0] ?? world.failedCheck() ?? ''}`);
   }
 });
+
+test('if an initial member dies before the daemon has seen the first election, the majority is kept with its writes', async () => {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  world.etcdClients.leave();
+  world.startDaemon();
+  const hasStarted = (): boolean => world.containers.living.filter(({ taskId }) => world.etcd.runs(taskId)).length === 3;
+  assert.ok(await world.run(60_000, hasStarted));
+  const [victim, ...others] = world.containers.living.map(({ taskId }) => taskId);
+  world.kill(victim ?? '');
+  assert.ok(await world.run(60_000, () => world.leader !== null));
+  world.etcd.step(world.leader ?? '', 'key', () => 'value');
+  assert.ok(await world.run(60_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.deepEqual(
+    others.filter((taskId) => !world.etcd.runs(taskId)),
+    [],
+  );
+  assert.equal(world.truth()?.keys.get('key'), 'value');
+  world.end();
+});
