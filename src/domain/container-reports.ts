@@ -114,6 +114,12 @@ export function isEveryMemberDead(reports: ContainerReports, size: number): bool
   return Object.keys(reports).length === size && possibleMembers(reports).length === 0;
 }
 
+/** Whether some members may still run, and Mesos can neither confirm that nor kill any of them. One in `launching` awaits its adoption. */
+export function hasOnlyUnreachableMembers(reports: ContainerReports): boolean {
+  const members = possibleMembers(reports);
+  return members.length > 0 && members.every(({ phase }) => phase === 'outOfReach' || phase === 'abandoned' || phase === 'launching');
+}
+
 /**
  * Returns the containers whose etcd may respond, healthy or not.
  *

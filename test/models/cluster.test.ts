@@ -749,7 +749,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         due.map(({ slot }) => `container-${slot}`),
       );
     },
-    'the quorum counts as lost only if a formed cluster has no leader for the timeout, or its majority is dead': () => {
+    'the quorum counts as lost only if etcd has no leader for the timeout, or its majority is dead': () => {
       let sinceMs: number | null = null;
       return (step) => {
         if (!isServing(step) || step.to.matches({ serving: { leadership: 'settled' } })) sinceMs = null;
@@ -760,7 +760,9 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         if (step.answered?.slot === 'rebuildEtcd') return assert.partialDeepStrictEqual(step.move, { output: { kind: 'unconfirmed' } });
         const isRetrying = step.from.matches({ serving: { membership: { rebuilding: 'askingAgain' } } });
         assert.ok(isRetrying ? hasDeadMajority(contextOf(step)) : sinceMs !== null && step.atMs - sinceMs >= limits.quorumLossMs);
-        assert.ok(isFormed(contextOf(step)));
+        const phases = reportsOf(step).flatMap(({ taskId, phase }) => (mayLive(contextOf(step)).includes(taskId) ? phase : []));
+        const isStranded = phases.length > 0 && phases.every((phase) => ['launching', 'outOfReach', 'abandoned'].includes(phase));
+        assert.ok(isFormed(contextOf(step)) || isStranded, 'the bootstrap can still start again by itself');
         assert.ok(aliveIn(contextOf(step)).length < 2, 'a majority answers');
       };
     },

@@ -70,7 +70,13 @@ describeStatechart(membershipMachine, {
     { type: 'members.dead' },
   ],
   answers: { listMembers: () => lists, addLearner: () => [undefined], promoteMember: () => [undefined], removeMember: () => [undefined] },
-  shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [formed, wanted, formed ? [] : initialMembers.map(({ taskId }) => taskId), listed, step.kind],
+  shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [
+    formed,
+    wanted,
+    formed ? [] : initialMembers.map(({ taskId }) => taskId),
+    listed,
+    step.kind,
+  ],
   silent: Object.fromEntries(
     ['adding', 'promoting', 'removing'].map((state) => [
       `membership.${state} after membershipCallMs`,
@@ -155,8 +161,7 @@ describeStatechart(membershipMachine, {
         ) {
           const wanted = move.event['wanted'] as readonly WantedMember[];
           const lives =
-            move.event['formed'] === true ||
-            wanted.filter(({ taskId }) => initialMembers?.includes(taskId) === true).length >= 2;
+            move.event['formed'] === true || wanted.filter(({ taskId }) => initialMembers?.includes(taskId) === true).length >= 2;
           const failed = told.find(({ type }) => type === 'membership.formationFailed');
           assert.deepEqual(failed?.['taskIds'], lives ? undefined : initialMembers);
           if (failed !== undefined) {

@@ -1,7 +1,12 @@
 /** Faults while a cluster is forming. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { loseHost } from '../../src/sim/faults/hosts.ts';
+import { followAdvice } from '../../src/sim/operator.ts';
 import { SimWorld } from '../../src/sim/world.ts';
+
+const haveAllStarted = ({ containers, etcd }: SimWorld): boolean =>
+  containers.living.filter(({ taskId }) => etcd.runs(taskId)).length === 3;
 
 test('an initial member that dies right after the first election is replaced like any other', async () => {
   for (let seed = 1; seed <= 30; seed += 1) {
@@ -20,8 +25,7 @@ test('if an initial member dies before the daemon has seen the first election, t
   const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
   world.etcdClients.leave();
   world.startDaemon();
-  const hasStarted = (): boolean => world.containers.living.filter(({ taskId }) => world.etcd.runs(taskId)).length === 3;
-  assert.ok(await world.run(60_000, hasStarted));
+  assert.ok(await world.run(60_000, () => haveAllStarted(world)));
   const [victim, ...others] = world.containers.living.map(({ taskId }) => taskId);
   world.kill(victim ?? '');
   assert.ok(await world.run(60_000, () => world.leader !== null));
@@ -34,3 +38,21 @@ test('if an initial member dies before the daemon has seen the first election, t
   assert.equal(world.truth()?.keys.get('key'), 'value');
   world.end();
 });
+
+for (const activeDaemon of [false, true])
+  test(`if all hosts lose power during the bootstrap, ${activeDaemon ? 'the next' : 'the'} daemon asks for a recovery`, async () => {
+    const world = new SimWorld({ seed: 1, size: 3, agents: 3 });
+    world.startDaemon();
+    followAdvice(world);
+    assert.ok(await world.run(60_000, () => haveAllStarted(world)));
+    for (const [k, agent] of [...world.mesos.agents.values()].entries()) {
+      const roles = { activeDaemon: activeDaemon && k === 0, leadingMaster: k === 0, storeLeader: false };
+      const restore = loseHost(world, world.random, agent.agentId, 'power cut', roles);
+      world.deadAgents.add(agent.agentId);
+      agent.isUp = false;
+      world.clock.setTimeout(restore, 5_000);
+    }
+    assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+    assert.equal(world.eventsOf('etcd.all_members_lost').length, 1);
+    world.end();
+  });

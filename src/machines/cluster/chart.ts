@@ -1,5 +1,5 @@
 /** The cluster's setup with all named actions and guards. Each region is built from it. */
-import { isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/container-reports.ts';
+import { hasOnlyUnreachableMembers, isEveryMemberDead, possibleMembers, stillHealthy } from '../../domain/container-reports.ts';
 import { createEvent } from '../../domain/events/catalog.ts';
 import { isSameRoster } from '../../domain/kernel-lease.ts';
 import { avoidedAgents } from '../../domain/launch-failures.ts';
@@ -36,12 +36,16 @@ export const chart = cluster.extend({
     isFailingOver: ({ context }) => isFailingOver(context),
     hasContainerToLaunch: ({ context }) => Object.values(context.reports).some(({ phase }) => phase === 'wanted'),
     hasNamesToAudit: ({ context }) => nodesToAudit(context).length > 0,
+    // A failed bootstrap starts again by itself, unless its members cannot be killed.
     hasLostQuorum: ({ context }) =>
-      isFormed(context) && context.leader === null && stillHealthy(context.reports, context.healthy).length < quorum(context.size),
+      (isFormed(context) || hasOnlyUnreachableMembers(context.reports)) &&
+      context.leader === null &&
+      stillHealthy(context.reports, context.healthy).length < quorum(context.size),
     hasQuorumWithout: ({ context }, { taskId }: On<'container.silent'>) =>
       canLose(context.listed, stillHealthy(context.reports, context.healthy), [taskId]),
     // Mesos has reported every member of a formed cluster dead, so bootstrapping a new one cannot discard live data.
     areAllMembersDead: ({ context }) => isFormed(context) && isEveryMemberDead(context.reports, context.size),
+    areAllInitialMembersDead: ({ context }) => !isFormed(context) && isEveryMemberDead(context.reports, context.size),
     mayAskSurvivor: ({ context }) =>
       context.onQuorumLoss !== 'ask' && isFormed(context) && Object.keys(context.reports).length === context.size,
     mayHaveMajority: ({ context }) => !hasDeadMajority(context),

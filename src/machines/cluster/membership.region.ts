@@ -14,6 +14,7 @@ import { type Survivors } from './setup.ts';
 /** The target is absolute, because several states share this transition. */
 const bootstrapAgain = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
 const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
+const reportAllMembersLost = { type: 'report', params: createEvent('etcd.all_members_lost', {}) } as const;
 
 const hasOnlyLearners = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
 const killStrandedLearners = {
@@ -76,7 +77,8 @@ export const membership = chart.createStateConfig({
     },
     quorumLost: {
       meta: labels.quorumLost,
-      always: bootstrapAgain,
+      // Before the first election, there are no hostnames to clear, and the membership chart bootstraps again by itself.
+      always: [bootstrapAgain, { guard: 'areAllInitialMembersDead', target: 'forming', actions: reportAllMembersLost }],
       initial: 'waiting',
       states: {
         waiting: {
@@ -146,7 +148,7 @@ export const membership = chart.createStateConfig({
       meta: labels.beginningAnew,
       description:
         'Mesos reports all members dead. The route is closed, the hostnames are cleared, and a new etcd cluster is bootstrapped.',
-      entry: { type: 'report', params: createEvent('etcd.all_members_lost', {}) },
+      entry: reportAllMembersLost,
       initial: 'closing',
       // Ignore reports about the old etcd cluster. If its route opens late, close it again.
       on: { 'membership.whole': {}, 'quorum.lost': {}, 'service.exposed': '.closing' },
