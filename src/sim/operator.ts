@@ -2,6 +2,7 @@
 import type { MemberStatus } from '../domain/leadership.ts';
 import { quorum } from '../domain/membership.ts';
 import { adviceFor, quorumLossOf } from '../domain/quorum-advice.ts';
+import { stopTasksOn, tasksOn } from './faults/hosts.ts';
 import { quiet } from './virtual-clock.ts';
 import type { SimWorld } from './world.ts';
 
@@ -17,19 +18,27 @@ export function followAdvice(world: SimWorld): void {
     // The advice applies only if the missing containers cannot come back, which the operator knows and the daemon does not.
     const voters = world.etcd.voters(world.name) ?? [];
     if (voters.length > 0 && voters.filter((voter) => world.etcd.runs(voter)).length >= quorum(voters.length)) return quiet;
-    if (!markGone.every((host) => world.deadAgents.has(host))) return quiet;
+    if (!markGone.every((host) => cannotBringBackMember(world, host))) return quiet;
     for (const host of markGone) replaceAgent(world, host);
     return world.recover();
   };
   world.clock.setTimeout(check, checkEveryMs);
 }
 
-/** An agent that is marked gone can never register again, so a new one takes its place. */
+/** Whether the host stays down, or runs only containers whose etcd has exited. */
+function cannotBringBackMember(world: SimWorld, agentId: string): boolean {
+  const tasks = tasksOn(world, agentId);
+  return world.deadAgents.has(agentId) || (tasks.length > 0 && !tasks.some((taskId) => world.etcd.runs(taskId)));
+}
+
+/** Turns the host off and marks its agent gone. That agent can never register again, so a new one takes its place. */
 function replaceAgent(world: SimWorld, agentId: string): void {
   const { mesos } = world;
   const agent = mesos.agents.get(agentId);
   if (agent === undefined || agent.registration === 'gone') return;
   world.log('operator', `marks ${agentId} gone, and adds an agent`);
+  stopTasksOn(world, agentId);
+  world.deadAgents.add(agentId);
   mesos.markGone(agentId);
   mesos.addAgent(`agent${mesos.agents.size + 1}`, agent.cpusMillis, agent.memMillis);
 }

@@ -29,9 +29,7 @@ export function loseHost(world: SimWorld, random: Random, agentId: Place, failur
   if (roles.leadingMaster) mesos.failOver(random.int(6_000, 12_000));
   if (roles.storeLeader) world.store.elect(random.int(500, 1_000));
   if (failure === 'power cut') {
-    const why = 'TASK_GONE, the host rebooted';
-    for (const taskId of tasksOn(world, agentId)) world.kill(taskId, why);
-    mesos.abortLaunches(agentId, why);
+    stopTasksOn(world, agentId);
     for (const place of daemons) world.daemons.kill(place);
     gateway.kill();
   }
@@ -47,7 +45,14 @@ export function loseHost(world: SimWorld, random: Random, agentId: Place, failur
   };
 }
 
-function tasksOn({ containers }: SimWorld, agentId: Place): readonly string[] {
+/** Ends the host's containers and launches, as a power cut does. */
+export function stopTasksOn(world: SimWorld, agentId: Place): void {
+  const why = 'TASK_GONE, the host rebooted';
+  for (const taskId of tasksOn(world, agentId)) world.kill(taskId, why);
+  world.mesos.abortLaunches(agentId, why);
+}
+
+export function tasksOn({ containers }: SimWorld, agentId: Place): readonly string[] {
   return containers.living.flatMap((container) => (container.agentId === agentId ? container.taskId : []));
 }
 
