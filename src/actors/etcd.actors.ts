@@ -180,7 +180,9 @@ export function defineRebuildActor(etcd: EtcdCluster, shell: NodeShell, choice =
 export function defineRecoverActor(etcd: EtcdCluster, shell: NodeShell, choice = new SurvivorChoice()) {
   return effect<ConfirmedRecovery, Endpoints & { taskId: string | null; areAllMarkedGone?: boolean }>(async (input, signal) => {
     const { endpoints, taskId, areAllMarkedGone = false } = input;
-    const statuses = await statusesOfAll(etcd, endpoints);
+    // A cancelled probe rejects as unreachable, which proves nothing.
+    const probe = (node: ReachableNode): Promise<unknown> => shell.listKernels(node, signal).finally(() => signal.throwIfAborted());
+    const [statuses] = await Promise.all([statusesOfAll(etcd, endpoints), choice.abandonUnreachable(endpoints, probe)]);
     const chosen = taskId === null ? choice.choose(endpoints, statuses) : statuses.find((status) => status.taskId === taskId);
     const voteless = votelessOf(statuses);
     if (taskId !== null && voteless.includes(taskId))

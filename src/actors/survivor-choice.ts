@@ -14,6 +14,19 @@ export class SurvivorChoice {
     return earlier !== undefined && earlier.leaderId === earlier.memberId ? earlier : mostAdvanced(statuses);
   }
 
+  /**
+   * Gives up an unfinished recovery if SSH no longer reaches its container. Only an operator's confirmation allows that, because it says
+   * that the host is off. A container that is still recovering answers, although its etcd does not.
+   */
+  async abandonUnreachable(endpoints: readonly ReachableNode[], probe: (node: ReachableNode) => Promise<unknown>): Promise<void> {
+    const node = endpoints.find(({ taskId }) => taskId === this.#unfinished);
+    if (node === undefined) return;
+    await probe(node).catch((error: unknown) => {
+      const isUnreachable = error instanceof RegentError && ['REGENT_NODE_UNREACHABLE', 'REGENT_HOST_KEY_CHANGED'].includes(error.code);
+      if (isUnreachable && this.#unfinished === node.taskId) this.#unfinished = null;
+    });
+  }
+
   async recover<T>(taskId: string, work: Promise<T>): Promise<T> {
     this.#unfinished = taskId;
     const result = await work;

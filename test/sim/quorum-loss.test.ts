@@ -123,3 +123,17 @@ for (const onQuorumLoss of quorumLossPolicies) {
     await recoverWithout(world, containers);
   });
 }
+
+test('recover works if the survivor is lost while a new cluster is being forced from it', async () => {
+  const world = await healthyWorld('accept-loss');
+  const survivor = world.containers.living[0] ?? assert.fail('no container');
+  const { etcd } = world;
+  const rebuild = etcd.rebuild.bind(etcd);
+  // The command takes effect, but its response is lost.
+  etcd.rebuild = (taskId, daemon) => {
+    cutOff(world, [survivor]);
+    return rebuild(taskId, daemon);
+  };
+  for (const { taskId } of world.containers.living.slice(1)) world.kill(taskId);
+  await recoverWithout(world, [survivor]);
+});
