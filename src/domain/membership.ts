@@ -65,13 +65,15 @@ export type ConfirmedRecovery = Extract<RecoveryResult, { readonly kind: 'alone'
  * @returns all initial members, dead ones included, without ids; empty if none has died
  */
 export function initialMembersAfterLoss(initialClusters: readonly string[], mayLive: (taskId: string) => boolean): readonly ListedMember[] {
-  const bootstraps = initialClusters.map((initial) =>
-    initial.split(',').map((entry): ListedMember => {
-      const [name = '', peerUrl = ''] = entry.split('=');
-      return { id: '', name, peerUrls: [peerUrl], isLearner: false };
-    }),
-  );
-  return bootstraps.find((members) => !members.every(({ name }) => mayLive(name))) ?? [];
+  return initialClusters.map(membersOf).find((members) => !members.every(({ name }) => mayLive(name))) ?? [];
+}
+
+/** The members that an `--initial-cluster` value names, without ids. */
+export function membersOf(initial: string): readonly ListedMember[] {
+  return initial.split(',').map((entry) => {
+    const [name = '', peerUrl = ''] = entry.split('=');
+    return { id: '', name, peerUrls: [peerUrl], isLearner: false };
+  });
 }
 
 /**

@@ -6,6 +6,7 @@ import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import { createEvent, eventKey, type RegentEvent } from '../domain/events/catalog.ts';
 import {
   initialCluster,
+  membersOf,
   nextMembershipStep,
   quorum,
   type ListedMember,
@@ -67,7 +68,16 @@ export const membershipMachine = setup({
       spared,
       endpoints,
     })),
-    forgetCluster: assign({ formed: false, wanted: [], spared: [], endpoints: [], listed: [], step: { kind: 'none' }, said: [] }),
+    forgetCluster: assign({
+      formed: false,
+      wanted: [],
+      initialMembers: [],
+      spared: [],
+      endpoints: [],
+      listed: [],
+      step: { kind: 'none' },
+      said: [],
+    }),
     notify: sendParent((_, params: MembershipToCluster): MembershipToCluster => params),
     report: sendParent((_, event: RegentEvent) => reported(event)),
     requestMemberStart: sendParent(({ context }): MembershipToCluster => {
@@ -96,6 +106,14 @@ export const membershipMachine = setup({
     }),
     clearReported: assign({ said: [] }),
     notifyListed: sendParent(({ context }): MembershipToCluster => ({ type: 'members.listed', listed: context.listed })),
+    /**
+     * Until etcd has listed its members, they are the initial ones. Without a list, the cluster chart would not count etcd as formed, and
+     * would neither protect nor recover it, while this chart no longer bootstraps.
+     */
+    assumeInitialMembers: enqueueActions(({ context: { listed, initialMembers }, enqueue }) => {
+      if (listed.length > 0 || initialMembers.length === 0) return;
+      enqueue.sendParent({ type: 'members.listed', listed: membersOf(initialCluster(initialMembers)) } satisfies MembershipToCluster);
+    }),
     decide: assign({ step: ({ context }) => nextMembershipStep(context.listed, context.wanted, context.spared) }),
   },
   guards: {
@@ -208,17 +226,23 @@ export const membershipMachine = setup({
         onDone: { target: 'judging', actions: [assign({ listed: ({ event }) => event.output }), 'notifyListed', 'decide'] },
         onError: {
           target: 'waiting',
-          actions: assign({
-            step: ({ event }) => ({ kind: 'wait', why: `no etcd member returned the member list: ${reasonOf(event.error)}` }),
-          }),
+          actions: [
+            'assumeInitialMembers',
+            assign({
+              step: ({ event }) => ({ kind: 'wait', why: `no etcd member returned the member list: ${reasonOf(event.error)}` }),
+            }),
+          ],
         },
       },
       after: {
         membershipCallMs: {
           target: 'waiting',
-          actions: assign({
-            step: { kind: 'wait', why: `no etcd member returned the member list within ${limits.membershipCallMs / 1_000} s` },
-          }),
+          actions: [
+            'assumeInitialMembers',
+            assign({
+              step: { kind: 'wait', why: `no etcd member returned the member list within ${limits.membershipCallMs / 1_000} s` },
+            }),
+          ],
         },
       },
     },

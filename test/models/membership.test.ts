@@ -73,7 +73,7 @@ describeStatechart(membershipMachine, {
   shape: ({ formed, wanted, initialMembers, listed, step }: Context) => [
     formed,
     wanted,
-    formed ? [] : initialMembers.map(({ taskId }) => taskId),
+    listed.length > 0 ? [] : initialMembers.map(({ taskId }) => taskId),
     listed,
     step.kind,
   ],

@@ -1,6 +1,7 @@
 /** Faults while a cluster is forming. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isFormed, type ClusterContext } from '../../src/machines/cluster/context.ts';
 import { loseHost } from '../../src/sim/faults/hosts.ts';
 import { followAdvice } from '../../src/sim/operator.ts';
 import { SimWorld } from '../../src/sim/world.ts';
@@ -56,3 +57,19 @@ for (const activeDaemon of [false, true])
     assert.equal(world.eventsOf('etcd.all_members_lost').length, 1);
     world.end();
   });
+
+test('if most members die after they responded but before the daemon has seen a leader, etcd is recovered from the survivor', async () => {
+  const world = new SimWorld({ seed: 2, size: 3, agents: 3 });
+  // Followers then learn of their leader late.
+  world.etcd.lagMs = 15_000;
+  world.startDaemon();
+  const context = (): ClusterContext => world.daemons.actorOf('daemon-1')?.getSnapshot().context ?? assert.fail('no daemon');
+  assert.ok(await world.run(60_000, () => context().healthy.length === 3));
+  assert.equal(isFormed(context()), false);
+  const [survivor = '', ...others] = world.containers.living.map(({ taskId }) => taskId);
+  for (const taskId of others) world.kill(taskId);
+  world.etcd.lagMs = 0;
+  assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
+  assert.ok(world.etcd.runs(survivor));
+  world.end();
+});
