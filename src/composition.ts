@@ -164,7 +164,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
       snapshots: snapshotsMachine.provide({
         actors: {
           listSnapshots: defineListSnapshotsActor(shell, now),
-          saveSnapshot: defineSaveSnapshotActor(shell),
+          saveSnapshot: defineSaveSnapshotActor(shell, etcd),
           restoreSnapshot: defineRestoreSnapshotActor(shell),
         },
       }),

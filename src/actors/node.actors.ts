@@ -167,9 +167,23 @@ export function defineListSnapshotsActor(shell: NodeShell, now: () => number) {
   });
 }
 
-export function defineSaveSnapshotActor(shell: NodeShell) {
-  return effect<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean; isFirst: boolean }>(
-    async ({ node, ...options }, signal) => shell.saveSnapshot(snapshotSource(node), options, signal),
+/** Deadline for the status of a snapshot's source. */
+const sourceStatusMs = 5_000;
+
+/** The newest snapshot is the one that a new etcd cluster restores, so a member that is behind it must not supersede it. */
+export function defineSaveSnapshotActor(shell: NodeShell, etcd: EtcdCluster) {
+  return effect<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
+    async ({ node, isLeader, ...options }, signal) => {
+      const source = snapshotSource(node);
+      if (!isLeader) {
+        const [[newest], [status]] = await Promise.all([shell.listSnapshots(source, signal), etcd.statuses([source], sourceStatusMs)]);
+        if (status === undefined) throw new RegentError('REGENT_ETCD_UNREACHABLE', `the etcd member of ${source.taskId} does not respond`);
+        if (newest !== undefined && BigInt(status.revision ?? '0') < BigInt(newest.revision))
+          throw new RegentError('REGENT_ETCD_NOT_YET', `${source.taskId} does not lead, and is behind the newest snapshot`);
+        signal.throwIfAborted();
+      }
+      return shell.saveSnapshot(source, options, signal);
+    },
   );
 }
 

@@ -43,7 +43,9 @@ export const snapshotsMachine = setup({
   types: { context: {} as SnapshotsContext, events: {} as ClusterToSnapshots, meta: {} as StateMeta },
   actors: {
     listSnapshots: promiseSlot<{ kept: readonly Snapshot[]; ageMs: number | null }, { node: ReachableNode | null }>('listSnapshots'),
-    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode | null; isUndo: boolean; isFirst: boolean }>('saveSnapshot'),
+    saveSnapshot: promiseSlot<readonly Snapshot[], { node: ReachableNode | null; isLeader: boolean; isUndo: boolean; isFirst: boolean }>(
+      'saveSnapshot',
+    ),
     restoreSnapshot: promiseSlot<void, { node: ReachableNode | null; file: string }>('restoreSnapshot'),
   },
   actions: {
@@ -141,7 +143,12 @@ export const snapshotsMachine = setup({
       invoke: {
         id: 'saveSnapshot',
         src: 'saveSnapshot',
-        input: ({ context }) => ({ node: sourceNode(context), isUndo: context.wanted !== null, isFirst: context.ageMs === null }),
+        input: ({ context }) => ({
+          node: sourceNode(context),
+          isLeader: leaderNode(context) !== undefined,
+          isUndo: context.wanted !== null,
+          isFirst: context.ageMs === null,
+        }),
         onDone: [
           {
             guard: 'hasWanted',

@@ -5,6 +5,7 @@ import { Run } from '#model-tests';
 import { defineSaveSnapshotActor } from '../../src/actors/node.actors.ts';
 import type { ReachableNode } from '../../src/domain/observations.ts';
 import { snapshotsMachine } from '../../src/machines/snapshots.machine.ts';
+import type { EtcdCluster } from '../../src/ports/etcd-cluster.ts';
 import type { NodeShell } from '../../src/ports/node-shell.ts';
 
 test('a snapshot that starts while no container runs fails without opening a connection', async () => {
@@ -15,7 +16,7 @@ test('a snapshot that starts while no container runs fails without opening a con
   const { started } = run.make({ kind: 'event', event: { type: 'etcd.snapshot' } });
 
   const shell = { saveSnapshot: () => assert.fail('it connected') } as unknown as NodeShell;
-  const actor = createActor(defineSaveSnapshotActor(shell), { input: started[0]?.input as never });
+  const actor = createActor(defineSaveSnapshotActor(shell, {} as EtcdCluster), { input: started[0]?.input as never });
   await assert.rejects(toPromise(actor.start()), { code: 'REGENT_ETCD_UNREACHABLE' });
 });
 

@@ -1,14 +1,15 @@
 /** The schedule of etcd snapshots. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { OnQuorumLoss } from '../../src/domain/quorum-recovery.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
 /** Time for a healthy cluster to list the snapshots and to take one. */
 const soonMs = 5_000;
 
-async function healthyWorld(): Promise<SimWorld> {
-  const world = new SimWorld({ seed: 1, size: 3, agents: 4 });
+async function healthyWorld(onQuorumLoss: OnQuorumLoss = 'accept-loss'): Promise<SimWorld> {
+  const world = new SimWorld({ seed: 1, size: 3, agents: 4, onQuorumLoss });
   world.startDaemon();
   assert.ok(await world.run(60_000, () => world.isHealthy()));
   await world.run(soonMs);
@@ -64,3 +65,27 @@ for (const changesDaemon of [false, true])
     assert.equal(containers.snapshots.length, before + 1);
     world.end();
   });
+
+test('a survivor that is behind the newest snapshot takes none, so that a restart does not restore its older data', async () => {
+  const world = await healthyWorld('ask');
+  // Without a leader, a surviving voter is the source.
+  const [survivor = assert.fail('no container'), ...others] = world.containers.living.toSorted((a, b) => a.taskId.localeCompare(b.taskId));
+  world.etcd.moveLeaderTo(others[0]?.taskId ?? '');
+  await world.run(soonMs);
+  const takeSnapshot = async (): Promise<number> => {
+    world.daemons.order(world.daemonPlace, { type: 'etcd.snapshot' });
+    await world.run(2_000);
+    return world.containers.snapshots.length;
+  };
+  world.network.cut(survivor.taskId);
+  world.reconsider();
+  world.etcd.step(world.leader ?? '', 'key', () => 'value');
+  const count = await takeSnapshot();
+  for (const { taskId } of others) world.kill(taskId);
+  world.network.healAll();
+  world.reconsider();
+  await world.run(soonMs);
+  assert.equal(await takeSnapshot(), count);
+  assert.match(world.eventsOf('snapshot.failed')[0]?.sentence ?? '', /behind the newest snapshot/);
+  world.end();
+});
