@@ -58,8 +58,8 @@ export const mutants: readonly Mutant[] = [
     'membership',
     'founders-left-behind',
     'founders that may have elected are forgotten as soon as one of them ends, and another etcd cluster is founded beside them',
-    'return bootstraps.find((members) => !members.every(({ name }) => mayLive(name))) ?? [];',
-    'return bootstraps.find((members) => !members.some(({ name }) => mayLive(name))) ?? [];',
+    '.find((members) => !members.every(({ name }) => mayLive(name))) ?? [];',
+    '.find((members) => !members.some(({ name }) => mayLive(name))) ?? [];',
   ),
   actors(
     'etcd',
