@@ -144,6 +144,7 @@ export class SimEtcd {
       const [name = '', peerUrl = ''] = entry.split('=');
       return { name, peerUrl };
     });
+    if (new Set(peers.map(({ peerUrl }) => peerUrl)).size < peers.length) throw new Error('initial cluster has duplicate url');
     const own = peerUrlOf(address);
     const cluster =
       start.initialClusterState === 'new'

@@ -1,7 +1,9 @@
 /** Faults while a cluster is forming. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { peerUrlOf } from '../../src/domain/membership.ts';
 import { isFormed, type ClusterContext } from '../../src/machines/cluster/context.ts';
+import type { EtcdStart } from '../../src/ports/node-shell.ts';
 import { loseHost } from '../../src/sim/faults/hosts.ts';
 import { followAdvice } from '../../src/sim/operator.ts';
 import { SimWorld } from '../../src/sim/world.ts';
@@ -72,4 +74,11 @@ test('if most members die after they responded but before the daemon has seen a 
   assert.ok(await world.run(150_000, () => world.isHealthy()), world.violations[0] ?? world.failedCheck() ?? '');
   assert.ok(world.etcd.runs(survivor));
   world.end();
+});
+
+test('etcd refuses an initial cluster in which a container has the address of a dead one', () => {
+  const { etcd } = new SimWorld({ seed: 1, size: 3, agents: 3 });
+  const initialCluster = ['a', 'b'].map((name) => `${name}=${peerUrlOf('10.0.0.1')}`).join();
+  const start = { name: 'b', initialCluster, initialClusterState: 'new' } as EtcdStart;
+  assert.throws(() => etcd.start('b', '10.0.0.1', start), /duplicate url/);
 });
