@@ -79,6 +79,8 @@ test('a partitioned container stops its kernels before their replacements start,
       world.network.cut(kernel.host.agentId);
       world.reconsider();
     };
+    // The short partition lasts about as long as the simulated Mesos waits for an agent by default.
+    world.mesos.agentTimeoutsMs.set(kernel.host.agentId, 10_000);
     cut();
     await until(world, () => world.kernels.running.length === 0, 3_100);
     await world.run(2_000);
