@@ -26,6 +26,9 @@ export async function removeDataplane({ deployment, run }: HookContext): Promise
   // A link disappears by itself together with its container's network namespace.
   for (const [link] of (await run('ip', ['-brief', 'link'])).matchAll(/^(cali[0-9a-f-]{11}|vxlan\.calico)/gm))
     await run('ip', ['link', 'delete', link]).catch(() => '');
-  if (deployment.calico.kind === 'embedded') await run('nft', ['add table ip calico; delete table ip calico']);
-  else for (const [set] of (await run('ipset', ['list', '-name'])).matchAll(/^cali4.*/gm)) await run('ipset', ['destroy', set]);
+  // Felix 3.32 keeps its ARP rules in an nftables table, even in iptables mode.
+  for (const [table] of (await run('nft', ['list', 'tables'])).matchAll(/^table (ip calico|arp calico-arp)$/gm))
+    await run('nft', [`delete ${table}`]);
+  if (deployment.calico.kind !== 'embedded')
+    for (const [set] of (await run('ipset', ['list', '-name'])).matchAll(/^cali4.*/gm)) await run('ipset', ['destroy', set]);
 }
