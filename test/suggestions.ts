@@ -48,6 +48,8 @@ export async function runSuggestions({ mode, selection, agent, run }: Subject): 
   const output = await selectedOutput(createOutput({ json: false, quiet: true, redraw: false }, stream, stream), selection, {});
   const commands = suggestionsIn(foldersOf[mode])
     .filter((suggestion) => !notRun.test(suggestion))
+    // Only a cluster that has a Docker engine suggests its log.
+    .filter((suggestion) => suggestion !== 'logs docker' || process.env['REGENT_TEST_MESOS'] === undefined)
     .map((suggestion) =>
       suggestion
         .replace(/^scale .*/, 'scale 3')

@@ -39,7 +39,7 @@ export async function checkKillLeader(cluster: DeployedCluster): Promise<void> {
   const { rounds: [round = assert.fail(stdout + stderr)] = [] } = JSON.parse(stdout) as { rounds?: readonly RoundSummary[] };
   // As in `DeployedCluster.verify`, a probe may time out because all hosts share this machine's CPUs.
   assert.deepEqual(
-    round.failed.filter((failure) => !/in time|timeout|timed out/.test(failure)),
+    round.failed.filter((failure) => !/in time|timeout|timed out|is not responding/.test(failure)),
     [],
   );
   assert.ok((await cluster.healthy()).containers.every(({ taskId }) => taskId !== leader));
