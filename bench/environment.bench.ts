@@ -1,5 +1,5 @@
 /**
- * Importing pandas from the share against local disk, and listing a large folder against release ebfde5d. That release's code does not
+ * Importing pandas from %pip against a plain venv, and listing a large folder against release ebfde5d. That release's code does not
  * run here: its side is the contents manager that it used, Jupyter's own, on a second mount of the same volume with its mount options.
  */
 import { execFileSync, spawn } from 'node:child_process';
@@ -41,7 +41,7 @@ async function importRows(name: string): Promise<readonly Row[]> {
   inLeader(
     name,
     `set -e; python -m venv --without-pip /tmp/local
-    cd /shared/home/python; cp lib/python3.13/site-packages/regent.pth /tmp/local/lib/python3.13/site-packages
+    cd /opt/packages/python; echo /opt/jupyter/lib/python3.13/site-packages > /tmp/local/lib/python3.13/site-packages/image.pth
     bin/${install}; /tmp/local/bin/${install}`,
   );
   const timed = (prefix: string): string =>
@@ -49,12 +49,12 @@ async function importRows(name: string): Promise<readonly Row[]> {
 assert pandas.__file__.startswith("${prefix}"); print((time.perf_counter() - t) * 1000)'`;
   // This compiles the modules that are used.
   inLeader(name, timed('/tmp/local'));
-  const first = spread([Number(inLeader(name, timed('/shared/home/python')))]);
-  const [local, shared] = inTurns(name, [timed('/tmp/local'), timed('/shared/home/python')]);
+  const first = spread([Number(inLeader(name, timed('/opt/packages/python')))]);
+  const [local, installed] = inTurns(name, [timed('/tmp/local'), timed('/opt/packages/python')]);
   return [
-    { what: `import pandas from local disk, ${rounds} rounds`, measured: local.text },
-    { what: 'from the share', measured: shared.text, ratio: local.medianMs / shared.medianMs, atLeast: 1 / 1.5 },
-    { what: 'from the share, first import in a container', measured: `${first.medianMs} ms`, ratio: local.medianMs / first.medianMs },
+    { what: `import pandas from a plain venv, ${rounds} rounds`, measured: local.text },
+    { what: 'from `%pip`', measured: installed.text, ratio: local.medianMs / installed.medianMs, atLeast: 1 / 1.2 },
+    { what: 'the same, first import in a container', measured: `${first.medianMs} ms`, ratio: local.medianMs / first.medianMs },
   ];
 }
 

@@ -29,9 +29,11 @@ chroot "$root" /usr/bin/python3 -m venv --without-pip /opt/jupyter
 # --no-deps: the lists are complete, and leave out on purpose what only slows the start (see there). pip stays, for `%pip install`.
 chroot "$root" /opt/jupyter/bin/python "$(cd "$root" && echo tmp/wheels/pip-*.whl)/pip" --isolated install \
   --quiet --no-index --find-links /tmp/wheels --no-deps --no-cache-dir --no-compile \
-  $(cd "$root" && for list in tmp/wheels/*.txt; do [ "${list##*/}" = requirements-widgets.txt ] || echo "-r /$list"; done)
-chroot "$root" /opt/jupyter/bin/python -B -m pip --isolated install --quiet --no-index --find-links /tmp/wheels --no-deps --no-cache-dir \
-  --no-compile --target /opt/widgets -r /tmp/wheels/requirements-widgets.txt
+  $(cd "$root" && for list in tmp/wheels/*.txt; do echo "-r /$list"; done | grep -vE 'requirements-(widgets|uv)')
+for name in widgets uv; do
+  chroot "$root" /opt/jupyter/bin/python -B -m pip --isolated install --quiet --no-index --find-links /tmp/wheels --no-deps --no-cache-dir \
+    --no-compile --target /opt/$name -r /tmp/wheels/requirements-$name.txt
+done
 rm -r "$root"/tmp/wheels
 
 venv=$root/opt/jupyter
@@ -42,6 +44,10 @@ rm -rf "$packages"/jupyterlab/static "$packages"/jupyterlab/galata
 find "$packages"/jupyterlab/staging -type f ! -name package.json -delete
 rm -rf "$packages"/jedi/third_party/django-stubs
 find "$packages"/babel/locale-data -type f ! -name 'en*' ! -name root.dat -delete
+# jupyter-lsp is left out, and pip would report that as an error whenever a user upgrades another dependency of JupyterLab.
+sed -i '/^Requires-Dist: jupyter-lsp/d' "$packages"/jupyterlab-[0-9]*.dist-info/METADATA
+echo /opt/uv > "$packages"/uv.pth
+ln -s /opt/uv/bin/uv /opt/uv/bin/uvx "$root"/usr/local/bin
 # The widgets come last for Python and for JupyterLab. Their bundle for the classic Notebook is not needed.
 echo /opt/widgets > "$packages"/widgets.pth
 install -d "$root"/usr/local/share/jupyter

@@ -2,11 +2,13 @@
 # relock.sh > requirements.txt: resolves JupyterLab and its dependencies for the image's Python anew. Maintainers only.
 # relock.sh science > requirements-science.txt: the same for numpy, pandas and matplotlib, beside what requirements.txt has.
 # relock.sh widgets > requirements-widgets.txt: the same for ipywidgets.
+# relock.sh uv > requirements-uv.txt: the same for uv.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 lock=requirements.txt known=/dev/null wanted='jupyterlab>=4.6 cloudpickle'
 [ "${1:-}" != science ] || lock=requirements-science.txt known=$here/requirements.txt wanted='numpy pandas matplotlib'
 [ "${1:-}" != widgets ] || lock=requirements-widgets.txt known=$here/requirements.txt wanted=ipywidgets
+[ "${1:-}" != uv ] || lock=requirements-uv.txt wanted=uv
 # Standard output may be that file: it is empty by now, but its heading is in the last commit.
 git -C "$here" show "HEAD:./$lock" | sed '/^[^#]/,$d'
 resolved=$("$here/resolve.sh" "$known" $wanted)

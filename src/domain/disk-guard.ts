@@ -20,7 +20,7 @@ export interface DiskUsage {
   readonly id: string;
   /** Free space on the disk that holds the container. */
   readonly freeBytes: number;
-  /** What the container has written outside the share. */
+  /** What the container has written outside the share, apart from its copy of the user's Python packages. */
   readonly writtenBytes: number;
 }
 

@@ -11,6 +11,8 @@ import { after, before, describe, test } from 'node:test';
 import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
+import { script } from '../../src/adapters/ssh/scripts.ts';
+import { shellQuote } from '../../src/util/shell.ts';
 import { runCell } from '../../src/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
@@ -157,7 +159,7 @@ print(os.path.basename(os.getcwd()), os.path.basename(__session__), parent.count
     node.inside(`kill -KILL ${second}`);
     assert.equal(await run('print(6 * 7)'), '42', 'a kernel starts also without a spare');
     const third = await next(second);
-    node.inside('chpst -u regent:regent sh -c "cd /shared/home/python/lib/python3.*/site-packages; touch new.py; rm new.py"');
+    node.inside('chpst -u regent:regent sh -c "cd /opt/packages/python/lib/python3.*/site-packages; touch new.py; rm new.py"');
     await next(third);
   });
 
@@ -176,7 +178,7 @@ print(int(numpy.arange(4).sum()), len(pandas.DataFrame({'a': [1]})))`;
     assert.doesNotMatch(node.inside('cat /etc/hosts'), /contract/);
   });
 
-  test("a user's packages are installed on the share, and take precedence over the image's", async () => {
+  test("a user's packages are stored on the share, and take precedence over the image's", async () => {
     const wheel = `import zipfile
 def make(name, version):
     info = f'{name}-{version}.dist-info'
@@ -189,6 +191,37 @@ make('ours', '1'); make('cycler', '99')
 get_ipython().run_line_magic('pip', 'install --no-index ./ours-1-py3-none-any.whl ./cycler-99-py3-none-any.whl')`;
     assert.match(await run(wheel), /Successfully installed cycler-99 ours-1/);
     assert.equal(await run('import ours, cycler; print(ours.where, cycler.where)'), 'user 1 user 99');
+  });
+
+  test("a package's data and configuration for Jupyter are found, and pip sees no broken requirement in the image", async () => {
+    const install = `cd /opt/packages/python; mkdir -p share/jupyter/kernels/ours etc/jupyter/labconfig
+echo '{"argv": ["python"], "display_name": "Ours", "language": "python"}' > share/jupyter/kernels/ours/kernel.json
+echo '{"fromPackage": "found"}' > etc/jupyter/labconfig/page_config.json`;
+    assert.equal(
+      await run(`import subprocess; print(subprocess.call(["regent-packages", "run", "sh", "-ec", ${JSON.stringify(install)}]))`),
+      '0',
+    );
+    assert.ok('ours' in (await api<{ kernelspecs: object }>('GET', '/api/kernelspecs')).kernelspecs);
+    assert.match(await (await ask('/lab')).text(), /"fromPackage": "found"/);
+    assert.match(node.inside('/opt/jupyter/bin/python -B -m pip check'), /No broken requirements/);
+  });
+
+  test('the disk guard frees the caches, and does not count the packages', () => {
+    const asUser = (command: string): string => node.inside(`chpst -u regent:regent ${command}`);
+    const writtenMib = (): number =>
+      Number(node.inside(`bash -c ${shellQuote(script('disk-usage', String(2 ** 50)))}`).split(' ')[1]) / 2 ** 20;
+    const large = '/opt/packages/python/large';
+    asUser(`/usr/lib/regent/bin/regent-packages run fallocate -l 40M ${large}`);
+    asUser('sh -c "mkdir -p /home/regent/.cache; fallocate -l 40M /home/regent/.cache/large"');
+    try {
+      assert.ok(writtenMib() < 30);
+      asUser('fallocate -l 40M /scratch/large');
+      assert.ok(writtenMib() > 30);
+      assert.equal(node.inside('ls /home/regent/.cache/large 2>/dev/null; cat /run/regent/min-free-disk'), `${2 ** 50}\n`);
+    } finally {
+      node.inside('rm -f /scratch/large /run/regent/min-free-disk');
+      asUser(`/usr/lib/regent/bin/regent-packages run rm ${large}`);
+    }
   });
 
   test('pip fails promptly if no package index is reachable', async () => {
@@ -218,7 +251,7 @@ for pid in os.getpid(), os.getppid(): print(os.getpriority(os.PRIO_PROCESS, pid)
 
   test("a login has the notebook's home, or a warning and the container's own while the share is unavailable", async () => {
     const logIn = (): string => node.inside(`${ssh('regent', '-o LogLevel=ERROR')} 'echo $HOME $PWD; command -v python3' 2>&1`);
-    assert.equal(logIn(), '/shared/home /shared/home\n/shared/home/python/bin/python3\n');
+    assert.equal(logIn(), '/shared/home /shared/home\n/opt/packages/python/bin/python3\n');
     node.inside('mv /shared /away');
     try {
       assert.match(logIn(), /^regent: the share is unavailable.*\n\/home\/regent \/home\/regent\n\/opt\/jupyter\/bin\/python3\n$/);

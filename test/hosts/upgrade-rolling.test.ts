@@ -8,6 +8,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
 import { shellQuote } from '../../src/util/shell.ts';
+import { until } from '../patience.ts';
+import { installSmallWheel } from '../small-wheel.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease } from './releases.ts';
 import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
@@ -17,6 +19,10 @@ const name = `rolling${process.pid.toString(36)}`;
 const repository = ['--repository', '/srv/backups', '--password-file', '/root/password'];
 let host: TestHost;
 let cluster: HostedCluster;
+let oldPackages = '';
+
+const asUser = (k: number, script: string): Promise<string> => cluster.run('ssh', `${name}-${k}`, '--', script);
+const hashOldPackages = (): Promise<string> => asUser(0, 'find ~/python -type f | sort | xargs sha256sum');
 
 before(async () => {
   const release = await prepareRelease('27ab5502');
@@ -26,6 +32,9 @@ before(async () => {
   assert.equal(exitCode, 0, stderr);
   cluster = new HostedCluster(host, name, (JSON.parse(stdout) as { jupyterUrl: string }).jupyterUrl, join(release, 'regent'));
   await cluster.run('ssh', `${name}-0`, '--', 'echo content >/shared/notebooks/data.txt');
+  // This is the command that %pip runs.
+  await asUser(0, installSmallWheel('/shared/home/python/bin/python -m pip', 'installed', 1));
+  oldPackages = await hashOldPackages();
   await cluster.inContainer(1, 'etcdctl put app/key value');
   await host.sh('umask 077; echo secret >/root/password');
   await cluster.run('backup', ...repository);
@@ -41,6 +50,7 @@ async function assertDataKept(): Promise<void> {
   const { version, commandVersion, applied } = await cluster.healthy();
   assert.equal(await cluster.download('data.txt'), 'content\n');
   assert.equal(await cluster.inContainer(1, 'etcdctl get --print-value-only app/key'), 'value\n');
+  assert.equal(await asUser(1, `python -c 'import installed; installed.main()'`), 'installed 1\n');
   assert.deepEqual([version, applied?.memMib], [commandVersion, 700]);
 }
 
@@ -56,6 +66,16 @@ test('a cluster of 0.3.0 is upgraded without a failed request', async () => {
     tasksOf(await cluster.status()).filter((task) => oldTasks.includes(task)),
     [],
   );
+});
+
+test('its %pip packages move to the local disks, keep their paths, and stay on the share for a rollback', async () => {
+  const isLocal = async (k: number): Promise<boolean> =>
+    (await asUser(k, `python -c 'import installed; print(installed.__file__)'`)).startsWith('/opt/packages/python/');
+  for (const k of [0, 1, 2]) await until(`container ${k} has the packages`, () => isLocal(k), 180_000, 1_000);
+  assert.equal(await asUser(2, 'installed; ~/python/bin/installed'), 'installed 1\ninstalled 1\n');
+  await asUser(1, installSmallWheel('~/python/bin/pip', 'later', 1));
+  assert.equal(await asUser(2, 'later; find ~/.packages ! -user regent'), 'later 1\n');
+  assert.equal(await hashOldPackages(), oldPackages);
 });
 
 test('it keeps running when its systemd unit is installed and removed', async () => {

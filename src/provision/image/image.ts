@@ -44,9 +44,9 @@ export function pythonLocks(kind: NotebookPackages['kind']): readonly string[] {
   );
 }
 
-/** All Python packages of the base. Unlike those of `pythonLocks`, the widgets' versions do not constrain the user's requirements. */
+/** All Python packages of the base. Unlike those of `pythonLocks`, the widgets and uv do not constrain the user's requirements. */
 export function baseLocks(kind: NotebookPackages['kind']): readonly string[] {
-  return [...pythonLocks(kind), join(imageSources, 'requirements-widgets.txt')];
+  return [...pythonLocks(kind), join(imageSources, 'requirements-widgets.txt'), join(imageSources, 'requirements-uv.txt')];
 }
 
 /** Regent's own files, which become the top layer unchanged. */

@@ -11,6 +11,8 @@ import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { cacheDirectory, imageSources } from '../../../src/provision/image/image.ts';
 import { pythonOf } from '../../../src/provision/image/wheels.ts';
 import { slowTest } from '../../extent.ts';
+import { patiently } from '../../patience.ts';
+import { installSmallWheel } from '../../small-wheel.ts';
 import { api } from '../lifecycle/notebook-user.ts';
 import { login, type GetWorld } from './context.ts';
 import { regent } from '../test-cluster.ts';
@@ -18,7 +20,8 @@ import { regent } from '../test-cluster.ts';
 async function kernel(world: ChaosCluster, t: TestContext): Promise<(code: string) => Promise<string>> {
   const { id } = await api<{ id: string }>(world, 'POST', 'kernels', { name: 'python3' });
   t.after(() => world.outside.ask(`/api/kernels/${id}`, { method: 'DELETE', headers: { authorization: `token ${world.token}` } }));
-  return async (code) => (await runCell(`${world.outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`, code, true)).trim();
+  return async (code) =>
+    (await runCell(`${world.outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`, code, true, patiently)).trim();
 }
 
 export function notebookTests(world: GetWorld): void {
@@ -48,42 +51,37 @@ print(chr(m.buf[-1])); m.close(); m.unlink()`;
     const remotely = `import shlex, subprocess
 print(subprocess.check_output(["ssh", "-n", "${peer}", "python3", "-c", shlex.quote('${facts}')], text=True))`;
     const local = await run(facts);
-    assert.match(local, /^\/shared\/home\/python \/shared\/home /);
+    assert.match(local, /^\/opt\/packages\/python \/shared\/home /);
     assert.equal(await run(remotely), local);
     assert.equal(await run(`!echo sent > /tmp/f && scp -q /tmp/f ${peer}: && cat ~/f && rm ~/f`), 'sent');
   });
 
-  test('an import sees what another container has changed in an installed package', async () => {
-    const folder = '/shared/home/python/lib/python3.13/site-packages/changing';
-    const read = (): Promise<string> => login(world(), 1, `python -c 'import changing.inner as m; print(m.value)'`);
-    const write = (script: string): Promise<string> => login(world(), 2, `set -e; mkdir -p ${folder}; cd ${folder}; ${script}`);
-    await write('echo "from . import inner" > __init__.py; echo "value = 1" > inner.py; touch -d yesterday inner.py');
-    assert.equal(await read(), '1');
-    await write('echo "value = 2" > inner.py');
-    assert.equal(await read(), '2');
+  test('what pip or uv installs in one container is at once in the others, also in a running kernel', async (t) => {
+    const run = await kernel(world(), t);
+    await run('pass');
+    await login(world(), 1, installSmallWheel('pip', 'everywhere', 1));
+    assert.match(await run('import everywhere; print(everywhere.version, everywhere.__file__)'), /^1 \/opt\/packages\/python\//);
+    await login(world(), 2, installSmallWheel('uv pip', 'everywhere', 2));
+    assert.equal(await login(world(), 1, 'everywhere'), 'everywhere 2');
 
-    const program = `import importlib, os, pkgutil, shutil, sys, traceback, warnings, changing
-def write(name, text):
-    os.makedirs(os.path.dirname(f"${folder}/{name}"), exist_ok=True)
-    with open(f"${folder}/{name}", "w") as file: file.write(text)
-write("inner.py", "value = 33"); assert importlib.reload(changing.inner).value == 33
-write("space/late.py", "value = 4"); import changing.space.late; assert changing.space.late.value == 4
-write("old.py", "import warnings; warnings.warn('old', stacklevel=2)")
-with warnings.catch_warnings(record=True) as seen: import changing.old
-assert seen[0].filename == "<string>", seen[0].filename
-write("bad.py", "1 / 0")
-try: import changing.bad
-except ZeroDivisionError as error: assert len(traceback.extract_tb(error.__traceback__)) == 2
-write("loose.py", "value = 1 is 1")
-with warnings.catch_warnings(action="error"): import changing.loose
-with warnings.catch_warnings(record=True, action="default") as seen:
-    for k in (1, 2): warnings.warn("once"); write(f"new{k}.py", ""); importlib.import_module(f"changing.new{k}")
-assert len(seen) == 1 and not os.path.exists("${folder}/__pycache__")
-assert {"bad", "inner", "loose", "new1", "new2", "old"} == {found.name for found in pkgutil.iter_modules(changing.__path__)}
-os.remove("${folder}/bad.py"); assert importlib.util.find_spec("changing.bad") is None
-assert not [entry for entry in os.scandir("/proc/self/fd") if "/share" in os.readlink(entry)]
-shutil.rmtree("${folder}"); print(type(changing.__loader__).__module__)`;
-    assert.equal(await login(world(), 1, `python -c ${shellQuote(program)}`), 'regent_imports');
+    const killed = `regent-packages run sh -c 'rm -r /opt/packages/python/lib/*/site-packages/everywhere; kill -KILL $PPID'`;
+    assert.equal(
+      await login(world(), 1, `${killed}; /shared/home/python/bin/python -c 'import everywhere; print(everywhere.version)'`),
+      '2',
+    );
+    assert.match(await run('%pip uninstall --yes everywhere'), /Successfully uninstalled everywhere-2/);
+    assert.equal(await login(world(), 2, `python -c 'import importlib.util as u; print(u.find_spec("everywhere"))'`), 'None');
+  });
+
+  test('caches and /scratch are on the local disk, and a clone keeps its objects in one pack', async () => {
+    const script = `set -e; cd "$(mktemp -d -p /shared/home)"; trap 'rm -rf "$PWD" /scratch/origin' EXIT
+      stat -c %m /scratch "$XDG_CACHE_HOME"; pip cache dir; echo "$HF_HOME"
+      git init -q /scratch/origin; seq 40 | split -l 1 - /scratch/origin/f; echo 'value = 1' > /scratch/origin/mine.py
+      git -C /scratch/origin add .; git -C /scratch/origin -c user.name=n -c user.email=n@example.org commit -qm first
+      git init -q; git pull -q /scratch/origin; diff -r -x .git . /scratch/origin; git count-objects -v | grep -E '^(count|packs)'
+      python -c 'import mine'; test ! -e __pycache__`;
+    const expected = ['/', '/', '/home/regent/.cache/pip', '/shared/home/.cache/huggingface', 'count: 0', 'packs: 1'];
+    assert.deepEqual((await login(world(), 1, script)).split('\n'), expected);
   });
 
   slowTest("Dask's SSHCluster runs a job on all containers", async (t) => {
@@ -99,9 +97,7 @@ with SSHCluster(${JSON.stringify(hosts)}, scheduler_options={"dashboard": False}
     client.wait_for_workers(3)
     tasks = [client.submit(socket.gethostname, workers=[worker], pure=False) for worker in client.nthreads()]
     print(len(set(client.gather(tasks))), "hosts")`;
-    // The dependencies too: later kernels would map msgpack from the share, and so not survive a remount.
-    t.after(() => login(world(), 0, 'pip uninstall --quiet --yes $(pip freeze --path ~/python/lib/*/site-packages)'));
+    t.after(() => login(world(), 0, 'pip uninstall --quiet --yes $(pip freeze --path /opt/packages/python/lib/*/site-packages)'));
     assert.match(await login(world(), 0, `python -c ${shellQuote(job)}`), /^3 hosts$/m);
-    assert.equal(await login(world(), 0, 'find ~/python/lib/*/site-packages/distributed -name __pycache__'), '');
   });
 }

@@ -17,6 +17,7 @@ import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { servicePid, startService, stopService } from '../../../src/targets/local/services.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
+import { installSmallWheel } from '../../small-wheel.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
 import { saveDuringMove } from './planned-move.ts';
 import { restartWithoutPeers } from './storage-restarts.ts';
@@ -110,9 +111,10 @@ export function fileTests(): void {
 
     test('after a remount, kernels and terminals use their files again, or are reported and restarted', async (t) => {
       await sh(leader, 'mkdir "my work"; printf kept > "my work/data"');
+      await sh(second, installSmallWheel('/opt/packages/python/bin/pip', 'compiled', 1));
       const plain = await startKernel(world, 'my work/plain.ipynb');
       const holder = await startKernel(world, 'my work/holder.ipynb');
-      await plain('x = 42');
+      assert.equal(await plain('import compiled; x = 42; print(compiled.version)'), '1');
       const holderPid = await holder('import os; held = open("data"); print(os.getpid())');
       const { name: terminalName } = await api<{ name: string }>(world, 'POST', 'terminals', { cwd: 'my work' });
       const terminal = new WebSocket(`${world.outside.socketUrl}/terminals/websocket/${terminalName}?token=${world.token}`);
@@ -153,6 +155,7 @@ export function fileTests(): void {
           content: { cells, metadata: {}, nbformat: 4, nbformat_minor: 5 },
         });
       };
+      await sh(leader, installSmallWheel('/opt/packages/python/bin/pip', 'replaced', 1));
       await save('rate = 1');
       for (const follower of [second, third]) assert.match(await sh(follower, 'cat rate.ipynb'), /rate = 1/);
       await save('rate = 2');
@@ -161,6 +164,9 @@ export function fileTests(): void {
       assert.match(JSON.stringify(served), /rate = 2/);
       const run = await startKernel(world, 'rate.ipynb');
       assert.match(await run('print(open("rate.ipynb").read())'), /rate = 2/);
+      // The replacement is among them, and has only the share to get the package from.
+      for (const container of await healthyContainers(world))
+        assert.equal(await sh(container, `/opt/packages/python/bin/python -c 'import replaced; replaced.main()'`), 'replaced 1');
     });
 
     test('a writer whose agent is cut off loses its lock, and cannot write when it returns', async (t) => {

@@ -72,8 +72,6 @@ test("the README's figures match the performance page", () => {
     seconds('servers', /of a local cluster/),
     seconds('failover', /new kernel/),
     seconds('failover', /Swarm/),
-    seconds('environment', /^from the share$/),
-    seconds('environment', /local disk/),
     seconds('environment', /Regent's/),
   ]);
 });

@@ -3,7 +3,10 @@ if [ "$(id -un)" = regent ]; then
   PATH=/opt/jupyter/bin:$PATH
   if [ -z "${REGENT_WITHOUT_SHARE:-}" ] && { [ "$PWD" = /shared/home ] || [ -d /shared/home ]; }; then
     HOME=/shared/home
-    PATH=/shared/home/python/bin:$PATH
+    PATH=/usr/lib/regent/bin:/opt/packages/python/bin:$PATH
+    # Caches stay in the container, except for downloaded models. as-notebook-service sets the same.
+    export XDG_CACHE_HOME="${XDG_CACHE_HOME:-/home/regent/.cache}"
+    export HF_HOME="${HF_HOME:-$HOME/.cache/huggingface}" TORCH_HOME="${TORCH_HOME:-$HOME/.cache/torch}"
   fi
   export HOME PATH
 fi

@@ -4,7 +4,12 @@ import hmac
 import sys
 
 sys.path.append("/usr/lib/regent/python")
+from regent_packages.jupyter import find_config, find_data
 from regent_signatures import FolderSignatureStore
+
+find_data()
+if not sys.argv[0].endswith("/regent_standby.py"):
+    find_config()
 
 c.NotebookNotary.store_factory = FolderSignatureStore
 try:
@@ -19,8 +24,6 @@ c.ServerApp.contents_manager_class = "regent_contents.AtomicContentsManager"
 # A trash on the share would be invisible, and would keep the space.
 c.FileContentsManager.delete_to_trash = False
 c.FileContentsManager.always_delete_dir = True
-# Prebuilt extensions that %pip installs. The real path, because Tornado does not serve through links.
-c.LabApp.extra_labextensions_path = ["/mnt/regent/share/home/python/share/jupyter/labextensions"]
 # A terminal that is opened for no folder begins where the notebooks are: what is written elsewhere ends with the container.
 in_notebooks = '[ "$PWD" != /home/regent ] || cd /shared/notebooks; exec /bin/bash -l'
 c.ServerApp.terminado_settings = {"shell_command": ["/usr/lib/regent/expendable", "/bin/sh", "-c", in_notebooks]}

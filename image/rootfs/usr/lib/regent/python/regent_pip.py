@@ -1,4 +1,4 @@
-"""Says in plain words why `pip install` finds nothing, where no index of packages is reached. Loaded by a .pth file."""
+"""Says in plain words why `pip install` finds nothing, where no index of packages is reached. Called by regent_packages/explain.py."""
 
 import sys
 
@@ -61,6 +61,3 @@ def _flat(values):
             yield from value.items()
         else:
             yield key, value
-
-
-explain()

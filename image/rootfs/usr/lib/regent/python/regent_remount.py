@@ -42,7 +42,7 @@ def _after_each_remount(recover: Callable[[], None]) -> None:
 
 
 def _reenter_working_directory() -> None:
-    # An import during the outage may have cached the user's packages as missing.
+    # An import during the outage may have cached a folder on the share as missing.
     importlib.invalidate_caches()
     while cwd := stale_target("/proc/self/cwd", mounts()):
         try:

@@ -1,12 +1,23 @@
-"""Completes the virtual environment on the share, whose regent_site.pth imports this module."""
+"""
+Makes the paths of the old environment on the share lead to the local one. That environment's regent_site.pth imports this module, so after
+a rollback it gets the earlier release's module, and works as before.
+"""
 
-import site
+import os
 import sys
 
-import regent_imports
+from regent_packages import layout
 
-_SITE_PACKAGES = f"lib/python{sys.version_info.major}.{sys.version_info.minor}/site-packages"
 
-# regent.pth only lists the image's packages. This also runs their own .pth files.
-site.addsitedir(f"/opt/jupyter/{_SITE_PACKAGES}")
-regent_imports.install(f"{sys.prefix}/{_SITE_PACKAGES}")
+def _redirect() -> None:
+    arguments = sys.orig_argv[1:]
+    folder, name = os.path.split(os.path.abspath(sys.argv[0]))
+    # An upgrade may have changed the script's entry point.
+    if sys.argv[0] in arguments and os.path.realpath(folder) == os.path.realpath(f"{layout.OLD_VENV}/bin"):
+        if os.path.exists(script := f"{layout.VENV}/bin/{name}") and layout.read(script).startswith(os.fsencode(f"#!{layout.PYTHON}")):
+            arguments[-len(sys.argv)] = script
+    os.execv(layout.PYTHON, [layout.PYTHON, *arguments])
+
+
+if sys.prefix != layout.VENV and os.path.realpath(sys.prefix) == os.path.realpath(layout.OLD_VENV):
+    _redirect()

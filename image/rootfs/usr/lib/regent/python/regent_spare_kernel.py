@@ -14,13 +14,10 @@ from typing import Any
 # As in ipykernel_launcher, nothing is imported from the working directory.
 del sys.path[0]
 
-from regent_imports import open_folders  # noqa: E402
+from ipykernel.kernelapp import IPKernelApp  # noqa: E402
+from jupyter_client import localinterfaces  # noqa: E402
 
-with open_folders:
-    from ipykernel.kernelapp import IPKernelApp
-    from jupyter_client import localinterfaces
-
-    import regent_ipython_paths
+import regent_ipython_paths  # noqa: E402
 
 # A kernel would import these while it starts its shell.
 PRELOADED = (
@@ -47,14 +44,13 @@ class SpareKernelApp(IPKernelApp):
 
     def init_connection_file(self) -> None:
         """The first step of `initialize` that depends on the notebook."""
-        with open_folders:
-            for name in PRELOADED:
-                # The user's IPython may lack it.
-                with suppress(ImportError):
-                    importlib.import_module(name)
-            localinterfaces.local_ips()
-            regent_ipython_paths.cache_lookups()
-            launcher = importlib.util.find_spec("ipykernel_launcher")
+        for name in PRELOADED:
+            # The user's IPython may lack it.
+            with suppress(ImportError):
+                importlib.import_module(name)
+        localinterfaces.local_ips()
+        regent_ipython_paths.cache_lookups()
+        launcher = importlib.util.find_spec("ipykernel_launcher")
         order = json.loads(sys.stdin.buffer.read() or sys.exit())
         with open(os.devnull) as nothing:
             os.dup2(nothing.fileno(), 0)

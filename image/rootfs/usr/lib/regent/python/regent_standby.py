@@ -80,6 +80,7 @@ def main():
     from regent_acceptor import Acceptor
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
+    from regent_packages.jupyter import find_config
 
     class ServerApp(serverapp.ServerApp):
         _is_serving = False
@@ -104,6 +105,7 @@ def main():
             regent_login.bind_cookies_to_token(self)
             regent_readiness.install(self)
             setup.install(self)
+            find_config()
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
                 await self._ask_itself(path)
             await asyncio.start_unix_server(self._obey, sock=control)

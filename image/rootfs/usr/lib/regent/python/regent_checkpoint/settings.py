@@ -10,6 +10,8 @@ from typing import Any
 
 import cloudpickle
 
+from regent_packages.search_path import from_stored, to_stored
+
 from .records import describe
 
 
@@ -31,7 +33,7 @@ def _plot_style(matplotlib: Any) -> dict[str, object]:
 # The module, a getter and a setter. The first two come first because imports depend on them.
 SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], object]]] = {
     "working directory": ("os", lambda m: m.getcwd(), lambda m, value: m.chdir(value)),
-    "sys.path": ("sys", lambda m: m.path, lambda m, value: setattr(m, "path", value)),
+    "sys.path": ("sys", lambda m: to_stored(m.path), lambda m, value: setattr(m, "path", from_stored(value))),
     "recursion limit": ("sys", lambda m: m.getrecursionlimit(), lambda m, value: m.setrecursionlimit(value)),
     "decimal context": ("decimal", lambda m: m.getcontext(), lambda m, value: m.setcontext(value)),
     "random state": ("random", lambda m: m.getstate(), lambda m, value: m.setstate(value)),

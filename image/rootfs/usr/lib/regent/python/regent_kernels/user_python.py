@@ -3,10 +3,12 @@
 import os
 import sys
 
-USER_PYTHON = "/shared/home/python/bin/python"
+from regent_packages import layout
+
+USER_PYTHON = layout.PYTHON
 EXPENDABLE = "/usr/lib/regent/expendable"
 
 
 def user_command(command: list[str]) -> list[str]:
-    is_image_python = command[0] == sys.executable
-    return [USER_PYTHON, *command[1:]] if is_image_python and os.access(USER_PYTHON, os.X_OK) else command
+    is_default = command[0] in (sys.executable, f"{layout.OLD_VENV}/bin/python")
+    return [USER_PYTHON, *command[1:]] if is_default and os.access(USER_PYTHON, os.X_OK) else command

@@ -8,38 +8,41 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from contextlib import suppress
 from typing import NamedTuple
+
+from regent_packages import layout
 
 from ..share import wait_for_mount
 from ..tasks import spawn
 from ..user_python import EXPENDABLE, USER_PYTHON, user_command
 from .children import Child, Children, environment, existing_folder
 
-USER_PACKAGES = f"/shared/home/python/lib/python3.{sys.version_info.minor}/site-packages"
 # regent_remount.py recognizes kernels by the last argument.
 SPARE = [EXPENDABLE, USER_PYTHON, "-m", "regent_spare_kernel", "-f", "/run/regent/jupyter/kernel-spare"]
 IPYKERNEL = [USER_PYTHON, "-m", "ipykernel_launcher"]
 # Any other variable might have changed how the interpreter starts.
 LATE_VARIABLES = {"JPY_SESSION_NAME", "REGENT_RESTORE"}
 CHECK_EVERY_S = 10
-# Checking the packages costs a dozen lookups on every replica, so it is rarer until the first kernel starts.
+# Checking the packages costs several lookups on every replica, so it is rarer until the first kernel starts.
 UNUSED_CHECK_EVERY_S = 60
 # The new kernel has the CPU first.
 REPLACE_AFTER_S = 0.5
 MOUNT_TIMEOUT_S = 30
 
+# The manifest on the share, and the modification time of the local copy.
+Version = tuple[bytes, int]
+
 
 class Spare(NamedTuple):
     child: Child
     environment: dict[str, str]
-    packages_changed_at: int | None
+    packages_version: Version | None
 
 
-def _packages_changed_at() -> int | None:
+def _packages_version() -> Version | None:
     try:
-        return os.stat(USER_PACKAGES).st_mtime_ns
+        return layout.read_manifest(), os.stat(f"{layout.VENV}/{layout.SITE_PACKAGES}").st_mtime_ns
     except OSError:
         return None
 
@@ -67,31 +70,31 @@ class Launcher:
 
     async def launch(self, command: list[str], additions: dict[str, str], cwd: str) -> Child:
         self._is_used = True
-        # Otherwise the kernel would start in another folder, without the user's packages.
+        # Otherwise the kernel would start in another folder.
         await asyncio.to_thread(wait_for_mount, MOUNT_TIMEOUT_S)
-        command, cwd, changed_at = await asyncio.to_thread(lambda: (user_command(command), existing_folder(cwd), _packages_changed_at()))
+        command, cwd, version = await asyncio.to_thread(lambda: (user_command(command), existing_folder(cwd), _packages_version()))
         env = _kernel_environment(additions)
         asyncio.get_running_loop().call_later(REPLACE_AFTER_S, self._check_now.set)
         if command[:3] == IPYKERNEL and additions.keys() <= LATE_VARIABLES:
             # Even a spare that has only just started is faster, because it makes fewer lookups on the share.
-            spare = self._take_spare(changed_at) or (await self._start_spare(changed_at) if self._can_preload else None)
+            spare = self._take_spare(version) or (await self._start_spare(version) if self._can_preload else None)
             if spare and (orders := spare.child.process.stdin):
                 with suppress(OSError), orders:
                     orders.write(json.dumps({"arguments": command[3:], "env": env, "cwd": cwd}).encode())
                     return spare.child
         return await self._children.start([EXPENDABLE, *map(os.path.expanduser, command)], env=env, cwd=cwd, stdin=subprocess.DEVNULL)
 
-    def _take_spare(self, changed_at: int | None) -> Spare | None:
+    def _take_spare(self, version: Version | None) -> Spare | None:
         """One that is out of date is killed."""
         spare, self._spare = self._spare, None
-        if spare and (spare.child.exited.done() or (spare.environment, spare.packages_changed_at) != (_kernel_environment({}), changed_at)):
+        if spare and (spare.child.exited.done() or (spare.environment, spare.packages_version) != (_kernel_environment({}), version)):
             spare.child.signal(signal.SIGKILL)
             return None
         return spare
 
-    async def _start_spare(self, changed_at: int | None) -> Spare:
+    async def _start_spare(self, version: Version | None) -> Spare:
         env = _kernel_environment({})
-        return Spare(await self._children.start(SPARE, env=env, stdin=subprocess.PIPE, bufsize=0), env, changed_at)
+        return Spare(await self._children.start(SPARE, env=env, stdin=subprocess.PIPE, bufsize=0), env, version)
 
     async def _keep_spare(self) -> None:
         while True:
@@ -104,11 +107,11 @@ class Launcher:
                 await self._renew_spare()
 
     async def _renew_spare(self) -> None:
-        changed_at = await asyncio.to_thread(_packages_changed_at) if self._wishes else None
-        self._spare = self._take_spare(changed_at)
+        version = await asyncio.to_thread(_packages_version) if self._wishes else None
+        self._spare = self._take_spare(version)
         self._can_preload |= self._spare is not None
-        if self._spare is None and changed_at is not None:
-            self._spare = spare = await self._start_spare(changed_at)
+        if self._spare is None and version is not None:
+            self._spare = spare = await self._start_spare(version)
             spare.child.exited.add_done_callback(lambda _: self._forget(spare.child))
 
     def _forget(self, child: Child) -> None:
