@@ -13,6 +13,7 @@ import time
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from queue import SimpleQueue
+from typing import IO, Any
 
 from regent_kernels.share import is_outage
 
@@ -64,35 +65,48 @@ def replacing(path: str, mode: int | None = None) -> Generator[str]:
         commit(staged, target, mode)
 
 
+@contextmanager
+def replacement_file(path: str, encoding: str | None = None, mode: int | None = None) -> Generator[IO[Any]]:
+    """Like `replacing`, but yields the open file, which saves opening it again. It is binary without an encoding."""
+    target = writable_target(path)
+    with staged_path(target) as staged, open(staged, "x" if encoding else "xb", encoding=encoding) as file:
+        yield file
+        file.flush()
+        _commit_open(file.fileno(), staged, target, mode)
+
+
 def writable_target(path: str) -> str:
     """Resolves a symbolic link. Raises OSError if the file may not be written, which a rename would not check."""
-    target = _follow_links(path)
-    try:
-        if stat.S_ISDIR(os.stat(target).st_mode):
-            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
-        checked = target
-    except FileNotFoundError:
-        checked = os.path.dirname(target)
+    target, mode = _follow_links(path)
+    if stat.S_ISDIR(mode):
+        raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
+    checked = target if mode else os.path.dirname(target)
     if not os.access(checked, os.W_OK):
         code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
         raise OSError(code, os.strerror(code), path)
     return target
 
 
-def _follow_links(path: str) -> str:
-    """os.path.realpath() would take a failure of the share to mean that the path is no link."""
+def _follow_links(path: str) -> tuple[str, int]:
+    """The target and its mode, which is 0 if it is missing. os.path.realpath() would take a failure of the share for "no link"."""
     for _ in range(MAX_LINKS):
         try:
-            path = os.path.join(os.path.dirname(path), os.readlink(path))
-        except OSError as error:
-            if error.errno not in (errno.EINVAL, errno.ENOENT):
-                raise
-            return path
+            mode = os.lstat(path).st_mode
+        except FileNotFoundError:
+            return path, 0
+        if not stat.S_ISLNK(mode):
+            return path, mode
+        path = os.path.join(os.path.dirname(path), os.readlink(path))
     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
 
 
 def commit(staged: str, target: str, mode: int | None = None) -> None:
     """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
+    with open(staged, "rb") as file:
+        _commit_open(file.fileno(), staged, target, mode)
+
+
+def _commit_open(descriptor: int, staged: str, target: str, mode: int | None) -> None:
     with suppress(FileNotFoundError):
         status = os.stat(target)
         current = status.st_mode
@@ -102,29 +116,29 @@ def commit(staged: str, target: str, mode: int | None = None) -> None:
         mode = current if mode is None else mode
         if status.st_gid != os.getegid():
             with suppress(PermissionError):
-                os.chown(staged, -1, status.st_gid)
+                os.chown(descriptor, -1, status.st_gid)
         try:
             for name in os.listxattr(target):
                 if name.startswith(("user.", "system.posix_acl")):
-                    os.setxattr(staged, name, os.getxattr(target, name))
+                    os.setxattr(descriptor, name, os.getxattr(target, name))
         except OSError as error:
             if is_outage(error):
                 raise
-    with open(staged, "rb") as file:
-        if mode is not None:
-            os.fchmod(file.fileno(), stat.S_IMODE(mode))
-        os.fsync(file.fileno())
-        _retain(target)
-        try:
-            os.replace(staged, target)
-        except PermissionError:
-            # The file is writable but its folder is not, so an atomic replacement is impossible.
-            _overwrite(staged, target)
-            _sync(target)
-        else:
-            # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
-            os.fsync(file.fileno())
-            _sync(os.path.dirname(target))
+    # A stat asks one brick at most. A chmod is a transaction on all of them.
+    if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(os.fstat(descriptor).st_mode):
+        os.fchmod(descriptor, stat.S_IMODE(mode))
+    os.fsync(descriptor)
+    _retain(target)
+    try:
+        os.replace(staged, target)
+    except PermissionError:
+        # The file is writable but its folder is not, so an atomic replacement is impossible.
+        _overwrite(staged, target)
+        _sync(target)
+    else:
+        # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
+        os.fsync(descriptor)
+        _sync(os.path.dirname(target))
 
 
 def start_sweeping() -> None:

@@ -1,7 +1,8 @@
 """
 Jupyter's contents API with atomic writes. Jupyter's own manager truncates a file and rewrites it in place.
 
-Renames run on the event loop, so that none falls between the stat and the open of a download.
+Renames run on the event loop, so that none falls between the stat and the open of a download. Several overrides only save
+lookups: without the cache, each component of each path is a round trip to the bricks.
 """
 
 import asyncio
@@ -15,27 +16,44 @@ from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from typing import IO, Any
 
-from jupyter_core.paths import is_hidden
+from jupyter_core.paths import is_file_hidden, is_hidden
 from jupyter_server.services.contents.filecheckpoints import AsyncFileCheckpoints
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
+from jupyter_server.utils import ApiPath, to_os_path
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_atomic import replacing, staged_path
+from regent_atomic import replacement_file, replacing, staged_path
 from regent_kernels.share import is_outage
 from regent_listing import describe_file, list_folder
 from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
 
 Model = dict[str, Any]
 
+COPY_BYTES = 1 << 20
+
 
 class AtomicCheckpoints(AsyncFileCheckpoints):
+    def _get_os_path(self, path: str) -> str:
+        return _os_path(self.root_dir, path)
+
     async def _copy(self, src: str, dest: str) -> None:
         """Creates a checkpoint, which is as private as its file and stays replaceable."""
-        with self.perm_to_403(dest), replacing(dest, os.stat(src).st_mode | 0o200) as staged:
-            await asyncio.to_thread(shutil.copy2, src, staged)
+        with self.perm_to_403(dest):
+            if not stat.S_ISREG(mode := os.stat(src).st_mode):
+                raise HTTPError(400, "Only a file can have a checkpoint")
+            with replacement_file(dest, mode=mode | 0o200) as file:
+                await asyncio.to_thread(_copy_into, src, file)
 
     async def list_checkpoints(self, path: str) -> list[Model]:
+        """Every save of a notebook calls this. `checkpoint_path` would first try to create the folder."""
+        folder, name = os.path.split(self._get_os_path(path))
+        stem, extension = os.path.splitext(name)
+        with suppress(OSError):
+            status = os.stat(os.path.join(folder, self.checkpoint_dir, f"{stem}-checkpoint{extension}"))
+            # The checkpoints of a read-only folder are elsewhere.
+            if stat.S_ISREG(status.st_mode) and os.access(folder, os.W_OK):
+                return [{"id": "checkpoint", "last_modified": datetime.fromtimestamp(status.st_mtime, UTC)}]
         os_path = self.checkpoint_path("checkpoint", path.strip("/"))
         return [await self.checkpoint_model("checkpoint", os_path)] if stat.S_ISREG(_mode_of(os_path)) else []
 
@@ -51,6 +69,20 @@ class AtomicContentsManager(AsyncFileContentsManager):
     @default("checkpoints_class")
     def _checkpoints_class_default(self) -> type[AtomicCheckpoints]:
         return AtomicCheckpoints
+
+    def _get_os_path(self, path: str) -> str:
+        return _os_path(self.root_dir, path)
+
+    async def is_hidden(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
+        """Jupyter also looks up each parent, for a flag that Linux does not have."""
+        os_path = os.path.normpath(self._get_os_path(path))
+        relative = os.path.relpath(os_path, self.root_dir)
+        return relative != "." and (_has_dot_name(relative) or is_file_hidden(os_path))
+
+    def _base_model(self, path: str) -> Model:
+        if not _has_dot_name(path) and (model := describe_file(self._get_os_path(path), path)):
+            return {**model, "mimetype": None}
+        return super()._base_model(path)
 
     def exists(self, path: str) -> bool:
         return _mode_of(self._get_os_path(path.strip("/")), follow_symlinks=False) != 0
@@ -77,11 +109,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
 
     @contextmanager
     def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
-        with (
-            self.perm_to_403(os_path),
-            replacing(os_path) as staged,
-            open(staged, "x" if text else "xb", encoding=encoding if text else None) as file,
-        ):
+        with self.perm_to_403(os_path), replacement_file(os_path, encoding if text else None) as file:
             yield file
 
     async def get(  # pyright: ignore[reportIncompatibleMethodOverride]
@@ -89,7 +117,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
     ) -> Model:
         """Every save ends with the plainest form of this call."""
         path = path.strip("/")
-        is_plain = not (content or type or require_hash or "/." in f"/{path}" or "\0" in path)
+        is_plain = not (content or type or require_hash or _has_dot_name(path))
         with suppress(OSError):
             if is_plain and (model := describe_file(self._get_os_path(path), path)):
                 self.emit(data={"action": "get", "path": path})
@@ -162,6 +190,27 @@ class AtomicContentsManager(AsyncFileContentsManager):
         except OSError as error:
             raise HTTPError(400, f"Cannot copy {from_path} to {to_path}: {error.strerror or error}") from error
         return await self.get(to_path, content=False)
+
+
+def _os_path(root: str, path: str) -> str:
+    """Jupyter's own method makes a lookup, only to see whether the path can be encoded."""
+    os_path = to_os_path(ApiPath(path), root)
+    with suppress(UnicodeError):
+        if b"\0" not in os.fsencode(os_path) and os.path.commonpath([root, os_path]) == os.path.normpath(root):
+            return os_path
+    raise HTTPError(404, f"{path!r} is not a path in the root folder")
+
+
+def _has_dot_name(path: str) -> bool:
+    return "/." in f"/{path}"
+
+
+def _copy_into(source: str, file: IO[bytes]) -> None:
+    """As shutil.copy2(), which starts with five lookups."""
+    with open(source, "rb") as original:
+        shutil.copyfileobj(original, file, COPY_BYTES)
+    file.flush()
+    shutil.copystat(source, file.name)
 
 
 def _mode_of(os_path: str, follow_symlinks: bool = True) -> int:

@@ -72,6 +72,15 @@ def _fill(path, text):
     db.close()
 
 
+def _open_for_append(lines: str) -> int:
+    flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT
+    try:
+        return os.open(lines, flags, 0o600)
+    except FileNotFoundError:
+        os.makedirs(os.path.dirname(lines), mode=0o700, exist_ok=True)
+        return os.open(lines, flags, 0o600)
+
+
 def load_ipython_extension(shell, lines=LINES):
     session = uuid.uuid4().hex
 
@@ -81,9 +90,8 @@ def load_ipython_extension(shell, lines=LINES):
             return
         cell = {"session": session, "line": result.execution_count, "at": time.time(), "source": info.raw_cell.rstrip("\n")}
         try:
-            os.makedirs(os.path.dirname(lines), mode=0o700, exist_ok=True)
             # Opened anew each time, for a share that is mounted anew; one write, so that lines of two kernels do not mix.
-            file = os.open(lines, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
+            file = _open_for_append(lines)
             try:
                 os.write(file, f"{json.dumps(cell)}\n".encode())
             finally:

@@ -34,9 +34,10 @@ class FolderSignatureStore(SignatureStore):
 
     def check_signature(self, digest, algorithm):
         with suppress(OSError):
-            if f"{algorithm}-{digest}" in _read(self._bucket(digest)):
+            if f"{algorithm}-{digest}" in (entries := _read(self._bucket(digest))):
                 # Opening a notebook counts as a use.
-                self.store_signature(digest, algorithm)
+                if not _is_recent(f"{algorithm}-{digest}", entries):
+                    self.store_signature(digest, algorithm)
                 return True
         return os.path.exists(self._path(digest, algorithm))
 
@@ -58,14 +59,18 @@ def _read(bucket: str) -> list[str]:
         return []
 
 
+def _is_recent(entry: str, entries: list[str]) -> bool:
+    return entry in entries[-BUCKET_SIZE // 4 :]
+
+
 def _add(bucket: str, entry: str) -> None:
     entries = _read(bucket)
-    if entry in entries[-BUCKET_SIZE // 4 :]:
+    if _is_recent(entry, entries):
         return
     if len(entries) >= BUCKET_SIZE:
         _rewrite(bucket, [*entries[-BUCKET_SIZE * 3 // 4 :], entry])
         return
-    if not entries:
+    if not entries and not os.path.isdir(os.path.dirname(bucket)):
         os.makedirs(os.path.dirname(bucket), mode=0o700, exist_ok=True)
     try:
         with open(bucket, "a") as file:

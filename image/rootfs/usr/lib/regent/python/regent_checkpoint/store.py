@@ -62,11 +62,7 @@ class Store:
         data = _encode(head)
         data += bytes(-len(data) % HEAD_BLOCK_BYTES)
         try:
-            try:
-                _write(self.head_path, data)
-            except FileNotFoundError:
-                self.head_path.parent.mkdir(0o700, parents=True, exist_ok=True)
-                _write(self.head_path, data)
+            _write(self.head_path, data)
         except OSError:
             # The previous head would vouch for outdated values.
             try:
@@ -142,7 +138,6 @@ class Store:
         return set()
 
     def _replace(self, name: str, data: Buffer) -> None:
-        self._data.mkdir(0o700, parents=True, exist_ok=True)
         temporary = self._data / f"{os.urandom(8).hex()}.new"
         try:
             _write(temporary, data, sync=True)
@@ -168,8 +163,12 @@ def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
 
 
 def _write(path: Path, data: Buffer, sync: bool = False) -> None:
-    """A file object would cost two more round trips to the bricks."""
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
+    """Creates the folder if it is missing. A file object would cost two more round trips to the bricks."""
+    try:
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
+    except FileNotFoundError:
+        path.parent.mkdir(0o700, parents=True, exist_ok=True)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
     try:
         rest = memoryview(data).cast("B")
         while rest:
@@ -181,8 +180,11 @@ def _write(path: Path, data: Buffer, sync: bool = False) -> None:
 
 
 def _sync(path: Path) -> None:
-    with path.open("r+b") as file:
-        os.fsync(file)
+    descriptor = os.open(path, os.O_WRONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
 
 
 def _encode(record: Head | Snapshot) -> bytes:
