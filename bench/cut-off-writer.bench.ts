@@ -12,6 +12,8 @@ import type { Row } from './run.ts';
 
 const rounds = 5;
 const targetMs = 5_000;
+/** With the cache, a partition does not cut an agent off from the share. */
+const perAgentClients = ['--share-cache', 'off'];
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
@@ -24,7 +26,7 @@ export default function measure(): Promise<readonly Row[]> {
     } finally {
       await world.close();
     }
-  });
+  }, perAgentClients);
 }
 
 async function blockedMs(world: ChaosCluster, file: string): Promise<number> {

@@ -20,8 +20,11 @@ const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
 const files = Number(process.env['REGENT_FILES'] ?? 10_000);
 const releasedMountOptions = ['--attribute-timeout=0.05', '--entry-timeout=0.05', '--negative-timeout=0'];
 
+/** A second mount needs a cluster without the cache. */
+const uncached = ['--share-cache', 'off'];
+
 export default function measure(): Promise<readonly Row[]> {
-  return withCluster(async ({ name }) => [...(await importRows(name)), ...(await listingRows(name))]);
+  return withCluster(async ({ name }) => [...(await importRows(name)), ...(await listingRows(name))], uncached);
 }
 
 const inLeader = (name: string, command: string): string => regent('ssh', '--name', name, `${name}-0`, command);

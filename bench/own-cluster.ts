@@ -20,13 +20,12 @@ export interface OwnCluster {
   readonly dockerHost: string;
 }
 
-export async function withCluster<T>(work: (cluster: OwnCluster) => Promise<T>): Promise<T> {
+/** @param options further options of `up` */
+export async function withCluster<T>(work: (cluster: OwnCluster) => Promise<T>, options: readonly string[] = []): Promise<T> {
   const name = `bench${process.pid.toString(36)}`;
   using _cluster = deferCleanup(() => regent('down', '--name', name, '--purge', '--quiet'));
-  const up = JSON.parse(regent('up', '--name', name, '--listen', `127.0.0.1:${await freePort()}`, '--json', '--quiet')) as Omit<
-    OwnCluster,
-    'name'
-  >;
+  const listen = `127.0.0.1:${await freePort()}`;
+  const up = JSON.parse(regent('up', '--name', name, '--listen', listen, '--json', '--quiet', ...options)) as Omit<OwnCluster, 'name'>;
   return await work({ name, ...up });
 }
 

@@ -117,6 +117,10 @@ mesos-roles: ["*"]
 # (a folder with calico, calico-ipam and calico-felix)
 #calico-bin: DIR
 
+# all agents use one caching mount of the share (default: on for a new local cluster, otherwise unchanged)
+# (on or off)
+#share-cache: KIND
+
 # etcd's heartbeat interval, in milliseconds; auto: a tenth of election-ms if that is set, else 90 to 100
 # (auto, or 5 to 5000 ms, such as 500 or 2s)
 heartbeat-ms: auto

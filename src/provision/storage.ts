@@ -12,6 +12,24 @@ export const mountOptions: readonly string[] = [
   '--negative-timeout=0',
 ];
 
+/** No change bypasses the cache, so this bounds only how long it hides the effect of a failed operation, or outlives its client. */
+export const cacheSeconds = 600;
+
+/**
+ * For a client that is the volume's only one. Every change passes through its kernel, which updates the cache before the call returns.
+ * With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see docs/design-notes.md.
+ */
+export const cachedMountOptions: readonly string[] = [
+  '--auto-invalidation=yes',
+  `--attribute-timeout=${cacheSeconds}`,
+  `--entry-timeout=${cacheSeconds}`,
+  // Without a quorum, a lookup can report a file as missing that the only reachable brick lacks.
+  '--negative-timeout=0',
+  // A listing comes from one brick, whose copy of a listed file may be out of date. The kernel would truncate reads to that size.
+  '--use-readdirp=no',
+  '--xlator-option=*-md-cache.force-readdirp=off',
+];
+
 /** Drops the connection to an unreachable peer after 3 s. The peer's kernel answers these probes, so a busy peer stays connected. */
 const deadPeerDetection = (side: 'client' | 'server'): Readonly<Record<string, string>> => ({
   [`${side}.tcp-user-timeout`]: '3',

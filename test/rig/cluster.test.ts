@@ -258,7 +258,7 @@ describe('a cluster from an npm installation', () => {
     'infra-etcd': ['C2', 'C8'],
     'glusterd-agent1': ['C6'],
     'bricks-agent1': ['C6'],
-    'share-agent1': ['C6'],
+    'share-host': ['C6'],
     'felix-agent1': ['C2', 'C9'],
     gateway: ['C8'],
   };

@@ -120,10 +120,12 @@ export function oneOf<const T extends string | number>(...values: readonly T[]):
 /** Accepts other words, in any case, for some values. */
 export function withAliases<T>(kind: ValueKind<T>, aliases: Readonly<Record<string, string>>): ValueKind<T> {
   const byAlias = new Map(Object.entries(aliases));
+  // YAML reads these two words as booleans.
+  const booleans = [true, false].filter((value) => byAlias.has(String(value))).map((value) => ({ const: value }));
   return {
     ...kind,
     normalize: (text) => byAlias.get(text.toLowerCase()) ?? kind.normalize?.(text) ?? text,
-    schema: orPattern(byAlias.has('false') ? { anyOf: [kind.schema, { const: false }] } : kind.schema, [...byAlias.keys()].join('|')),
+    schema: orPattern(booleans.length > 0 ? { anyOf: [kind.schema, ...booleans] } : kind.schema, [...byAlias.keys()].join('|')),
   };
 }
 

@@ -51,6 +51,8 @@ export interface LocalCluster {
   readonly image: string;
   readonly calicoBinDir: string;
   readonly agents: readonly LocalAgent[];
+  /** Whether all agents use one caching GlusterFS client. Absent if not, as in earlier releases. */
+  readonly shareCache?: boolean;
 }
 
 export interface ClusterPaths {

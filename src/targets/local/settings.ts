@@ -10,6 +10,7 @@ import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './ad
 import { readFormerDescription, readDescription, clusterPaths, type LocalCluster } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
+import { savedSettingsFile } from './saved-settings.ts';
 import { zooKeeperServers } from './zookeeper.ts';
 import { formatAddress, overlaps } from '../../util/ipv4.ts';
 
@@ -32,6 +33,8 @@ export interface LocalSettings {
   readonly mesos: 'embedded' | 'external';
   /** The number of embedded Mesos masters. Default: 1. */
   readonly masters?: 1 | 3;
+  /** Default: on for a new cluster; any other keeps what it had. */
+  readonly shareCache?: 'on' | 'off' | undefined;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -42,7 +45,7 @@ export interface LocalSettings {
 /** The settings that determine a cluster's names, folders and addresses. */
 export type ClusterLayout = Pick<
   LocalSettings,
-  'name' | 'agents' | 'pool' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters'
+  'name' | 'agents' | 'pool' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters' | 'shareCache'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -63,6 +66,8 @@ export interface HostState {
   readonly former: LocalCluster | null;
   /** The networks that the host and other clusters use. */
   readonly taken: readonly TakenNet[];
+  /** Whether there are files or settings from an earlier start or a restore. */
+  readonly hasData?: boolean;
 }
 
 /**
@@ -72,7 +77,7 @@ export interface HostState {
  */
 export function planCluster(
   settings: ClusterLayout,
-  { standing, former, taken }: HostState = readSurroundings(settings.name),
+  { standing, former, taken, hasData = false }: HostState = readSurroundings(settings.name),
 ): LocalCluster {
   const { run, state, log } = clusterPaths(settings.name);
   if (standing !== null) refuseOtherSettings(settings, standing);
@@ -90,8 +95,11 @@ export function planCluster(
   const hostAddress = formatAddress(base + 1);
   const masters = masterPorts(settings).map((port) => `http://${hostAddress}:${port}`);
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
+  const previous = standing ?? former;
+  const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'on' : shareCacheOf(previous));
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
+    ...(shareCache === 'on' && { shareCache: true }),
     name: settings.name,
     runDir: run,
     stateDir: state,
@@ -123,6 +131,8 @@ export function planCluster(
   };
 }
 
+export const shareCacheOf = (cluster: LocalCluster | null): 'on' | 'off' => (cluster?.shareCache === true ? 'on' : 'off');
+
 /** Rejects changes to settings that are fixed while the cluster is up. */
 function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): void {
   if (accessOf(standing.infraEtcd).login === undefined)
@@ -136,6 +146,7 @@ function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): v
   const requested: (readonly [string, string | undefined, string])[] = [
     ['--agents', String(settings.agents), String(standing.agents.length)],
     ['--pool', settings.pool === undefined ? undefined : formatNet(parseNet(settings.pool)), standing.pool],
+    ['--share-cache', settings.shareCache, shareCacheOf(standing)],
   ];
   const calico = [settings.calicoBinDir, standing.calicoBinDir] as const;
   // Each version has its own path to the embedded Calico.
@@ -190,7 +201,8 @@ export function linkName(cluster: string, part: string): string {
 export const isClusterLink = (link: string): boolean => /^rg[0-9a-f]{8}/.test(link);
 
 function readSurroundings(name: string): HostState {
-  return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name) };
+  const hasData = [savedSettingsFile, 'storage.json'].some((file) => existsSync(join(clusterPaths(name).state, file)));
+  return { standing: readDescription(name), former: readFormerDescription(name), taken: takenNets(name), hasData };
 }
 
 /** The networks used by the host's addresses and routes, and by other clusters. */

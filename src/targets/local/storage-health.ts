@@ -4,7 +4,7 @@ import { tryRead } from '../../util/files.ts';
 import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type LocalCluster } from './description.ts';
 import { servicePid } from './services.ts';
-import { mountOptions } from '../../provision/storage.ts';
+import { shareClients } from './share-clients.ts';
 import { describeOffline } from '../../domain/part-state.ts';
 
 /** Offline bricks and configuration warnings. Takes at most a second and changes nothing. */
@@ -33,9 +33,9 @@ export function redundancyWarnings(agents: number): readonly string[] {
 
 /** `up` does not restart a running client, because that invalidates every open file. */
 function hasOutdatedMount(cluster: LocalCluster): boolean {
-  return cluster.agents.some(({ name }) => {
-    const args = argumentsOf(servicePid(servicesFolder(cluster), `share-${name}`));
-    return args[0] === 'glusterfs' && !mountOptions.every((option) => args.includes(option));
+  return shareClients(cluster).some(({ service, options }) => {
+    const args = argumentsOf(servicePid(servicesFolder(cluster), service));
+    return args[0] === 'glusterfs' && !options.every((option) => args.includes(option));
   });
 }
 

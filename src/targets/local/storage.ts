@@ -5,7 +5,7 @@ import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
 import { accepts, countOnlineBricks, glusterdPort, volume } from '../../provision/bricks.ts';
 import { chownShare } from '../../provision/owned-folder.ts';
-import { mountOptions, volumeOptions } from '../../provision/storage.ts';
+import { volumeOptions } from '../../provision/storage.ts';
 import { replaceFile, writeDurably, tryRead, tryReadJson } from '../../util/files.ts';
 import { tryCommand, type CommandResult } from '../../util/process.ts';
 import { waitUntil, poll } from '../../util/wait.ts';
@@ -16,6 +16,7 @@ import { isMountPoint } from './mounts.ts';
 import { terminateProcesses, processesIn, programOf } from './processes.ts';
 import { awaitReady } from './service-logs.ts';
 import { addService, isRunning, servicePid, signalService, startService, stopService } from './services.ts';
+import { clientAddresses, shareClients, type ShareClient } from './share-clients.ts';
 import { succeeds } from '../../util/attempt.ts';
 
 /** The volume's configuration, saved once the volume is complete. */
@@ -32,7 +33,7 @@ function wanted(cluster: LocalCluster): VolumeConfig {
     bricks: bricks.map((agent) => `${agent.address}:${brickOf(cluster, agent)}`),
     options: volumeOptions({
       brickDisksMib: bricksOf(cluster).map((agent) => diskMib(agentFolders(cluster, agent).brick)),
-      clients: cluster.agents.map(({ address }) => address),
+      clients: clientAddresses(cluster),
     }),
   };
 }
@@ -70,33 +71,32 @@ export function addStorageServices(cluster: LocalCluster, services: string): voi
     // The brick keeps running.
     if (supervisor.hasChanged) signalService(services, `bricks-${agent.name}`, 'TERM');
   }
-  for (const agent of cluster.agents) {
-    const { share, rawShare } = agentFolders(cluster, agent);
-    const servers = [...bricks.filter((brick) => brick === agent), ...bricks.filter((brick) => brick !== agent)];
+  for (const { service, home, agents, mountPoint, servers, options } of shareClients(cluster)) {
+    const shares = agents.map((agent) => agentFolders(cluster, agent).share);
+    const binds = shares.map((share) => `mount --bind ${mountPoint} ${share}`);
     addService(services, cluster.logDir, {
-      name: `share-${agent.name}`,
+      name: service,
       before: [
         // A dead client's mount answers "Transport endpoint is not connected" to every program until it is unmounted.
-        `umount -l ${share} 2>/dev/null; umount -l ${rawShare} 2>/dev/null`,
+        [...shares, mountPoint].map((path) => `umount -l ${path} 2>/dev/null`).join('; '),
         // The client accepts no `nosuid,nodev`. This background job waits for its mount (the client replaces the shell, `$$`), sets the
         // flags, and only then binds it to `share`, which therefore never lacks them.
-        `{ until mountpoint -q ${rawShare}; do kill -0 $$ 2>/dev/null || exit; sleep 0.02; done`,
-        `  mount -o remount,bind,nosuid,nodev ${rawShare} && mount --bind ${rawShare} ${share}; } &`,
+        `{ until mountpoint -q ${mountPoint}; do kill -0 $$ 2>/dev/null || exit; sleep 0.02; done`,
+        `  mount -o remount,bind,nosuid,nodev ${mountPoint} && ${binds.join(' && ')}; } &`,
       ],
-      // The client runs in the agent's network namespace but in the host's mount namespace, so that Docker sees the mount.
+      // An agent's client runs in its network namespace but in the host's mount namespace, so that Docker sees the mount.
       command: [
-        'nsenter',
-        `--net=${agent.netns}`,
+        ...(home === null ? [] : ['nsenter', `--net=${home.netns}`]),
         'bash',
         client.path,
         String(glusterdPort),
         servers.map(({ address }) => address).join(' '),
-        rawShare,
+        mountPoint,
         'glusterfs',
         '--no-daemon',
         '--log-level=WARNING',
         '--log-file=-',
-        ...mountOptions,
+        ...options,
         `--volfile-id=/${volume}`,
       ],
     });
@@ -169,11 +169,11 @@ async function startGlusterd(cluster: LocalCluster, services: string): Promise<v
  * when the agents' addresses have changed.
  */
 async function detachVolume(cluster: LocalCluster, services: string): Promise<void> {
-  await Promise.all(
-    cluster.agents
-      .flatMap((agent) => [`bricks-${agent.name}`, `share-${agent.name}`, `glusterd-${agent.name}`])
-      .map((name) => stopService(services, name, 3_000)),
-  );
+  const names = [
+    ...cluster.agents.flatMap((agent) => [`bricks-${agent.name}`, `glusterd-${agent.name}`]),
+    ...shareClients(cluster).map(({ service }) => service),
+  ];
+  await Promise.all(names.map((name) => stopService(services, name, 3_000)));
   for (const agent of bricksOf(cluster)) {
     const { glusterState } = agentFolders(cluster, agent);
     // Bricks outlive the glusterd that started them.
@@ -216,13 +216,14 @@ async function setOptions(cluster: LocalCluster, options: Readonly<Record<string
   await glusterOrThrow(cluster, ['volume', 'set', volume, ...Object.entries(options).flat()]);
 }
 
+const isMounted = (cluster: LocalCluster, { agents }: ShareClient): boolean =>
+  agents.every((agent) => isMountPoint(agentFolders(cluster, agent).share));
+
 async function mountShares(cluster: LocalCluster, services: string): Promise<void> {
   await Promise.all(
-    cluster.agents.map(async (agent) => {
-      const part = `share-${agent.name}`;
-      const { share } = agentFolders(cluster, agent);
-      if (!((await isRunning(services, part)) && isMountPoint(share))) await startService(services, part);
-      await awaitReady(cluster, part, () => isMountPoint(share), 30_000);
+    shareClients(cluster).map(async (client) => {
+      if (!((await isRunning(services, client.service)) && isMounted(cluster, client))) await startService(services, client.service);
+      await awaitReady(cluster, client.service, () => isMounted(cluster, client), 30_000);
     }),
   );
 }
@@ -238,15 +239,14 @@ async function mountShares(cluster: LocalCluster, services: string): Promise<voi
 export async function restartUnmountedClients(cluster: LocalCluster, services: string, suspects: Set<number>): Promise<readonly string[]> {
   const remounted: string[] = [];
   const found = new Set<number>();
-  for (const agent of cluster.agents) {
-    const part = `share-${agent.name}`;
-    const pid = servicePid(services, part);
-    if (pid === null || isMountPoint(agentFolders(cluster, agent).share)) continue;
+  for (const client of shareClients(cluster)) {
+    const pid = servicePid(services, client.service);
+    if (pid === null || isMounted(cluster, client)) continue;
     found.add(pid);
     if (!suspects.has(pid)) continue;
-    await stopService(services, part, 2_000);
-    await startService(services, part);
-    remounted.push(agent.name);
+    await stopService(services, client.service, 2_000);
+    await startService(services, client.service);
+    remounted.push(...client.agents.map(({ name }) => name));
   }
   suspects.clear();
   for (const pid of found) suspects.add(pid);
@@ -260,7 +260,7 @@ async function prepareShare(cluster: LocalCluster): Promise<void> {
   const { share } = agentFolders(cluster, first);
   // Until enough bricks are connected the volume is read-only.
   const usable = await waitUntil(() => succeeds(Promise.try(chownShare, share)), 30_000, 50);
-  if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share-agent1', cluster.name)}.` });
+  if (!usable) throw new MachineError('the shared storage cannot be written', { next: `Run ${hint('logs share', cluster.name)}.` });
 }
 
 /** Waits for every brick. After the deadline, `required` bricks are enough. */

@@ -15,10 +15,12 @@ import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
 import { fullPartition } from '../../../src/verify/chaos/cluster.ts';
 import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { servicePid, startService, stopService } from '../../../src/targets/local/services.ts';
+import { shareClients } from '../../../src/targets/local/share-clients.ts';
 import { slowTest } from '../../extent.ts';
 import { until } from '../../patience.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
+import { shareCache } from './options.ts';
 import { saveDuringMove } from './planned-move.ts';
 import { restartWithoutPeers } from './storage-restarts.ts';
 import { contentsTests } from '../environment/contents.ts';
@@ -128,8 +130,8 @@ export function fileTests(): void {
       await until('the job runs', async () => (await sh(leader, 'pidof job || true')) !== '', 20_000, 100);
 
       const { cluster } = readClusterFiles(name);
-      for (const agent of cluster.agents)
-        process.kill(servicePid(servicesFolder(cluster), `share-${agent.name}`) ?? assert.fail(), 'SIGKILL');
+      for (const { service } of shareClients(cluster))
+        process.kill(servicePid(servicesFolder(cluster), service) ?? assert.fail(), 'SIGKILL');
 
       await until('the job is reported', () => /regent: process \d+ \('job'\) lost access to '.*my work\/job'/.test(screen), 40_000);
       assert.equal(await plain('print(x, open("data").read())'), '42 kept');
@@ -169,7 +171,8 @@ export function fileTests(): void {
         assert.equal(await sh(container, `/opt/packages/python/bin/python -c 'import replaced; replaced.main()'`), 'replaced 1');
     });
 
-    test('a writer whose agent is cut off loses its lock, and cannot write when it returns', async (t) => {
+    const skip = shareCache === 'on' && 'the caching client runs on the host';
+    test('a writer whose agent is cut off loses its lock, and cannot write when it returns', { skip }, async (t) => {
       const lock = ['import fcntl, os, time', 'f = os.open("locked", os.O_RDWR | os.O_CREAT)', 'fcntl.lockf(f, fcntl.LOCK_EX)'];
       const writer = python(
         second,

@@ -11,5 +11,19 @@ export const requirements = join(scratch, 'requirements.txt');
 export const resetRequirements = (): void => writeFileSync(requirements, '\n');
 resetRequirements();
 
-export const firstOptions = ['--base-url', baseUrl];
-export const secondOptions = ['--tls', '--mem', String(memMib), '--allow-control', '--standby', 'cold', '--requirements', requirements];
+/** Off by default, because the other local clusters have the cache, and servers and upgraded clusters have a client per agent. */
+export const shareCache = process.env['REGENT_TEST_SHARE_CACHE'] ?? 'off';
+
+export const firstOptions = ['--base-url', baseUrl, '--share-cache', shareCache];
+export const secondOptions = [
+  '--share-cache',
+  'on',
+  '--tls',
+  '--mem',
+  String(memMib),
+  '--allow-control',
+  '--standby',
+  'cold',
+  '--requirements',
+  requirements,
+];

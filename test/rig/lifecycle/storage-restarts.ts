@@ -9,6 +9,7 @@ import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
 import { brickOf } from '../../../src/targets/local/bricks.ts';
 import { servicesFolder, type LocalAgent } from '../../../src/targets/local/description.ts';
 import { servicePid } from '../../../src/targets/local/services.ts';
+import { shareClients } from '../../../src/targets/local/share-clients.ts';
 import { tryRead } from '../../../src/util/files.ts';
 import { tryCommand } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
@@ -47,7 +48,7 @@ export async function restartWithoutPeers(t: TestContext): Promise<void> {
       process.kill(pid, 'SIGSTOP');
     };
     freeze(second);
-    await crash(`share-${own.name}`, own);
+    await crash(shareClients(cluster)[0]?.service ?? assert.fail(), own);
     freeze(third);
     await crash(`glusterd-${own.name}`, second);
   }

@@ -10,7 +10,7 @@ const python = '/usr/bin/python3';
 const options = { skip: skipUnless(spawnSync(python, ['--version']).status === 0, 'Python is missing') };
 
 function run(code: string): string {
-  const program = `import asyncio, errno, io, sys
+  const program = `import asyncio, errno, io, os, sys
 from unittest import mock
 sys.path.insert(0, sys.argv[1])
 # This module needs the Python of the image.
@@ -33,10 +33,10 @@ test('the list of open kernels is read once the share is back', options, () => {
 });
 
 test('a kernel start waits for the mount, and fails if it stays dead', options, () => {
-  const code = `with mock.patch("os.stat", side_effect=[dead, dead, None]) as stat:
+  const code = `with mock.patch("os.open", side_effect=[dead, dead, os.open("/", os.O_RDONLY)]) as opening:
     share.wait_for_mount(60)
-    print(stat.call_count)
-with mock.patch("os.stat", side_effect=dead):
+    print(opening.call_count)
+with mock.patch("os.open", side_effect=dead):
     try:
         share.wait_for_mount(0)
     except OSError as error:

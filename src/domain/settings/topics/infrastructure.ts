@@ -89,6 +89,10 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     allowed: 'an absolute path',
     commands: ['run'],
   }),
+  setting('shareCache', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
+    help: 'all agents use one caching mount of the share (default: on for a new local cluster, otherwise unchanged)',
+    commands: ['up', 'rig'],
+  }),
   setting('collectAddresses', onOff, {
     help: "release the addresses that this cluster's containers leak (default: on with network-policy write)",
     commands: ['run'],

@@ -18,6 +18,7 @@ import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
 import { restoreRecordPath } from '../restore/record.ts';
+import { shareCacheOf } from '../settings.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
 import type { Output } from '../../../util/output.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
@@ -97,6 +98,7 @@ export function valuesInEffect(cluster: LocalCluster | null, config: SettingValu
     agents: String(cluster.agents.length),
     pool: cluster.pool,
     'calico-bin': cluster.calicoBinDir,
+    'share-cache': shareCacheOf(cluster),
   };
 }
 

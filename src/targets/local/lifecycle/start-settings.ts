@@ -45,6 +45,7 @@ export async function localSettings(plan: ImagePlan, phase: Phase, warn: (messag
     isVersioned: true,
     mesos: settings.mesos === undefined ? 'embedded' : 'external',
     masters: settings.masters,
+    shareCache: settings.shareCache,
     standbys: settings.standbys,
     // Every agent offers all of the host's CPUs. That is harmless, because CPUs are allocated only as relative weights.
     agentCpus: Math.max(cpus().length, 4),

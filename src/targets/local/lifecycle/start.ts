@@ -115,6 +115,8 @@ export async function startCluster(
     socket: socketPath(name),
     inspect: await inspectAddress(settings.inspect, plan.addresses['inspect']),
     calicoBinDir: cluster.calicoBinDir,
+    // An earlier release refuses to take over a cluster with a setting that it does not know. It must do so only if the cache is on.
+    shareCache: cluster.shareCache === true ? 'on' : undefined,
     storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };

@@ -42,12 +42,20 @@ async function planLocal(name: string, wait: KernelWaitRequest, output: Output):
         : `${hint('up', name)} starts it with this version.`,
     });
   const running = cluster.isVersioned === true ? versions.current(name) : null;
-  if (running === null) return planRestart(cluster, null, output);
+  const withAdvice = (plan: UpgradePlan): UpgradePlan =>
+    plan.strategy === 'none' ? plan : { ...plan, notes: [...plan.notes, ...shareCacheAdvice(cluster)] };
+  if (running === null) return withAdvice(await planRestart(cluster, null, output));
   const strategy = chooseStrategy(
     { ...running, etcdMinor: etcdMinorOf(versions.path(running.id)) },
     { id: commandVersion(), formats, etcdMinor: etcdMinorOf(installationRoot) },
     Object.keys(config).filter((key) => !settingSpecs.some(({ flag }) => flag === key)),
   );
-  if (strategy === 'restart') return planRestart(cluster, running.id, output);
-  return planRolling(cluster, running.id, wait, output);
+  return withAdvice(
+    await (strategy === 'restart' ? planRestart(cluster, running.id, output) : planRolling(cluster, running.id, wait, output)),
+  );
+}
+
+function shareCacheAdvice({ name, shareCache }: LocalCluster): readonly string[] {
+  if (shareCache === true) return [];
+  return [`share-cache stays off. For faster git and Jupyter, run ${hint('down', name)} and ${hint('up --share-cache on', name)} later.`];
 }

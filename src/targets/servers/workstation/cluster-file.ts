@@ -82,6 +82,8 @@ export function requireDeployable(file: ClusterFile): void {
       "Set it to an unused address in the hosts' subnet, or to none behind a load balancer.",
     );
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
+  if (settings.shareCache === 'on')
+    refuse(file, 'share-cache', 'a cache on each server would return stale files', 'Remove the key: only a local cluster has the cache.');
   if (values['tls'] === 'false') refuse(file, 'tls', 'the gateways always use TLS', 'Remove the key.');
   for (const [one, other] of exclusive)
     if (one in values && other in values) refuse(file, other, `cannot be combined with ${one}`, 'Remove one of them.');

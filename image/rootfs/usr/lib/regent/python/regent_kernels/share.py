@@ -18,7 +18,8 @@ def wait_for_mount(timeout_s: float) -> None:
     deadline = time.monotonic() + timeout_s
     while True:
         try:
-            os.stat(HOME)
+            # A stat would be answered from the cache.
+            os.close(os.open(HOME, os.O_RDONLY | os.O_DIRECTORY))
             return
         except OSError as error:
             if not is_outage(error):

@@ -1,0 +1,136 @@
+/** Hunts for stale reads on the caching mount, with the file model of `chaos mix` as the judge. Needs no cluster. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { checkDirectory, type Change, type ChangeCall, type ReadCall } from '../../src/verify/chaos/file-model.ts';
+import { slowTest } from '../extent.ts';
+import { createVolume, type Volume } from './share-cache/volume.ts';
+
+type Planned = Change & { readonly keep?: 'linked' | 'open' };
+
+/** Every kind of change. Sizes repeat, because a new size alone invalidates cached pages. */
+const everyChange: readonly Planned[] = [
+  { kind: 'overwrite', file: 'a', data: 'v1' },
+  { kind: 'overwrite', file: 'a', data: 'v2' },
+  { kind: 'replace', file: 'a', data: 'v3' },
+  { kind: 'replace', file: 'a', data: 'v4', keep: 'linked' },
+  { kind: 'replace', file: 'a', data: 'v5', keep: 'open' },
+  { kind: 'rename', file: 'a', to: 'b' },
+  { kind: 'overwrite', file: 'a', data: 'v6' },
+  { kind: 'append', file: 'b', data: ' and more' },
+  { kind: 'truncate', file: 'b', size: 4 },
+  { kind: 'delete', file: 'a' },
+];
+
+describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
+  const cleanup = new AsyncDisposableStack();
+  let volume: Volume;
+  const python = (...argv: readonly string[]): Promise<string> => volume.run('python3', '-IBS', ...argv);
+
+  before(async () => {
+    volume = await createVolume(cleanup);
+    await volume.mount();
+  });
+  after(() => cleanup.disposeAsync());
+
+  /** Creates a folder. The result applies changes in it, and returns the violations in its whole history. */
+  async function hunter(folder: string, shares = volume.shares): Promise<(planned: readonly Planned[]) => Promise<readonly string[]>> {
+    const views = shares.map((share) => join(share, folder));
+    await volume.sh(`mkdir ${views[0]}`);
+    const [changes, reads]: [ChangeCall[], ReadCall[]] = [[], []];
+    return async (planned) => {
+      const output = await python(join(import.meta.dirname, 'share-cache/hunt.py'), JSON.stringify(planned), ...views);
+      const history = JSON.parse(output) as { changes: ChangeCall[]; reads: ReadCall[] };
+      changes.push(...history.changes);
+      reads.push(...history.reads);
+      return checkDirectory(changes, reads).map(({ kind, detail }) => `${kind}: ${detail}`);
+    };
+  }
+
+  /** The brick keeps an older, shorter `a` and a `b` that no longer exists. */
+  async function outdatedBrick(brick: number): Promise<void> {
+    const hunt = await hunter(`outdated-${brick}`);
+    await hunt(['a', 'b'].map((file) => ({ kind: 'overwrite', file, data: 'old' })));
+    await volume.killBrick(brick);
+    await hunt([
+      { kind: 'overwrite', file: 'a', data: 'new and longer' },
+      { kind: 'delete', file: 'b' },
+    ]);
+    await volume.restartBricks();
+    await hunt([]);
+    await volume.sh(volume.killClient);
+    await volume.mount();
+    await hunt([{ kind: 'append', file: 'a', data: '!' }]);
+    const [violations] = await Promise.all([hunt(everyChange), volume.heal()]);
+    assert.deepEqual([...violations, ...(await hunt([]))], []);
+  }
+
+  test('every agent sees each change at once, while others read', async () => {
+    assert.deepEqual(await (await hunter('healthy'))(everyChange), []);
+  });
+
+  test('control: the model finds stale reads if a change does not invalidate the cache', async () => {
+    const hunt = await hunter('control', [volume.shares[0] ?? '', await volume.mountAgain()]);
+    assert.match((await hunt(everyChange.slice(0, 2))).join('\n'), /^stale: .* read a as "v1" instead of "v2"/m);
+  });
+
+  test('no increment under a POSIX lock is lost, although each agent keeps the file open', async () => {
+    const count = [
+      'import fcntl, os, sys',
+      'f = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)',
+      'for _ in range(20):',
+      '    fcntl.lockf(f, fcntl.LOCK_EX)',
+      '    os.pwrite(f, b"%04d" % (int(os.pread(f, 4, 0) or 0) + 1), 0)',
+      '    fcntl.lockf(f, fcntl.LOCK_UN)',
+    ].join('\n');
+    await Promise.all(volume.shares.map((share) => python('-c', count, `${share}/counter`)));
+    assert.equal((await volume.sh(`cat ${volume.shares[0]}/counter`)).trim(), '0060');
+  });
+
+  test('names and attributes come from the cache, but nothing can be opened on a dead mount', async () => {
+    const script = `cd ${volume.shares[1]}; echo old >kept; stat kept >/dev/null; ${volume.killClient}; stat -c %s kept; ! cat kept 2>&1`;
+    assert.match(await volume.sh(script), /^4\n.*Transport endpoint is not connected/);
+    await volume.mount();
+  });
+
+  test('a brick that missed changes causes no stale read: before it heals, after a remount, or while it heals', () => outdatedBrick(0));
+
+  slowTest('nor does any other brick', async () => {
+    for (const brick of [1, 2]) await outdatedBrick(brick);
+  });
+
+  slowTest('a listing does not shorten a file whose writer cannot reach a connected brick', async () => {
+    // A descriptor that holds a lock is not reopened on a brick that returns. With readdirp, the listing would cache that brick's size.
+    const append = [
+      'import fcntl, os, sys, time',
+      'os.mkdir(sys.argv[1]); os.chdir(sys.argv[1])',
+      'f = os.open("log", os.O_RDWR | os.O_CREAT); fcntl.lockf(f, fcntl.LOCK_EX); open("/run/locked", "w")',
+      'while not os.path.exists("/run/resume"): time.sleep(0.1)',
+      'os.listdir(); os.write(f, b"appended"); os.listdir()',
+      'print(open("log").read())',
+    ].join('\n');
+    for (const brick of [0, 1, 2]) {
+      await volume.sh('rm -f /run/locked /run/resume');
+      const writer = python('-c', append, `${volume.shares[0]}/locked-${brick}`);
+      await volume.sh('until [ -e /run/locked ]; do sleep 0.1; done');
+      await volume.killBrick(brick);
+      await volume.restartBricks();
+      await volume.sh('touch /run/resume');
+      assert.equal((await writer).trim(), 'appended');
+      await volume.heal();
+    }
+  });
+
+  slowTest('a file that looked missing without a quorum is back with the bricks', async () => {
+    const file = `${volume.shares[0]}/missed`;
+    await volume.killBrick(0);
+    await volume.sh(`echo kept >${file}`);
+    await volume.restartBricks();
+    await volume.sh(volume.killClient);
+    await volume.mount();
+    for (const brick of [1, 2]) await volume.killBrick(brick);
+    await assert.rejects(volume.sh(`cat ${file}`));
+    await volume.restartBricks();
+    assert.equal((await volume.sh(`cat ${file}`)).trim(), 'kept');
+  });
+});
