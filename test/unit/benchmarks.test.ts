@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { tableOf } from '../../bench/everyday/table.ts';
 import { fixedWorkload } from '../../bench/fixed-workload.ts';
 import { median } from '../../bench/median.ts';
 import { chooseFollower, isRepaired, type Observation } from '../../bench/repair-condition.ts';
@@ -43,6 +44,15 @@ test('a repair ends when three voters without the killed member all have the new
     'a survivor still has the old address': withHosts('10.0.0.3', table([...current, killed])),
   }))
     assert.ok(!isRepaired(observation, killed), why);
+});
+
+test('the everyday table compares each job with its own baseline', () => {
+  const rows = tableOf(
+    { plain: { save: [10], status: [1] }, previous: { save: [90], status: [800] }, current: { save: [20], status: [100], idleList: [5] } },
+    { hasTargets: true },
+  );
+  const find = (what: string): unknown[] => rows.filter((row) => row.what.startsWith(what)).map(({ ratio, atLeast }) => [ratio, atLeast]);
+  assert.deepEqual([find('Save'), find('`git status`'), find('The listing')], [[[0.5, 1 / 3]], [[8, 7]], [[undefined, undefined]]]);
 });
 
 test("the simulator's yardstick depends on no other code, and its work has not changed", async () => {

@@ -11,7 +11,7 @@ import { type CommandResult } from '../../../src/util/process.ts';
 import { until } from '../../patience.ts';
 import { daemonStatus } from '../daemon-status.ts';
 import { thisCheckout } from '../test-host.ts';
-import { JupyterClient } from './jupyter-client.ts';
+import { JupyterClient, type ClientOptions } from './jupyter-client.ts';
 import { floatingAddress, sshUser, type Server, type Site } from './site.ts';
 
 /** Keys of cluster.yaml. `undefined` removes one. */
@@ -139,9 +139,9 @@ export class DeployedCluster {
   }
 
   /** A client on the workstation that checks the gateway's certificate. */
-  client(): Promise<JupyterClient> {
+  client(options: ClientOptions = {}): Promise<JupyterClient> {
     const authority = this.site.server(1).host.path(join(hostPaths(this.name).config, 'gateway/authority.pem'));
-    return JupyterClient.open(this.site.workstation.namespace.pid, this.url, { ca: readFileSync(authority, 'utf8') });
+    return JupyterClient.open(this.site.workstation.namespace.pid, this.url, { ...options, ca: readFileSync(authority, 'utf8') });
   }
 
   async systemctl({ host }: Server, action: string, unit: string): Promise<void> {

@@ -15,7 +15,7 @@ import { closeInput, type PipedProcess } from './namespace.ts';
 /** Long, because a save that the client abandons could overwrite a later one. */
 const timeoutMs = 120_000;
 
-interface ClientOptions {
+export interface ClientOptions {
   readonly ca?: string;
   /** Multiplies the timeouts, for a server whose clock runs that much slower. */
   readonly slowdown?: number;
@@ -53,22 +53,22 @@ export class JupyterClient implements AsyncDisposable {
   }
 
   async save(file: string, content: string): Promise<void> {
-    await this.#request('PUT', `/api/contents/${file}`, { type: 'file', format: 'text', content });
+    await this.request('PUT', `/api/contents/${file}`, { type: 'file', format: 'text', content });
   }
 
   /** Resolves to `null` if the file does not exist. */
   async read(file: string): Promise<string | null> {
-    const body = await this.#request('GET', `/api/contents/${file}?type=file&format=text`);
+    const body = await this.request('GET', `/api/contents/${file}?type=file&format=text`);
     return body === null ? null : (JSON.parse(body) as { content: string }).content;
   }
 
   /** Resolves to the kernel's id. */
   async startKernel(): Promise<string> {
-    return (JSON.parse(String(await this.#request('POST', '/api/kernels', {}))) as { id: string }).id;
+    return (JSON.parse(String(await this.request('POST', '/api/kernels', {}))) as { id: string }).id;
   }
 
   async stopKernel(id: string): Promise<void> {
-    await this.#request('DELETE', `/api/kernels/${id}`);
+    await this.request('DELETE', `/api/kernels/${id}`);
   }
 
   runInKernel(id: string, code: string): Promise<string> {
@@ -101,7 +101,8 @@ export class JupyterClient implements AsyncDisposable {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  async #request(method: string, path: string, body?: object): Promise<string | null> {
+  /** Resolves to the body, or to `null` if a GET finds nothing. */
+  async request(method: string, path: string, body?: object): Promise<string | null> {
     const headers = { authorization: `token ${this.#url.searchParams.get('token')}` };
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       this.#protocol

@@ -8,7 +8,7 @@ import { Workstation } from './workstation.ts';
 export const sshUser = 'admin';
 export const floatingAddress: string = siteAddress(100);
 
-export type ServerOptions = Pick<HostOptions, 'debian'>;
+export type ServerOptions = Pick<HostOptions, 'debian' | 'runsEarlierReleases'>;
 
 export interface Server {
   /** From 1. */

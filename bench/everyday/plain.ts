@@ -1,0 +1,22 @@
+/** The baseline: JupyterLab from the node image, on local disk. */
+import { randomUUID } from 'node:crypto';
+import { mkdtempDisposableSync } from 'node:fs';
+import { join } from 'node:path';
+import { NodeRoot } from '../../test/contract/ports/real-node.ts';
+import { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+import { closeInput, Namespace } from '../../test/hosts/site/namespace.ts';
+import { until } from '../../test/patience.ts';
+import { slowdown, timeJobs, type Samples } from './jobs.ts';
+
+export async function timePlainJupyter(): Promise<Samples> {
+  await using cleanup = new AsyncDisposableStack();
+  // /tmp may be a tmpfs.
+  const work = cleanup.use(mkdtempDisposableSync('/var/tmp/regent-plain-'));
+  const { image } = cleanup.adopt(new NodeRoot(), (root) => root.remove());
+  const namespace = cleanup.adopt(await Namespace.create(), (created) => created.destroy());
+  const token = randomUUID();
+  cleanup.adopt(namespace.spawn(['sh', join(import.meta.dirname, 'plain.sh'), image, work.path, token]), closeInput);
+  const client = cleanup.use(await JupyterClient.open(namespace.pid, `http://127.0.0.1:8888/?token=${token}`, { slowdown }));
+  await until('plain JupyterLab responds', () => client.request('GET', '/api/me').catch(() => null), 120_000, 200);
+  return await timeJobs(client);
+}
