@@ -19,7 +19,7 @@ export const cacheSeconds = 600;
  * For a client that is the volume's only one. Every change passes through its kernel, which updates the cache before the call returns.
  * With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see docs/design-notes.md.
  */
-export const cachedMountOptions: readonly string[] = [
+export const cachedMountOptions = (replicas: number): readonly string[] => [
   '--auto-invalidation=yes',
   `--attribute-timeout=${cacheSeconds}`,
   `--entry-timeout=${cacheSeconds}`,
@@ -28,6 +28,20 @@ export const cachedMountOptions: readonly string[] = [
   // A listing comes from one brick, whose copy of a listed file may be out of date. The kernel would truncate reads to that size.
   '--use-readdirp=no',
   '--xlator-option=*-md-cache.force-readdirp=off',
+  ...(replicas > 2 ? readOptions.map((option) => `--xlator-option=${option}`) : []),
+];
+
+/**
+ * A write returns before the bricks have recorded that one of them missed it. Until then the client may read that brick, and the kernel
+ * would cache the answer. So reads go to the first brick, which misses no write while it is connected.
+ */
+const readOptions = [
+  '*-replicate-0.read-subvolume-index=0',
+  '*-replicate-0.choose-local=off',
+  // Otherwise a descriptor with a lock would skip this brick after its restart. A write still needs a second brick, which has the lock.
+  '*-client-0.strict-locks=off',
+  // Otherwise the brick could return before a write that it missed is recorded. This costs four more round trips per write.
+  '*-replicate-0.post-op-delay-secs=0',
 ];
 
 /** Drops the connection to an unreachable peer after 3 s. The peer's kernel answers these probes, so a busy peer stays connected. */

@@ -99,26 +99,54 @@ describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs 
     for (const brick of [1, 2]) await outdatedBrick(brick);
   });
 
-  slowTest('a listing does not shorten a file whose writer cannot reach a connected brick', async () => {
-    // A descriptor that holds a lock is not reopened on a brick that returns. With readdirp, the listing would cache that brick's size.
-    const append = [
+  /** Runs Python in a new folder with `f` open on `log`. Resolves when `first` has run, to a function that runs `then`. */
+  async function pausedWriter(folder: string, first: string, then: string): Promise<() => Promise<string>> {
+    const program = [
       'import fcntl, os, sys, time',
-      'os.mkdir(sys.argv[1]); os.chdir(sys.argv[1])',
-      'f = os.open("log", os.O_RDWR | os.O_CREAT); fcntl.lockf(f, fcntl.LOCK_EX); open("/run/locked", "w")',
-      'while not os.path.exists("/run/resume"): time.sleep(0.1)',
-      'os.listdir(); os.write(f, b"appended"); os.listdir()',
-      'print(open("log").read())',
+      'os.mkdir(sys.argv[1]); os.chdir(sys.argv[1]); f = os.open("log", os.O_RDWR | os.O_CREAT)',
+      first,
+      `open("/run/${folder}.paused", "w")`,
+      `while not os.path.exists("/run/${folder}.resume"): time.sleep(0.1)`,
+      then,
     ].join('\n');
+    const output = python('-c', program, `${volume.shares[0]}/${folder}`);
+    await Promise.race([output, volume.sh(`until [ -e /run/${folder}.paused ]; do sleep 0.1; done`)]);
+    return async () => {
+      await volume.sh(`touch /run/${folder}.resume`);
+      return (await output).trim();
+    };
+  }
+
+  slowTest('a write under a lock that outlived a brick is read back, and is refused once no brick has the lock', async () => {
+    const lock = 'fcntl.lockf(f, fcntl.LOCK_EX)';
+    const orphan = await pausedWriter('orphan', lock, 'try: os.write(f, b"late")\nexcept OSError: print("refused")');
     for (const brick of [0, 1, 2]) {
-      await volume.sh('rm -f /run/locked /run/resume');
-      const writer = python('-c', append, `${volume.shares[0]}/locked-${brick}`);
-      await volume.sh('until [ -e /run/locked ]; do sleep 0.1; done');
+      const resume = await pausedWriter(`locked-${brick}`, lock, 'os.write(f, b"appended"); os.listdir(); print(open("log").read())');
       await volume.killBrick(brick);
       await volume.restartBricks();
-      await volume.sh('touch /run/resume');
-      assert.equal((await writer).trim(), 'appended');
+      assert.equal(await resume(), 'appended', `brick ${brick}`);
       await volume.heal();
     }
+    assert.equal(await orphan(), 'refused');
+  });
+
+  slowTest('a file that is written while its brick returns is always read in full', async () => {
+    const follow = [
+      'text = ""',
+      'while not os.path.exists("/run/followed.stop"):',
+      '    text += "x"; os.write(f, b"x")',
+      '    for _ in range(5): assert open("log").read() == text; time.sleep(0.05)',
+      'print(len(text) > 0)',
+    ].join('\n');
+    const resume = await pausedWriter('followed', '', follow);
+    await volume.killBrick(0);
+    const restart = async (): Promise<void> => {
+      await volume.sh(`until [ -s ${volume.shares[0]}/followed/log ]; do sleep 0.1; done`);
+      await volume.restartBricks();
+      await volume.heal();
+      await volume.sh('touch /run/followed.stop');
+    };
+    assert.equal((await Promise.all([resume(), restart()]))[0], 'True');
   });
 
   slowTest('a file that looked missing without a quorum is back with the bricks', async () => {

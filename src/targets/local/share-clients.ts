@@ -28,8 +28,9 @@ export function shareClients(cluster: LocalCluster): readonly ShareClient[] {
     options: mountOptions,
   }));
   if (cluster.shareCache !== true) return clients;
+  const options = cachedMountOptions(bricks.length);
   // It runs on the host, so that the loss of no agent takes the share from the others.
-  return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options: cachedMountOptions }));
+  return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options }));
 }
 
 /** The addresses from which the clients connect. Any other client would change files behind a cache. */

@@ -59,6 +59,8 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
   const server = agents[0]?.address ?? '';
   const options = {
     ...volumeOptions({ brickDisksMib: [1_000, 1_000, 1_000], clients: clientAddresses(cluster) }),
+    // A busy machine must not disconnect the client.
+    'network.ping-timeout': '60',
     // A returning brick stays out of date.
     ...Object.fromEntries(['self-heal-daemon', 'data-self-heal', 'metadata-self-heal'].map((option) => [`cluster.${option}`, 'off'])),
   };
@@ -87,7 +89,7 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
     },
     killClient: `kill -KILL $(cat ${root}/client.pid); while stat --file-system ${shares[0]} >/dev/null 2>&1; do sleep 0.05; done`,
     async mountAgain(): Promise<string> {
-      await sh(`glusterfs ${cachedMountOptions.map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
+      await sh(`glusterfs ${cachedMountOptions(3).map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
       await eventually('the second client is mounted', `mountpoint ${otherShare}`);
       return otherShare;
     },
