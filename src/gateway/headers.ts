@@ -95,8 +95,8 @@ export function respondOnSocket(socket: Duplex, status: number, message: string,
 }
 
 /** Maps the code of Node's `clientError` to the status and message of the response. */
-export function refusalOf(code: string | undefined): readonly [status: number, message: string] {
+export function refusalOf(code: string | undefined, usesTls: boolean): readonly [status: number, message: string] {
   if (code === 'HPE_HEADER_OVERFLOW') return [431, tooLarge];
-  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return [408, 'The request timed out.\n'];
-  return [400, 'Invalid HTTP/1.1 request. This port does not use TLS.\n'];
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT' || code === 'ERR_TLS_HANDSHAKE_TIMEOUT') return [408, 'The request timed out.\n'];
+  return [400, `Invalid HTTP/1.1 request.${usesTls ? '' : ' This port does not use TLS.'}\n`];
 }

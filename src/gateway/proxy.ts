@@ -115,7 +115,7 @@ export class Proxy {
       const answer = this.#connections.responseOn(socket);
       // If a response is in progress, the client would read an error response as part of it.
       if (!socket.writable || error.code === 'ECONNRESET' || (answer?.headersSent === true && !answer.writableFinished)) socket.destroy();
-      else respondOnSocket(socket, ...refusalOf(error.code));
+      else respondOnSocket(socket, ...refusalOf(error.code, options.tls !== null));
     });
   }
 

@@ -25,7 +25,7 @@ test('a request that cannot be parsed is refused by its cause, and its connectio
   t.mock.timers.enable({ apis: ['setTimeout'] });
   for (const [code, status] of Object.entries({ HPE_HEADER_OVERFLOW: 431, ERR_HTTP_REQUEST_TIMEOUT: 408, OTHER: 400 })) {
     const socket = new PassThrough();
-    respondOnSocket(socket, ...refusalOf(code));
+    respondOnSocket(socket, ...refusalOf(code, false));
     assert.match(String(socket.read()), new RegExp(`^HTTP/1.1 ${status} \\w`));
     assert.equal(socket.destroyed, false);
     t.mock.timers.tick(1_000);
@@ -40,4 +40,10 @@ test('a refused client that hangs up leaves no timer behind', (t) => {
   assert.equal(timers.size, 1);
   socket.emit('close');
   assert.equal(timers.size, 0);
+});
+
+test('a port with TLS never claims to have none, and a slow handshake is a timeout', () => {
+  assert.match(refusalOf('HPE_INVALID_METHOD', false)[1], /does not use TLS/);
+  assert.doesNotMatch(refusalOf('HPE_INVALID_METHOD', true)[1], /TLS/);
+  assert.equal(refusalOf('ERR_TLS_HANDSHAKE_TIMEOUT', true)[0], 408);
 });
