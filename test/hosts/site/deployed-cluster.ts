@@ -167,7 +167,7 @@ export class DeployedCluster {
   /** The end of each running server's journal, for a failure report. */
   async journals(lines = 60): Promise<string> {
     const running = this.site.servers.filter(({ host }) => host.isRunning);
-    const read = ['journalctl', '--output=short-precise', `--lines=${lines}`, `--unit=regent-${this.name}-*`];
+    const read = ['journalctl', '--output=short-precise', `--lines=${lines}`, `--unit=regent-${this.name}-*`, '--unit=ssh'];
     return (await Promise.all(running.map(({ host }) => host.run(read)))).map(({ stdout }) => stdout).join('\n');
   }
 }

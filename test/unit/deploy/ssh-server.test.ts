@@ -91,6 +91,7 @@ test('errors of ssh and sudo name the host and the fix', () => {
     [255, 'Host key verification failed.', /`ssh -l admin -p 2222 a` once/],
     [255, 'WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.', /ssh-keygen -R/],
     [255, 'admin@a: Permission denied (publickey).', /ssh-add/],
+    [255, 'mux_client_request_session: read from master failed: Broken pipe\r\nFailed to connect to new control master', /overloaded/],
     [1, 'sudo: a password is required', /sudo without a password/],
     [127, 'sh: 1: exec: sudo: not found', /ssh-user to root/],
   ] as const;
