@@ -6,7 +6,7 @@ import { settingSpecs } from '../../../domain/settings.ts';
 import { installationRoot } from '../../../util/installation.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
 import { clusterPids } from '../cgroups.ts';
-import { readDescription, requireKnownState } from '../description.ts';
+import { readDescription, requireKnownState, type LocalCluster } from '../description.ts';
 import { withLock } from '../../../util/lock.ts';
 import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compatibility.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
