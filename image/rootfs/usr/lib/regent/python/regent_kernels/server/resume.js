@@ -64,7 +64,7 @@
 
     #connect() {
       const url = new URL(this.url, globalThis.location.href);
-      url.searchParams.set('regent_resume', this.#stream === null ? this.#id : `${this.#id}.${this.#stream}.${this.#position}`);
+      url.searchParams.set('regent_resume', this.#stream === null ? this.#id : [this.#id, this.#stream, this.#position].join('.'));
       const socket = (this.#socket = new NativeSocket(url, this.#protocols));
       socket.binaryType = this.#binaryType;
       socket.addEventListener('open', () => {
