@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { tryRead } from '../../src/util/files.ts';
 import { command } from '../../src/util/process.ts';
 import { until } from '../patience.ts';
+import { shareCache } from '../rig/lifecycle/options.ts';
 import { main, name, scratch } from '../rig/test-cluster.ts';
 import { find, mesosCommands, type Infrastructure } from './mesos-commands.ts';
 
@@ -32,7 +33,8 @@ function linkCalico(folder: string): string {
 
 async function startMesos(folder: string, options: readonly string[]): Promise<readonly string[]> {
   await stopEngines();
-  const rigUp = [main, 'rig', 'up', '--name', name, '--json', '--quiet', ...options];
+  // `rig up` mounts the share, so the `up` that follows cannot choose another cache.
+  const rigUp = [main, 'rig', 'up', '--name', name, '--json', '--quiet', '--share-cache', shareCache, ...options];
   const infrastructure = JSON.parse(await command(process.execPath, rigUp, { timeoutMs: 900_000 })) as Infrastructure;
 
   const files = mkdtempSync(join(scratch, 'mesos-'));
