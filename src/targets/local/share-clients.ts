@@ -33,6 +33,10 @@ export function shareClients(cluster: LocalCluster): readonly ShareClient[] {
   return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options }));
 }
 
+/** With the cache, `share-AGENT` stands for the client that serves that agent. Any other name stands for itself. */
+export const resolveShareService = (cluster: LocalCluster, name: string): string =>
+  shareClients(cluster).find(({ agents }) => agents.some((agent) => name === `share-${agent.name}`))?.service ?? name;
+
 /** The addresses from which the clients connect. Any other client would change files behind a cache. */
 export const clientAddresses = (cluster: LocalCluster): readonly string[] =>
   shareClients(cluster).map(({ home }) => home?.address ?? cluster.hostAddress);

@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import type { LocalCluster } from '../../../src/targets/local/description.ts';
 import { serviceNames } from '../../../src/targets/local/services.ts';
 import { planCluster, type HostState } from '../../../src/targets/local/settings.ts';
-import { clientAddresses } from '../../../src/targets/local/share-clients.ts';
+import { clientAddresses, resolveShareService } from '../../../src/targets/local/share-clients.ts';
 import { addStorageServices } from '../../../src/targets/local/storage.ts';
 import { trial } from './trial.ts';
 
@@ -51,6 +51,13 @@ test('with the cache, one client serves every agent, and the volume admits no ot
     ['agent1', 'agent2', 'agent3'],
   );
   assert.deepEqual(clientAddresses(cluster), [cluster.hostAddress]);
+});
+
+test("with the cache, the released name of an agent's client selects the one client's log", () => {
+  const names = ['share-agent2', 'share-agent4', 'share-host', 'share'];
+  const resolved = (cluster: LocalCluster): readonly string[] => names.map((name) => resolveShareService(cluster, name));
+  assert.deepEqual(resolved(plan('on')), ['share-host', 'share-agent4', 'share-host', 'share']);
+  assert.deepEqual(resolved(plan('off')), names);
 });
 
 test('without the cache, each agent has the uncached client of release 0.3.0', (t) => {

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
-import { clusterPaths } from '../description.ts';
+import { clusterPaths, readDescription, readFormerDescription } from '../description.ts';
+import { resolveShareService } from '../share-clients.ts';
 import { readClusterFiles } from './cluster-files.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { runInteractively } from '../../../util/interactive.ts';
@@ -16,7 +17,12 @@ export async function printLocalLogs(cluster: string, part: string | undefined, 
   requireRoot();
   // Logs outlive `down`. If there are none, `readClusterFiles` reports the missing cluster.
   const logDir = existsSync(clusterPaths(cluster).log) ? clusterPaths(cluster).log : readClusterFiles(cluster).cluster.logDir;
-  return printLogsIn(logDir, part, range, output);
+  return printLogsIn(logDir, part?.startsWith('share-') === true ? shareServiceOf(cluster, part) : part, range, output);
+}
+
+function shareServiceOf(name: string, part: string): string {
+  const cluster = readDescription(name) ?? readFormerDescription(name);
+  return cluster?.shareCache === true ? resolveShareService(cluster, part) : part;
 }
 
 export async function printLogsIn(
