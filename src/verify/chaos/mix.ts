@@ -62,6 +62,7 @@ export async function runMix(
     while (injected.length < count && possible.length > 0) {
       const fault = possible[Math.floor(random() * possible.length)] as Fault;
       const context = await awaitContext(cluster, random, memberFaults.includes(fault));
+      if (fault === faults['lose-agent'] && !(await canLoseLeadersAgent(context))) continue;
       containers = [context.leader, ...context.followers];
       const done = await fault.inject({ ...context, isOverlapping: true }).catch((error: unknown) => {
         if (!(error instanceof RegentError)) throw error;
@@ -127,11 +128,27 @@ async function awaitContext(cluster: ChaosCluster, random: () => number, removes
   throw new RegentError('REGENT_CHAOS', `etcd did not recover within ${repairTimeoutMs / 1_000} s`);
 }
 
-async function canLoseOne({ cluster, leader, followers }: FaultContext): Promise<boolean> {
+function canLoseOne(context: FaultContext): Promise<boolean> {
+  return canLoseAnyOf(
+    context,
+    [context.leader, ...context.followers].map((container) => [endpointOf(container).taskId]),
+  );
+}
+
+/** After an agent was lost, another one may run two members. */
+export async function canLoseLeadersAgent(context: FaultContext): Promise<boolean> {
+  const tasks = await context.cluster.tasks().catch(() => []);
+  const agent = tasks.find(({ taskId }) => taskId === context.leader.taskId)?.hostname;
+  const onAgent = tasks.filter(({ hostname }) => hostname === agent).map(({ taskId }) => taskId);
+  return agent !== undefined && canLoseAnyOf(context, [onAgent]);
+}
+
+/** @param groups of task ids; etcd must keep its quorum without any one group */
+async function canLoseAnyOf({ cluster, leader, followers }: FaultContext, groups: readonly (readonly string[])[]): Promise<boolean> {
   const endpoints = [leader, ...followers].map(endpointOf);
   const [listed, statuses] = await Promise.all([cluster.etcd.members(endpoints).catch(() => []), cluster.etcd.statuses(endpoints, 1_000)]);
   const healthy = statuses.filter(({ leaderId, isLearner }) => leaderId !== '0' && !isLearner).map(({ taskId }) => taskId);
-  return listed.length >= cluster.size && endpoints.every(({ taskId }) => canLose(listed, healthy, [taskId]));
+  return listed.length >= cluster.size && groups.every((group) => canLose(listed, healthy, group));
 }
 
 /** Waits for one fault's recovery and runs its cleanup, such as restoring the network. Returns the violations. */
