@@ -59,9 +59,12 @@ export async function runMix(
     const injected: string[] = [];
     const recoveries: Promise<readonly string[]>[] = [];
     let possible = [...memberFaults, ...otherFaults];
+    let lastMemberFault: InjectedFault | undefined;
     while (injected.length < count && possible.length > 0) {
       const fault = possible[Math.floor(random() * possible.length)] as Fault;
-      const context = await awaitContext(cluster, random, memberFaults.includes(fault));
+      const removesMember = memberFaults.includes(fault);
+      if (removesMember && lastMemberFault !== undefined) await awaitLoss(lastMemberFault);
+      const context = await awaitContext(cluster, random, removesMember);
       if (fault === faults['lose-agent'] && !(await canLoseLeadersAgent(context))) continue;
       containers = [context.leader, ...context.followers];
       const done = await fault.inject({ ...context, isOverlapping: true }).catch((error: unknown) => {
@@ -71,6 +74,7 @@ export async function runMix(
         return null;
       });
       if (done === null) continue;
+      if (removesMember) lastMemberFault = done;
       injected.push(done.did);
       report(done.did);
       // These promises are awaited only at the end, so turn a rejection into a message now.
@@ -115,6 +119,12 @@ function refreshContainers(cluster: ChaosCluster, before: readonly ObservedConta
     ({ containers }) => containers,
     () => before,
   );
+}
+
+/** A member that is running out of memory, or was just cut off, still reports that it is healthy. */
+export async function awaitLoss({ hasTakenEffect, successor }: InjectedFault): Promise<void> {
+  await waitUntil(hasTakenEffect, repairTimeoutMs);
+  if (successor !== undefined) await waitUntil(successor.isDone, repairTimeoutMs);
 }
 
 /** Waits until etcd has a leader and, if the fault removes a member, can lose one without losing its quorum. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FaultContext } from '../../../src/verify/chaos/faults.ts';
-import { canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
+import type { FaultContext, InjectedFault } from '../../../src/verify/chaos/faults.ts';
+import { awaitLoss, canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
 
 /** Healthy voters on these agents. The first is the leader. */
 function votersOn(...agents: string[]): FaultContext {
@@ -19,4 +19,11 @@ test('chaos mix loses an agent only if etcd keeps its quorum without every membe
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'b', 'b')), true);
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'a', 'b')), false);
   assert.equal(await canLoseLeadersAgent(votersOn('a', 'a', 'b', 'b', 'c')), true);
+});
+
+test('chaos mix takes no further member until the last one is really lost', async () => {
+  const polls = { effect: 0, successor: 0 };
+  const fault = { hasTakenEffect: async () => ++polls.effect === 3, successor: { isDone: async () => ++polls.successor === 2 } };
+  await awaitLoss(fault as unknown as InjectedFault);
+  assert.deepEqual(polls, { effect: 3, successor: 2 });
 });
