@@ -52,12 +52,14 @@ async function assertDataKept(): Promise<void> {
   assert.equal(await cluster.inContainer(1, 'etcdctl get --print-value-only app/key'), 'value\n');
   assert.equal(await asUser(1, `python -c 'import installed; installed.main()'`), 'installed 1\n');
   assert.deepEqual([version, applied?.memMib], [commandVersion, 700]);
+  assert.match(await host.sh(`ls /run/regent/${name}/service`), /share-agent1/, 'share-cache stays off');
 }
 
 test('a cluster of 0.3.0 is upgraded without a failed request', async () => {
   const plan = JSON.parse(await cluster.run('upgrade', '--dry-run', '--json')) as UpgradePlan;
   assert.equal(plan.strategy, 'rolling');
   assert.match(String(plan.from), /^0\.3\.0-/);
+  assert.match(plan.notes.join('\n'), /share-cache on/);
   const oldTasks = tasksOf(await cluster.status());
   await assertNoRequestFails(cluster, () => cluster.run('upgrade'));
   await assertDataKept();
