@@ -2,6 +2,7 @@
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import type { MachineDefinition } from '../feed-format.ts';
 import { graphOf, mostArrows, type ChartEdge, type ChartOptions, type ChartState } from './graph.ts';
+import { avoidingText } from './routes.ts';
 import { withTrunks } from './trunks.ts';
 
 export interface LayoutEngine {
@@ -55,8 +56,8 @@ export async function layoutChart(definition: MachineDefinition, engine: LayoutE
   };
   visit(laidOut);
   const chart = { width: tenth(laidOut.width), height: tenth(laidOut.height), states, edges };
-  // Trunk merging is quadratic in the number of edges and runs on the page's main thread, so large charts skip it.
-  return edges.length > mostArrows ? chart : withTrunks(chart);
+  // Both steps are quadratic in the number of edges and run on the page's main thread, so large charts skip them.
+  return edges.length > mostArrows ? chart : withTrunks(avoidingText(chart));
 }
 
 function boxOf({ x, y, width, height }: Partial<Box>): Box {

@@ -4,6 +4,7 @@
  */
 import { fonts, labelSize, titleAt, type ChartEdge } from './graph.ts';
 import type { Box, Chart, PlacedEdge } from './layout.ts';
+import { legibilityOf, textsOf } from './measure.ts';
 import { isAcross, isAlong, isCrossing, isOverlapping, isThrough, lengthOf, segmentsOf, type Segment } from './segments.ts';
 import { textWidth } from './text-width.ts';
 
@@ -24,7 +25,39 @@ const cost = { bend: 40, crossing: 120, along: 600, throughBox: 3_000, throughTe
 const minStubLength = 14;
 const channelStep = 18;
 
-export function routed(edges: readonly ChartEdge[], states: readonly State[], area: Size): PlacedEdge[] {
+/** ELK does not know the text of a compound state, and may lead an arrow through it. Such an arrow gets a new route, if that is better. */
+export function avoidingText(chart: Chart): Chart {
+  const texts = chart.states.flatMap(textsOf);
+  const isClear = ({ points }: PlacedEdge): boolean => !segmentsOf(points).some((part) => texts.some((text) => isThrough(part, text)));
+  const clear = chart.edges.filter(isClear);
+  const rerouted = routed(
+    chart.edges.filter((edge) => !clear.includes(edge)),
+    chart.states,
+    chart,
+    { edges: clear, texts },
+  );
+  return rerouted.reduce((best, edge) => {
+    const tried = { ...best, edges: best.edges.map((other) => (other.id === edge.id ? edge : other)) };
+    return flawsOf(tried) < flawsOf(best) ? tried : best;
+  }, chart);
+}
+
+function flawsOf(chart: Chart): number {
+  const { crossings, overlaps } = legibilityOf(chart);
+  return crossings + overlaps;
+}
+
+interface Obstacles {
+  readonly edges: readonly PlacedEdge[];
+  readonly texts: readonly Box[];
+}
+
+export function routed(
+  edges: readonly ChartEdge[],
+  states: readonly State[],
+  area: Size,
+  obstacles: Obstacles = { edges: [], texts: [] },
+): PlacedEdge[] {
   const byId = new Map(states.map((state) => [state.id, state]));
   const parents = new Set(states.map(({ parentId }) => parentId));
   const leaves = states.filter(({ id }) => !parents.has(id));
@@ -33,7 +66,8 @@ export function routed(edges: readonly ChartEdge[], states: readonly State[], ar
     segmentsOf([0, 1, 2, 3, 0].map((k) => ({ x: k === 1 || k === 2 ? x + width : x, y: k > 1 ? y + height : y }))),
   );
   const texts: Box[] = frames.map(({ x, y, title }) => ({ x, y, width: titleAt.x + textWidth(title, fonts.title, true) + 6, height: 24 }));
-  const drawn: Segment[] = [];
+  texts.push(...obstacles.texts, ...obstacles.edges.flatMap(({ labelBox }) => labelBox ?? []));
+  const drawn = obstacles.edges.flatMap(({ points }) => segmentsOf(points));
 
   const pathCost = (segments: readonly Segment[]): number => {
     let sum = 0;
