@@ -20,7 +20,7 @@ export async function report(options: Options, output: Output, [given]: readonly
   const sections = await collectSections(target, options, timeoutMs);
   const missing = sections.flatMap(({ title, missing: reasons }) => reasons.map((reason) => ({ section: title, reason })));
   const summary = [
-    missing.length === 0 ? 'Nothing is missing.' : 'Missing:',
+    missing.length === 0 ? 'Every section was collected.' : 'Missing:',
     ...missing.map(({ section, reason }) => `  ${section}: ${reason.replaceAll('\n', '\n  ')}`),
   ].join('\n');
   const body = sections.filter(({ text }) => text !== '').map(({ title, text }) => `===== ${title} =====\n${text}`);
