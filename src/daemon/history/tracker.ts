@@ -83,7 +83,10 @@ const concerns = ({ fields }: RegentEvent, { taskId }: JupyterHost): boolean => 
 
 const rankOf = (code: string | null): number => (code === null ? Infinity : causeCodes.findIndex((each) => each === code));
 
+/** A closing sentence that suggests a command, and is outdated once the outage has ended. */
+const advice = /\. [^.`]*`\.\/regent .*$/;
+
 const quote = ({ code, sentence }: RegentEvent): Pick<Failover, 'cause' | 'causeCode'> => ({
-  cause: sentence.replaceAll(/\s+/g, ' ').slice(0, maxCauseLength),
+  cause: sentence.replaceAll(/\s+/g, ' ').replace(advice, '').slice(0, maxCauseLength),
   causeCode: code,
 });

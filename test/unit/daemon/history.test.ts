@@ -49,6 +49,12 @@ test('a loss that is reported soon after a failover becomes its cause, on one bo
   assert.deepEqual(amended, { ...failover, cause: amended.cause, causeCode: 'container.lost' });
 });
 
+test('a cause does not repeat the advice of its event', () => {
+  const tracker = servingTracker();
+  tracker.noteEvent(createEvent('quorum.lost', { members: ['b'] }), 1_000);
+  assert.equal(moveToB(tracker, 2_000).cause, 'etcd lost its quorum. Members that may still be running: b');
+});
+
 test("a new daemon counts the downtime from its gateway's first failed probe", () => {
   const tracker = new FailoverTracker();
   tracker.resume({ epoch: 1, container: 'a' }, host('a'), 1_000);
