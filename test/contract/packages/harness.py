@@ -93,7 +93,8 @@ class World:
         info = f"{name}-{version}.dist-info"
         metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n" + "".join(f"Requires-Dist: {each}\n" for each in requires)
         members = {
-            f"{name}/__init__.py": f"version = {version}\ndef main{version}(): print('{name}', version)\n",
+            # Versions differ in size, because bytecode under PYTHONPYCACHEPREFIX outlives its package and is validated only to the second.
+            f"{name}/__init__.py": f"version = {version}\ndef main{version}(): print('{name}', version)\n" + "\n" * version,
             f"{name}/only{version}.py": "",
             f"{info}/METADATA": metadata,
             f"{info}/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
