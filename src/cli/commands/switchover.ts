@@ -31,10 +31,11 @@ export async function switchover(options: Options, output: Output, [wanted]: rea
   const kernels = from?.kernels?.length ?? null;
   const place = (container: ContainerStatus | undefined): string =>
     `${container?.taskId ?? 'a lost container'} on ${container?.agent ?? 'no agent'}`;
+  const left = kernels ? `. The former leader, now ${from?.name}, runs ${kernels} of the kernels` : '';
   const lines = [
     `Jupyter and the etcd leader moved from ${place(from)} to ${place(to)}, which is now ${name}-0.`,
     `Downtime: ${failover === null ? 'unknown' : formatDowntime(failover)}. The gateway held new requests meanwhile.`,
-    `Kernels and terminals keep running in their containers${kernels ? `. The former leader, now ${from?.name}, runs ${kernels} of the kernels` : ''}.`,
+    `Kernels and terminals keep running in their containers${left}.`,
   ];
   const summary = (container: ContainerStatus | undefined): object | null =>
     container === undefined ? null : { name: container.name, taskId: container.taskId, agent: container.agent };
