@@ -20,8 +20,8 @@ describe('the settings documentation', () => {
 
   test('lists every setting', () => {
     for (const { flag, commands } of settingSpecs) {
-      const option = commands.includes('deploy') ? '[cluster.yaml]' : `\`--${flag}`;
-      assert.ok(file('settings.md').includes(`| \`${flag}\` | ${option}`), flag);
+      const row = new RegExp(`^\\| \`${flag}\` \\| (.*?) \\|`, 'm').exec(file('settings.md')) ?? assert.fail(flag);
+      assert.equal(row[1] === 'cluster.yaml only', commands.includes('deploy'), flag);
     }
   });
 
