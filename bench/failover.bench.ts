@@ -13,7 +13,7 @@ const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 10);
 
 /** `maxRatio` is the target, as a fraction of Swarm's time. */
 const cases = [
-  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns, maxRatio: 0.27 },
+  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns, maxRatio: 0.25 },
   { what: 'a surviving kernel', kernels: 'spread', time: untilKernelAnswers, maxRatio: 0.15 },
 ] as const;
 

@@ -6,9 +6,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { baseLocks, cacheDirectory } from '../../src/provision/image/image.ts';
 import { fetchWheels } from '../../src/provision/image/wheels.ts';
 import type { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+import { timeCells } from './cells.ts';
 
 type Job = 'save' | 'open' | 'status' | 'commit' | 'unpack' | 'remove' | 'install' | 'sympy' | 'pandas' | 'list';
-export type Measurement = Job | 'idleStatus' | 'idleList';
+export type Measurement = Job | 'cell' | 'print' | 'idleStatus' | 'idleList';
 /** Milliseconds. */
 export type Samples = Partial<Record<Measurement, number[]>>;
 
@@ -58,6 +59,7 @@ export async function timeJobs(client: JupyterClient, idleMs?: number): Promise<
     for (const job of [`create_repository(${sizes.tracked})`, 'status()', 'remove_repository()', 'use_packages()']) record(await call(job));
     record({ list: await list() });
   }
+  Object.assign(samples, await timeCells(client, 'everyday.ipynb', sizes.rounds));
   if (idleMs !== undefined) {
     await call(`create_repository(${sizes.tracked})`);
     await delay(idleMs);

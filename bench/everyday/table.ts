@@ -1,5 +1,6 @@
 import { spread } from '../own-cluster.ts';
 import type { Row } from '../run.ts';
+import { cellsPerSample, printedLines } from './cells.ts';
 import { sizes, type Measurement, type Samples } from './jobs.ts';
 
 export const previousRelease = '27ab5502';
@@ -18,6 +19,8 @@ const jobs: readonly (readonly [Measurement, what: string, baseline: 'plain' | '
   ['sympy', 'Import it', 'plain', 1 / 1.2],
   ['pandas', 'Import pandas from `%pip`', 'plain', 1 / 1.2],
   ['list', `List ${sizes.listed} files in Jupyter`, 'previous', 5],
+  ['cell', `Run ${cellsPerSample} trivial cells in turn`, 'previous', 1 / 1.1],
+  ['print', `Print ${printedLines} lines`, 'previous', 1 / 1.1],
 ];
 
 const idleJobs = [

@@ -8,6 +8,7 @@ import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { WebSocket } from 'ws';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { Deadline, within } from '../../patience.ts';
 import { closeInput, type PipedProcess } from './namespace.ts';
@@ -72,8 +73,18 @@ export class JupyterClient implements AsyncDisposable {
   }
 
   runInKernel(id: string, code: string): Promise<string> {
-    const url = `${this.#url.origin.replace('http', 'ws')}/api/kernels/${id}/channels${this.#url.search}`;
-    return runCell(url, code, false, { agent: this.#agent, timeoutMs: 15_000 * this.#slowdown, handshakeTimeout: 8_000 * this.#slowdown });
+    const options = { agent: this.#agent, timeoutMs: 15_000 * this.#slowdown, handshakeTimeout: 8_000 * this.#slowdown };
+    return runCell(this.#channelsUrl(id), code, false, options);
+  }
+
+  async connectToKernel(id: string): Promise<WebSocket> {
+    const socket = new WebSocket(this.#channelsUrl(id), { agent: this.#agent });
+    await once(socket, 'open');
+    return socket;
+  }
+
+  #channelsUrl(id: string): string {
+    return `${this.#url.origin.replace('http', 'ws')}/api/kernels/${id}/channels${this.#url.search}`;
   }
 
   /** Runs code in a new kernel and resolves to its output. The kernel is shut down in the background. */

@@ -1,0 +1,64 @@
+/** Times cells as a page runs them: in a notebook's session, with cell ids, over one WebSocket. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { on } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { WebSocket } from 'ws';
+import type { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
+
+export const cellsPerSample = 20;
+export const printedLines = 100_000;
+const samplesPerRound = 3;
+/** Jupyter drops output above 1 MB per second, averaged over 3 s. */
+const pauseMs = 1_000;
+
+interface Message {
+  readonly msg_type: string;
+  readonly parent_header: { readonly msg_id?: string };
+  readonly content: { readonly text?: string; readonly execution_state?: string };
+}
+
+/** Resolves to milliseconds. The notebook at `path` has the cells `cell-0`, `cell-1` and so on. */
+export async function timeCells(client: JupyterClient, path: string, rounds: number): Promise<Record<'cell' | 'print', number[]>> {
+  const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
+  const { kernel } = JSON.parse(String(session)) as { kernel: { id: string } };
+  using cleanup = new DisposableStack();
+  const socket = cleanup.adopt(await client.connectToKernel(kernel.id), (open) => open.close());
+  await execute(socket, 'cell-0', 'pass');
+  const [cell, print]: [number[], number[]] = [[], []];
+  for (let sample = 0; sample < rounds * samplesPerRound; sample += 1) {
+    await delay(pauseMs);
+    const startMs = performance.now();
+    for (let k = 0; k < cellsPerSample; k += 1) assert.equal(await execute(socket, `cell-${k}`, `print(${k})`), `${k}\n`);
+    const middleMs = performance.now();
+    const output = await execute(socket, 'cell-0', `for line in range(${printedLines}): print(line)`);
+    print.push(performance.now() - middleMs);
+    cell.push(middleMs - startMs);
+    assert.equal(output.split('\n').length - 1, printedLines);
+  }
+  return { cell, print };
+}
+
+async function execute(socket: WebSocket, cellId: string, code: string): Promise<string> {
+  const id = randomUUID();
+  const header = {
+    msg_id: id,
+    msg_type: 'execute_request',
+    session: 'bench',
+    username: '',
+    version: '5.3',
+    date: new Date().toISOString(),
+  };
+  const content = { code, silent: false, store_history: true, user_expressions: {}, allow_stdin: true, stop_on_error: true };
+  socket.send(JSON.stringify({ channel: 'shell', header, parent_header: {}, metadata: { cellId }, content, buffers: [] }));
+  let [output, hasReplied, isIdle] = ['', false, false];
+  for await (const [data] of on(socket, 'message', { close: ['close'], signal: AbortSignal.timeout(120_000) })) {
+    const message = JSON.parse(String(data)) as Message;
+    if (message.parent_header.msg_id !== id) continue;
+    output += message.content.text ?? '';
+    hasReplied ||= message.msg_type === 'execute_reply';
+    isIdle ||= message.content.execution_state === 'idle';
+    if (hasReplied && isIdle) return output;
+  }
+  throw new Error('the kernel closed its WebSocket');
+}
