@@ -15,6 +15,7 @@ import { MachineError } from '../../domain/errors.ts';
 import { planArchive } from './archive.ts';
 import { buildDebianLayer } from './debian-layer.ts';
 import { provideEtcd } from './etcd-layer.ts';
+import { buildExtension } from './extension.ts';
 import {
   baseLocks,
   imageSources,
@@ -91,7 +92,10 @@ async function buildBase(cache: string, wheels: string, target: string): Promise
  */
 async function packArchive(cache: string, image: NodeImage, renewed: string | undefined): Promise<void> {
   await inTemporaryFolder(cache, async (folder) => {
-    await packLayer(rootfsDirectory, join(folder, 'rootfs.tar'));
+    const rootfs = join(folder, 'rootfs');
+    await cp(rootfsDirectory, rootfs, { recursive: true, verbatimSymlinks: true });
+    await buildExtension(rootfs);
+    await packLayer(rootfs, join(folder, 'rootfs.tar'));
     const tars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath, join(folder, 'rootfs.tar')].filter(
       (tar) => tar !== null,
     );

@@ -49,8 +49,11 @@ export function baseLocks(kind: NotebookPackages['kind']): readonly string[] {
   return [...pythonLocks(kind), join(imageSources, 'requirements-widgets.txt'), join(imageSources, 'requirements-uv.txt')];
 }
 
-/** Regent's own files, which become the top layer unchanged. */
+/** Regent's own files, which go into the top layer unchanged. */
 export const rootfsDirectory: string = join(imageSources, 'rootfs');
+
+/** The sources of the JupyterLab extension, which is built into the top layer. */
+export const extensionDirectory: string = join(imageSources, 'extension');
 
 export interface NodeImage {
   /** Name in the Docker engine, `regent-node:<hash>`. */
@@ -98,7 +101,7 @@ export function nodeImage(
   const etcdHash = shortDigest(etcd);
 
   const image = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
-  for (const file of filesUnder(rootfsDirectory)) {
+  for (const file of [...filesUnder(rootfsDirectory), ...filesUnder(extensionDirectory), join(import.meta.dirname, 'extension.ts')]) {
     const executable = (statSync(file).mode & 0o100) !== 0;
     image.update(`\0${relative(rootfsDirectory, file)}\0${executable ? 'x' : '-'}\0`).update(readFileSync(file));
   }

@@ -1,0 +1,14 @@
+import { ServerConnection } from '@jupyterlab/services';
+
+/**
+ * Calls a JSON route of the Jupyter server with the page's credentials. An empty response gives `null`.
+ * @param path relative to the server's base URL, and already percent-encoded
+ * @throws {ServerConnection.ResponseError} with the server's message, if the status is not 2xx
+ * @throws {ServerConnection.NetworkError} if there is no response
+ */
+export async function request<T>(path: string, init: RequestInit = {}): Promise<T> {
+  const settings = ServerConnection.makeSettings();
+  const response = await ServerConnection.makeRequest(settings.baseUrl + path, init, settings);
+  if (!response.ok) throw await ServerConnection.ResponseError.create(response);
+  return JSON.parse((await response.text()) || 'null') as T;
+}
