@@ -37,6 +37,18 @@ notebook: full
 # (package names, such as graphviz,g++)
 #debian-packages: NAME[,NAME]
 
+# write the output of cells to the notebook, even if no page is open (default: on)
+# (on or off)
+#keep-outputs: KIND
+
+# space on the share for earlier versions and deleted files, in MiB; 0 keeps none (default: 1024)
+# (0 to 1048576 MiB, such as 512 or 2G)
+#versions-size: MIB
+
+# time zone of kernels, terminals and logins (default: UTC)
+# (a named time zone, such as UTC or Europe/Berlin)
+#timezone: ZONE
+
 # address at which Jupyter is served
 # (an IPv4 address or localhost, and a port, such as 127.0.0.1:8888)
 listen: 127.0.0.1:8888

@@ -61,6 +61,9 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     baseUrl: settings.baseUrl,
     standby: settings.standby,
     checkpoints: settings.checkpoints,
+    keepOutputs: settings.keepOutputs,
+    versionsSizeMib: settings.versionsSize,
+    timezone: settings.timezone,
   });
   const scheduler = createMesosScheduler({
     ...readMesosAccess(settings),

@@ -16,6 +16,10 @@ export interface JupyterOptions {
   readonly baseUrl?: string;
   /** Which kernels save their variables. Default: those that load the extension. */
   readonly checkpoints?: 'opt-in' | 'all';
+  /** For these three settings, regent_settings.py has the defaults. */
+  readonly keepOutputs?: 'on' | 'off';
+  readonly versionsSizeMib?: number;
+  readonly timezone?: string | undefined;
 }
 
 /** Served by regent_standby.py. */
@@ -27,9 +31,12 @@ export const jupyterFiles = {
 } as const;
 
 export function jupyterConfigFiles(node: Node, options: JupyterOptions): readonly NodeFile[] {
-  const { cookieSecret, checkpoints = 'opt-in' } = options;
+  const { cookieSecret, checkpoints = 'opt-in', keepOutputs = '', versionsSizeMib = '', timezone = '' } = options;
   return [
     { path: '/etc/regent/checkpoints', text: checkpoints, mode: '644' },
+    { path: '/etc/regent/keep-outputs', text: keepOutputs, mode: '644' },
+    { path: '/etc/regent/versions-size', text: String(versionsSizeMib), mode: '644' },
+    { path: '/etc/regent/timezone', text: timezone, mode: '644' },
     { path: jupyterFiles.cookieSecret, text: cookieSecret, mode: '600', owner: 'regent' },
     { path: jupyterFiles.config, text: jupyterConfig(node.address, options), mode: '600', owner: 'regent' },
   ];

@@ -8,10 +8,12 @@ import { clusterSettings } from './topics/cluster.ts';
 import { egressSettings } from './topics/egress.ts';
 import { infrastructureSettings } from './topics/infrastructure.ts';
 import { monitoringSettings } from './topics/monitoring.ts';
+import { notebookSettings } from './topics/notebooks.ts';
 import { serverSettings } from './topics/servers.ts';
 
 const table = [
   ...clusterSettings,
+  ...notebookSettings,
   ...accessSettings,
   ...egressSettings,
   ...infrastructureSettings,

@@ -1,0 +1,29 @@
+"""
+The cluster's settings that apply inside a container. Each is a local file, which is read at each use, because services start before the
+daemon installs it. A missing or empty file means the default: the daemon of an earlier release installs none.
+"""
+
+from pathlib import Path
+
+FOLDER = Path("/etc/regent")
+DEFAULT_VERSIONS_MIB = 1024
+
+
+def _read(name: str) -> str:
+    try:
+        return (FOLDER / name).read_text().strip()
+    except FileNotFoundError:
+        return ""
+
+
+def keeps_outputs() -> bool:
+    return _read("keep-outputs") != "off"
+
+
+def versions_bytes() -> int:
+    """0 turns the history off."""
+    return int(_read("versions-size") or DEFAULT_VERSIONS_MIB) << 20
+
+
+def timezone_environment() -> dict[str, str]:
+    return {"TZ": zone} if (zone := _read("timezone")) else {}

@@ -1,0 +1,33 @@
+import { setting, topic, type ValueKind } from '../spec.ts';
+import { matching, mebibytes, offAliases, oneOf, withAliases } from '../values.ts';
+
+const commands = ['up', 'run'] as const;
+
+/** The time zone database's spelling, because libc takes any other for UTC. Unlike Intl, Temporal does not replace aliases. */
+function zoneName(text: string): string | null {
+  try {
+    return new Temporal.ZonedDateTime(0n, text).timeZoneId;
+  } catch {
+    return null;
+  }
+}
+
+const timeZone: ValueKind<string> = {
+  ...matching(/^[A-Za-z][\w/+-]*$/, (text) => zoneName(text) === text),
+  placeholder: 'ZONE',
+  allowed: 'a named time zone, such as UTC or Europe/Berlin',
+  normalize: (text) => zoneName(text) ?? text,
+};
+
+/** regent_settings.py has the defaults. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
+export const notebookSettings = topic('Notebooks:', [
+  setting('keepOutputs', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
+    help: 'write the output of cells to the notebook, even if no page is open (default: on)',
+    commands,
+  }),
+  setting('versionsSize', withAliases(mebibytes(0, 1024 ** 2), { off: '0', false: '0', no: '0' }), {
+    help: 'space on the share for earlier versions and deleted files, in MiB; 0 keeps none (default: 1024)',
+    commands,
+  }),
+  setting('timezone', timeZone, { help: 'time zone of kernels, terminals and logins (default: UTC)', commands }),
+]);
