@@ -36,14 +36,27 @@ for name in widgets uv; do
 done
 rm -r "$root"/tmp/wheels
 
+# All locales take 230 MB, mostly for collation tables. Those that share a table with one of these are kept, which is most UTF-8 locales.
+# The package is then removed, so that `debian-packages` can install it in full.
+locales=$root/usr/lib/locale
+mkdir "$locales.kept"
+for name in en_US en_CA es_ES fr_CA cs_CZ pl_PL sv_SE tr_TR zh_CN ja_JP ko_KR th_TH; do
+  find -L "$locales" -name LC_COLLATE -samefile "$locales/$name.utf8/LC_COLLATE" -printf '%h\0'
+done | sort -zu | xargs -0 cp --recursive --dereference --link --target-directory "$locales.kept"
+chroot "$root" dpkg --purge locales-all libc-l10n >/dev/null
+mv "$locales.kept"/* "$locales"
+rmdir "$locales.kept"
+chroot "$root" /usr/bin/python3 -B -c 'import locale; locale.setlocale(locale.LC_ALL, "de_DE.UTF-8")'
+# These zones count leap seconds, which the system clock does not.
+rm -rf "$root"/usr/share/zoneinfo/right
+
 venv=$root/opt/jupyter
 # Every 100 MB cost a second when an engine loads the image. What goes: a second copy of JupyterLab's pages, tests, stubs of
-# frameworks that are not here, languages without a language pack, and Perl, which only installing needed.
+# frameworks that are not here, and Perl, which only installing needed.
 packages=$(echo "$venv"/lib/python3*/site-packages)
 rm -rf "$packages"/jupyterlab/static "$packages"/jupyterlab/galata
 find "$packages"/jupyterlab/staging -type f ! -name package.json -delete
 rm -rf "$packages"/jedi/third_party/django-stubs
-find "$packages"/babel/locale-data -type f ! -name 'en*' ! -name root.dat -delete
 # jupyter-lsp is left out, and pip would report that as an error whenever a user upgrades another dependency of JupyterLab.
 sed -i '/^Requires-Dist: jupyter-lsp/d' "$packages"/jupyterlab-[0-9]*.dist-info/METADATA
 echo /opt/uv > "$packages"/uv.pth
@@ -53,6 +66,8 @@ echo /opt/widgets > "$packages"/widgets.pth
 install -d "$root"/usr/local/share/jupyter
 mv "$root"/opt/widgets/share/jupyter/labextensions "$root"/usr/local/share/jupyter
 rm -rf "$root"/opt/widgets/share "$root"/opt/widgets/etc "$root"/opt/widgets/widgetsnbextension/static
+# nbconvert looks for its templates in the environment of the Python that runs it, which for a kernel is not this one.
+ln -s /opt/jupyter/share/jupyter/nbconvert "$root"/usr/local/share/jupyter
 # Git's servers and mail tools are 2 MB each.
 for program in git-daemon git-http-backend git-http-fetch git-http-push git-imap-send git-shell scalar; do
   rm -f "$root/usr/lib/git-core/$program" "$root/usr/bin/$program"
