@@ -30,6 +30,12 @@ PATH_MAX = 4096
 MAX_WARNINGS = 20
 CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File shrank by .*)")
 REMOVED = re.compile(r"tar: (.*): File removed before we read it")
+# Jupyter appends to its history and expires parts of it at any time. regent_versions opens whatever such a copy holds.
+HISTORY_CHANGED = re.compile(
+    r"tar: \./\.jupyter/versions/.*: "
+    r"(?:file changed as we read it|(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"
+)
+FAILURE_SUMMARY = "tar: Exiting with failure status due to previous errors"
 
 
 def unescape(name: str) -> bytes:
@@ -72,6 +78,7 @@ def write_archive(scratch: str) -> list[str]:
     warnings: list[str] = []
     error = ""
     latest = ""
+    has_missed_version = False
     environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8"}
     with subprocess.Popen(command, stderr=subprocess.PIPE, env=environment, encoding="utf-8", errors="replace") as tar:
         for line in (each.rstrip("\n") for each in tar.stderr or ()):
@@ -80,6 +87,10 @@ def write_archive(scratch: str) -> list[str]:
                 # tar archives such a path, but cannot extract it.
                 if len(unescape(line)) >= PATH_MAX:
                     error = f"a path is too long to be restored: {line[:100]}"
+            elif history := HISTORY_CHANGED.fullmatch(line):
+                has_missed_version |= bool(history["gone"])
+            elif line == FAILURE_SUMMARY and has_missed_version:
+                continue
             elif changed := CHANGED.fullmatch(line):
                 # Other names are folders, whose change damages nothing.
                 if unescape(changed[1]) == unescape(latest):
@@ -93,6 +104,6 @@ def write_archive(scratch: str) -> list[str]:
                 tar.kill()
                 sys.exit(error)
     # Status 1 means that files changed.
-    if tar.returncode not in (0, 1):
+    if tar.returncode not in ((0, 1, 2) if has_missed_version else (0, 1)):
         sys.exit(f"tar exited with status {tar.returncode}")
     return warnings[:MAX_WARNINGS]

@@ -10,8 +10,9 @@ import shutil
 import stat
 import threading
 import time
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, Any
 
@@ -27,12 +28,18 @@ _OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
 RETAIN_S = 2
 # Links to replaced files, each with the monotonic time at which it is removed.
 _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
+# Set once this Jupyter serves. A standby must not write to the share.
+serving = threading.Event()
+
+# Called with a file and its size just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps a
+# link to the file for at least RETAIN_S.
+KeepPrevious = Callable[[str, int, bool], bool]
 
 
-def staging_folder(target: str) -> str:
+def staging_folder(target: str, device: int | None = None) -> str:
     """A folder from which a rename reaches `target`: STAGING, or the target's own folder if that is on another file system."""
     parent = os.path.dirname(target)
-    device = os.stat(parent).st_dev
+    device = os.stat(parent).st_dev if device is None else device
     with suppress(OSError):
         try:
             staging = os.stat(STAGING)
@@ -46,9 +53,9 @@ def staging_folder(target: str) -> str:
 
 
 @contextmanager
-def staged_path(target: str) -> Generator[str]:
-    """Yields an unused path at which to build `target`. Removes what is there if the block fails."""
-    path = os.path.join(staging_folder(target), _OWN_PREFIX + secrets.token_hex(6))
+def staged_path(target: str, device: int | None = None) -> Generator[str]:
+    """Yields an unused path at which to build `target`. Removes what is there if the block fails. Its `device` saves a lookup."""
+    path = os.path.join(staging_folder(target, device), _OWN_PREFIX + secrets.token_hex(6))
     try:
         yield path
     except BaseException:
@@ -57,56 +64,65 @@ def staged_path(target: str) -> Generator[str]:
 
 
 @contextmanager
-def replacing(path: str, mode: int | None = None) -> Generator[str]:
+def replacing(path: str, mode: int | None = None, keep: KeepPrevious | None = None) -> Generator[str]:
     """Yields a path to write to, whose content replaces `path` if the block succeeds. Follows symbolic links."""
     target = writable_target(path)
     with staged_path(target) as staged:
         yield staged
-        commit(staged, target, mode)
+        commit(staged, target, mode, keep)
 
 
 @contextmanager
-def replacement_file(path: str, encoding: str | None = None, mode: int | None = None) -> Generator[IO[Any]]:
+def replacement_file(
+    path: str, encoding: str | None = None, mode: int | None = None, keep: KeepPrevious | None = None
+) -> Generator[IO[Any]]:
     """Like `replacing`, but yields the open file, which saves opening it again. It is binary without an encoding."""
-    target = writable_target(path)
-    with staged_path(target) as staged, open(staged, "x" if encoding else "xb", encoding=encoding) as file:
+    target, device = _writable_target(path)
+    with staged_path(target, device) as staged, open(staged, "x" if encoding else "xb", encoding=encoding) as file:
         yield file
         file.flush()
-        _commit_open(file.fileno(), staged, target, mode)
+        _commit_open(file.fileno(), staged, target, mode, keep)
 
 
 def writable_target(path: str) -> str:
     """Resolves a symbolic link. Raises OSError if the file may not be written, which a rename would not check."""
-    target, mode = _follow_links(path)
+    return _writable_target(path)[0]
+
+
+def _writable_target(path: str) -> tuple[str, int | None]:
+    """Also returns the device of a regular file."""
+    target, status = _follow_links(path)
+    mode = status.st_mode if status else 0
     if stat.S_ISDIR(mode):
         raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
     checked = target if mode else os.path.dirname(target)
     if not os.access(checked, os.W_OK):
         code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
         raise OSError(code, os.strerror(code), path)
-    return target
+    return target, status.st_dev if status and stat.S_ISREG(mode) else None
 
 
-def _follow_links(path: str) -> tuple[str, int]:
-    """The target and its mode, which is 0 if it is missing. os.path.realpath() would take a failure of the share for "no link"."""
+def _follow_links(path: str) -> tuple[str, os.stat_result | None]:
+    """The target and its status, if it exists. os.path.realpath() would take a failure of the share for "no link"."""
     for _ in range(MAX_LINKS):
         try:
-            mode = os.lstat(path).st_mode
+            status = os.lstat(path)
         except FileNotFoundError:
-            return path, 0
-        if not stat.S_ISLNK(mode):
-            return path, mode
+            return path, None
+        if not stat.S_ISLNK(status.st_mode):
+            return path, status
         path = os.path.join(os.path.dirname(path), os.readlink(path))
     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
 
 
-def commit(staged: str, target: str, mode: int | None = None) -> None:
+def commit(staged: str, target: str, mode: int | None = None, keep: KeepPrevious | None = None) -> None:
     """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
     with open(staged, "rb") as file:
-        _commit_open(file.fileno(), staged, target, mode)
+        _commit_open(file.fileno(), staged, target, mode, keep)
 
 
-def _commit_open(descriptor: int, staged: str, target: str, mode: int | None) -> None:
+def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None) -> None:
+    status = None
     with suppress(FileNotFoundError):
         status = os.stat(target)
         current = status.st_mode
@@ -125,20 +141,33 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None) ->
             if is_outage(error):
                 raise
     # A stat asks one brick at most. A chmod is a transaction on all of them.
-    if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(os.fstat(descriptor).st_mode):
+    written = os.fstat(descriptor)
+    if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(written.st_mode):
         os.fchmod(descriptor, stat.S_IMODE(mode))
     os.fsync(descriptor)
-    _retain(target)
+    if status and not (keep and keep(target, status.st_size, False)):
+        _retain(target)
     try:
         os.replace(staged, target)
     except PermissionError:
         # The file is writable but its folder is not, so an atomic replacement is impossible.
+        if status and keep:
+            keep(target, status.st_size, True)
         _overwrite(staged, target)
         _sync(target)
     else:
         # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
         os.fsync(descriptor)
-        _sync(os.path.dirname(target))
+        if not _is_glusterfs(written.st_dev):
+            _sync(os.path.dirname(target))
+
+
+def _is_glusterfs(device: int) -> bool:
+    number = f"{os.major(device)}:{os.minor(device)}".encode()
+    with suppress(OSError):
+        mounts = Path("/proc/self/mountinfo").read_bytes().split(b"\n")
+        return any(b" - fuse.glusterfs " in mount and mount.split()[2] == number for mount in mounts)
+    return False
 
 
 def start_sweeping() -> None:
@@ -157,6 +186,7 @@ def start_sweeping() -> None:
             with suppress(OSError):
                 os.unlink(link)
 
+    serving.set()
     for work in (sweep_forever, release_forever):
         threading.Thread(target=work, daemon=True).start()
 

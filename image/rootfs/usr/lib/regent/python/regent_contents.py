@@ -23,7 +23,7 @@ from jupyter_server.utils import ApiPath, to_os_path
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_atomic import replacement_file, replacing, staged_path
+from regent_atomic import KeepPrevious, replacement_file, replacing, staged_path
 from regent_kernels.share import is_outage
 from regent_listing import describe_file, list_folder
 from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
@@ -103,13 +103,20 @@ class AtomicContentsManager(AsyncFileContentsManager):
             if _mode_of(target) and not os.path.samefile(source, target):
                 raise HTTPError(409, f"File already exists: {new_path.strip('/')}")
             with self.perm_to_403():
-                await asyncio.to_thread(_move, source, target)
+                await self._move(source, target)
         except OSError as error:
             raise HTTPError(404 if error.errno == errno.ENOENT else 500, f"Cannot rename: {error.strerror}") from error
 
+    async def _move(self, source: str, target: str) -> None:
+        await asyncio.to_thread(move, source, target)
+
+    def _keep_previous(self, os_path: str) -> KeepPrevious | None:
+        """A subclass may keep the content that a save replaces."""
+        return None
+
     @contextmanager
     def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
-        with self.perm_to_403(os_path), replacement_file(os_path, encoding if text else None) as file:
+        with self.perm_to_403(os_path), replacement_file(os_path, encoding if text else None, keep=self._keep_previous(os_path)) as file:
             yield file
 
     async def get(  # pyright: ignore[reportIncompatibleMethodOverride]
@@ -146,7 +153,10 @@ class AtomicContentsManager(AsyncFileContentsManager):
         if not os.path.islink(os_path) and not (self.is_writable(path) and os.access(os.path.dirname(os_path), os.W_OK)):
             raise HTTPError(403, f"Permission denied: {path}")
         with self.perm_to_403(os_path):
-            await asyncio.to_thread(_remove, os_path)
+            await self._discard(os_path)
+
+    async def _discard(self, os_path: str) -> None:
+        await asyncio.to_thread(remove_tree, os_path)
 
     async def save(self, model: Model, path: str = "") -> Model:
         if model.get("chunk") is None:
@@ -166,7 +176,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                     size = await asyncio.to_thread(upload.add, chunk, content)
                     if chunk != LAST:
                         return _pending_model(path, size)
-                    upload.finish()
+                    upload.finish(self._keep_previous(os_path))
         except OutOfOrderError as error:
             raise HTTPError(409, f"Cannot upload {path}: {error}. Start again with chunk 1.") from error
         except OSError as error:
@@ -223,7 +233,7 @@ def _mode_of(os_path: str, follow_symlinks: bool = True) -> int:
         return 0
 
 
-def _move(source: str, target: str) -> None:
+def move(source: str, target: str) -> None:
     """shutil.move() alone would copy and delete after any error."""
     try:
         os.rename(source, target)
@@ -233,13 +243,15 @@ def _move(source: str, target: str) -> None:
         shutil.move(source, target)
 
 
-def _remove(top: str) -> None:
+def remove_tree(top: str) -> None:
     if os.path.islink(top) or not os.path.isdir(top):
         return os.unlink(top)
     try:
         shutil.rmtree(top)
     except PermissionError:
         # Archives and package caches contain read-only folders.
+        with suppress(PermissionError):
+            os.chmod(top, os.stat(top).st_mode | 0o700)
         for parent, folders, _ in os.walk(top):
             for folder in (os.path.join(parent, name) for name in folders):
                 if not os.path.islink(folder):

@@ -10,7 +10,7 @@ import shutil
 from contextlib import suppress
 from typing import NamedTuple
 
-from regent_atomic import STAGING, UPLOAD_PREFIX, commit, replacing, staging_folder, writable_target
+from regent_atomic import STAGING, UPLOAD_PREFIX, KeepPrevious, commit, replacing, staging_folder, writable_target
 
 FIRST, LAST = 1, -1
 
@@ -59,14 +59,14 @@ class Upload:
             json.dump(Progress(chunk, start, end), file)
         return end
 
-    def finish(self) -> None:
+    def finish(self, keep: KeepPrevious | None = None) -> None:
         """Replaces the target. The record stays until it expires, to recognize a repeated last chunk."""
         if not self._is_staged():
             return
         if staging_folder(self._target) == STAGING:
-            commit(self._data, self._target)
+            commit(self._data, self._target, keep=keep)
         else:
-            with replacing(self._target) as staged:
+            with replacing(self._target, keep=keep) as staged:
                 shutil.copyfile(self._data, staged)
             os.unlink(self._data)
 

@@ -1,0 +1,117 @@
+"""
+The routes for the JupyterLab plugin and `regent versions`. Each takes `path` in its query.
+
+    GET     versions                       its versions and what was deleted below it, newest first
+    DELETE  versions[?id]                  purges its history, or one version
+    GET     versions/diff?id[&against]     compares a version with another, or with the file
+    POST    versions/restore?id[&to]       restores a version, by default in place
+"""
+
+import os
+import stat
+from typing import Any, cast
+
+from jupyter_server.auth.decorator import authorized
+from jupyter_server.base.handlers import APIHandler
+from tornado.web import HTTPError, authenticated
+
+from regent_settings import versions_bytes
+
+from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare
+from .manager import VersionedContentsManager, http_errors, name_of, time_of
+from .version import Version
+
+
+class _Handler(APIHandler):
+    auth_resource = "contents"
+
+    @property
+    def manager(self) -> VersionedContentsManager:
+        return cast(VersionedContentsManager, self.contents_manager)
+
+    def optional(self, name: str) -> str | None:
+        """Tornado's own methods replace control characters, which a file name may contain."""
+        values = self.request.query_arguments.get(name)
+        return os.fsdecode(values[-1]) if values else None
+
+    def required(self, name: str) -> str:
+        if (value := self.optional(name)) is None:
+            raise HTTPError(400, f'The query needs "{name}"')
+        return value
+
+    def file_path(self) -> str:
+        return self.manager.history_path(self.required("path"))
+
+
+class VersionsHandler(_Handler):
+    @authenticated
+    @authorized
+    async def get(self) -> None:
+        path = self.file_path()
+        versions = await self.manager.list_versions(path)
+        with http_errors("list deleted files"):
+            versions += await self.manager.in_history_thread(self.manager.history.deletions, path)
+        self.finish({"path": path, "enabled": versions_bytes() > 0, "versions": [_model(each) for each in sorted(versions, reverse=True)]})
+
+    @authenticated
+    @authorized
+    async def delete(self) -> None:
+        path, version_id = self.file_path(), self.optional("id")
+        await (self.manager.purge_history(path) if version_id is None else self.manager.purge_version(path, version_id))
+        self.finish({"path": path})
+
+
+class DiffHandler(_Handler):
+    @authenticated
+    @authorized
+    async def get(self) -> None:
+        path = self.file_path()
+        with http_errors(f'compare "{path}"'):
+            old, new = [await self._content(path, each) for each in (self.required("id"), self.optional("against"))]
+            diff = TOO_LARGE if old is None or new is None else await self.manager.in_history_thread(compare, path, old, new)
+        self.finish({"path": path, "diff": diff})
+
+    async def _content(self, path: str, version_id: str | None) -> bytes | None:
+        """None if it is too large."""
+        if version_id is None:
+            return await self.manager.in_history_thread(_current_content, os.path.join(self.manager.root_dir, path))
+        version = await self.manager.find_version(path, version_id)
+        if version.type != "file":
+            raise HTTPError(400, f'Only files can be compared, and "{path}" was not one')
+        return None if version.size > MAX_INPUT_BYTES else await self.manager.in_history_thread(self.manager.history.read, version)
+
+
+class RestoreHandler(_Handler):
+    @authenticated
+    @authorized
+    async def post(self) -> None:
+        path, other = self.file_path(), self.optional("to")
+        target = path if other is None else self.manager.history_path(other)
+        await self.manager.restore_version(path, self.required("id"), target)
+        self.finish({"path": target})
+
+
+def _current_content(file: str) -> bytes | None:
+    try:
+        status = os.stat(file)
+    except (FileNotFoundError, NotADirectoryError):
+        return b""
+    if not stat.S_ISREG(status.st_mode):
+        return b""
+    with open(file, "rb") as source:
+        return None if status.st_size > MAX_INPUT_BYTES else source.read(MAX_INPUT_BYTES)
+
+
+def _model(version: Version) -> dict[str, Any]:
+    return {
+        "id": name_of(version),
+        "path": version.path,
+        "kind": version.kind,
+        "type": version.type,
+        "atMs": round(time_of(version).timestamp() * 1000),
+        "bytes": version.size,
+        "omittedFiles": version.omitted,
+    }
+
+
+HANDLERS = [("versions", VersionsHandler), ("versions/diff", DiffHandler), ("versions/restore", RestoreHandler)]

@@ -1,0 +1,199 @@
+"""What users do with versions. Every method blocks, and raises OSError if the share fails."""
+
+import errno
+import os
+import stat
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+from regent_atomic import KeepPrevious
+from regent_kernels.share import is_outage
+from regent_settings import versions_bytes
+
+from . import incoming, legacy, retention, trash, upkeep
+from .files import status_of, stored_bytes
+from .index import Index
+from .objects import DamagedError
+from .store import Store, log, renamed, undelete, unless_full
+from .version import Version, is_within, new_id
+
+
+def is_kept(size: int) -> bool:
+    return (limit := versions_bytes()) > 0 and size <= retention.max_file_bytes(limit)
+
+
+class History:
+    def __init__(self, root: str) -> None:
+        self.store = Store(root)
+        self._root = root
+        self._changed = threading.Event()
+        upkeep.start(self.store, self._changed)
+
+    def keep_previous(self, path: str) -> KeepPrevious:
+        """The hook for one save. It takes no lock, and never fails the save."""
+        entry = ""
+
+        def keep(file: str, size: int, is_in_place: bool) -> bool:
+            nonlocal entry
+            if not is_kept(size):
+                return False
+            try:
+                if not is_in_place:
+                    entry = self._add_incoming(path, file)
+                elif entry:
+                    incoming.copy_to(entry, file)
+            except OSError as error:
+                log.warning("Cannot keep the previous version of %r: %s", path, error)
+            self._changed.set()
+            return entry != ""
+
+        return keep
+
+    def versions(self, path: str) -> list[Version]:
+        """Oldest first. Includes the copies of `path` in deleted folders."""
+        found = legacy.versions(self._root, path)
+        with self.store.open() as index:
+            for version in index.versions.values():
+                if version.blob and version.path == path:
+                    found.append(version)
+                elif not version.blob and is_within(path, version.path) and (copy := self.store.trash.find(version, path)):
+                    found.append(version if version.path == path else _deletion(version.id, path, copy[1]))
+        return sorted(found)
+
+    def deletions(self, folder: str) -> list[Version]:
+        """The files and folders that were deleted below `folder`, oldest first."""
+        with self.store.open() as index:
+            return sorted(each for each in index.versions.values() if not each.blob and each.path != folder and is_within(each.path, folder))
+
+    def read(self, version: Version) -> bytes:
+        if version.id == legacy.ID:
+            return Path(legacy.location(os.path.join(self._root, version.path))).read_bytes()
+        if version.blob:
+            return self.store.objects.read(version.blob)
+        with self.store.open() as index:
+            return Path(self._locate(index, version)).read_bytes()
+
+    def checkpoint(self, path: str) -> Version:
+        with self.store.open() as index:
+            version = self.store.read_version(new_id(), path, "checkpoint", os.path.join(self._root, path))
+            index.change([version])
+        self._changed.set()
+        return version
+
+    def rename(self, old: str, new: str, move: Callable[[], None]) -> None:
+        """Calls `move`, even if the store is unusable."""
+        with ExitStack() as stack:
+            index, versions = None, []
+            try:
+                index = stack.enter_context(self.store.open())
+                if versions := renamed(index, old, new):
+                    index.change(renaming=(old, new))
+            except OSError as error:
+                if is_outage(error):
+                    raise
+                log.warning("The versions of %r may keep that name: %s", old, error)
+            move()
+            if index:
+                # The next use of the store finishes the rename.
+                with suppress(OSError):
+                    index.change(versions)
+
+    def delete(self, path: str) -> bool:
+        """Moves a file or folder to the trash. False if it cannot be kept, so that the caller must remove it."""
+        source = os.path.join(self._root, path)
+        status = os.lstat(source)
+        try:
+            with self.store.open() as index:
+                deletion = _deletion(new_id(), path, status)
+                versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
+                versions = [each._replace(deletion=deletion.id) for each in versions]
+                if not is_kept(deletion.size):
+                    index.change(versions)
+                    return False
+                index.change([*versions, deletion])
+                try:
+                    os.rename(source, self.store.trash.location(deletion.id))
+                except OSError as error:
+                    # After an outage, the rename may still have taken effect.
+                    if not is_outage(error):
+                        undelete(index, deletion.id, path, path)
+                    raise
+        except OSError as error:
+            if is_outage(error):
+                raise
+            log.warning("Cannot keep the deleted %r: %s", path, error)
+            return False
+        self._measure(deletion)
+        return True
+
+    def move_back(self, version: Version, target: str) -> bool:
+        """Restores a deletion by renaming it. False for a file that must be copied instead."""
+        destination = os.path.join(self._root, target)
+        with self.store.open() as index:
+            source = self._locate(index, version)
+            deletion, exists = index.versions[version.id], status_of(destination)
+            if version.type == "file" and (exists or not target == version.path == deletion.path):
+                return False
+            if exists:
+                raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), target)
+            os.rename(source, destination)
+            with unless_full():
+                undelete(index, version.id, version.path, target)
+        if deletion.path != version.path:
+            self._measure(deletion)
+        return True
+
+    def reattach(self, version: Version) -> None:
+        """Returns a deleted file's versions to the file that was restored from one of them."""
+        with self.store.open() as index, unless_full():
+            versions = [each for each in index.versions.values() if (each.path, each.deletion) == (version.path, version.deletion)]
+            index.change([each._replace(deletion=0) for each in versions if each.blob])
+
+    def purge(self, top: str, only: int | None = None) -> None:
+        """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""
+        with self.store.open() as index:
+            chosen = [each for each in index.versions.values() if only in (None, each.id, each.deletion or each.id)]
+            locations = self.store.drop(index, [each for each in chosen if is_within(each.path, top)])
+            parents = [each for each in chosen if not each.blob and each.path != top and is_within(top, each.path)]
+            copies = (self.store.trash.find(parent, path) for parent in parents for path in (top, legacy.location(top)))
+            locations += [copy[0] for copy in copies if copy]
+            if only is None:
+                self.store.drop_incoming(top)
+                # Earlier lines have the names and hashes.
+                with unless_full():
+                    index.compact()
+        for location in locations:
+            trash.remove(location)
+        for parent in parents:
+            self._measure(parent)
+        if only in (None, legacy.ID):
+            legacy.purge(os.path.join(self._root, top))
+
+    def _add_incoming(self, path: str, file: str) -> str:
+        try:
+            return self.store.incoming.add(path, file)
+        except FileNotFoundError:
+            self.store.create()
+            return self.store.incoming.add(path, file)
+
+    def _locate(self, index: Index, version: Version) -> str:
+        if (deletion := index.versions.get(version.id)) and (found := self.store.trash.find(deletion, version.path)):
+            return found[0]
+        raise DamagedError
+
+    def _measure(self, deletion: Version) -> None:
+        try:
+            if deletion.type == "directory":
+                self.store.measure(deletion)
+        except OSError as error:
+            log.warning("Cannot measure the deleted %r: %s", deletion.path, error)
+        self._changed.set()
+
+
+def _deletion(deletion_id: int, path: str, status: os.stat_result) -> Version:
+    kind = trash.type_of(status)
+    size, stored = (0, 0) if kind == "directory" else (status.st_size, stored_bytes(status.st_size))
+    mode = stat.S_IMODE(status.st_mode)
+    return Version(deletion_id, path, "deleted", status.st_mtime_ns // 10**6, size, mode, kind, stored=stored, deletion=deletion_id)

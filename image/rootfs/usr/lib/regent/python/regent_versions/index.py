@@ -1,0 +1,72 @@
+"""
+The list of versions: a log on the share, and its result in memory. Each line is one atomic change:
+
+    {"put": [VERSION, …], "drop": [ID, …], "renaming": [OLD, NEW] or null}
+"""
+
+import json
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+
+from regent_atomic import replacement_file
+
+from .files import status_of
+from .version import Version
+
+SPARE_RECORDS = 1000
+
+
+class Index:
+    def __init__(self, path: str) -> None:
+        self._path = path
+        self._records = 0
+        self.versions: dict[int, Version] = {}
+        # A rename that was announced, and whose outcome is not recorded yet.
+        self.renaming: tuple[str, str] | None = None
+        with open(path, "a+b") as file:
+            file.seek(0)
+            for line in file:
+                # A killed writer or a backup can cut a line short.
+                with suppress(ValueError, TypeError, KeyError):
+                    change = json.loads(line)
+                    put = [Version(**{name: fields[name] for name in Version._fields}) for fields in change["put"]]
+                    self._apply(put, change["drop"], change["renaming"])
+            self._size = file.tell()
+
+    def is_current(self) -> bool:
+        """False after a failed write, or if the user has removed the store."""
+        status = status_of(self._path)
+        return status is not None and status.st_size == self._size
+
+    def change(self, put: Sequence[Version] = (), drop: Sequence[int] = (), renaming: tuple[str, str] | None = None) -> None:
+        if not (put or drop or renaming or self.renaming):
+            return
+        with open(self._path, "ab") as file:
+            file.write(_line(put, drop, renaming))
+            file.flush()
+            os.fsync(file.fileno())
+            self._size = file.tell()
+        self._apply(put, drop, renaming)
+
+    def is_bloated(self) -> bool:
+        return self._records > 2 * len(self.versions) + SPARE_RECORDS
+
+    def compact(self) -> None:
+        lines = b"".join(_line([version], [], None) for version in self.versions.values())
+        with replacement_file(self._path) as file:
+            file.write(lines)
+        self._size, self._records = len(lines), len(self.versions)
+
+    def _apply(self, put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None) -> None:
+        self.versions.update((version.id, version) for version in put)
+        for dropped in drop:
+            self.versions.pop(dropped, None)
+        self.renaming = renaming
+        self._records += max(1, len(put))
+
+
+def _line(put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None) -> bytes:
+    """The separator comes first, so that an interrupted append cannot damage the next line."""
+    change = {"put": [version._asdict() for version in put], "drop": drop, "renaming": renaming}
+    return b"\n" + json.dumps(change, separators=(",", ":")).encode()

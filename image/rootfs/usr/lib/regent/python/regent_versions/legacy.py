@@ -1,0 +1,42 @@
+"""Jupyter's single checkpoint in .ipynb_checkpoints. Earlier releases wrote it, and a file that is too large for history still gets it."""
+
+import os
+import shutil
+import stat
+from contextlib import suppress
+from typing import IO
+
+from . import trash
+from .files import status_of
+from .version import Version
+
+FOLDER = ".ipynb_checkpoints"
+ID, NAME = 0, "checkpoint"
+
+
+def location(file: str) -> str:
+    folder, name = os.path.split(file)
+    stem, extension = os.path.splitext(name)
+    return os.path.join(folder, FOLDER, f"{stem}-{NAME}{extension}")
+
+
+def versions(root: str, path: str) -> list[Version]:
+    with suppress(PermissionError):
+        if (status := status_of(location(os.path.join(root, path)))) and stat.S_ISREG(status.st_mode):
+            return [Version(ID, path, "checkpoint", status.st_mtime_ns // 10**6, status.st_size, stat.S_IMODE(status.st_mode))]
+    return []
+
+
+def copy_into(file: str, target: IO[bytes]) -> None:
+    with open(location(file), "rb") as source:
+        shutil.copyfileobj(source, target)
+
+
+def purge(top: str) -> None:
+    if status_of(location(top)):
+        trash.remove(location(top))
+    if not os.path.islink(top):
+        for parent, folders, _ in os.walk(top):
+            if FOLDER in folders:
+                folders.remove(FOLDER)
+                trash.remove(os.path.join(parent, FOLDER))

@@ -1,0 +1,234 @@
+"""Jupyter's contents and checkpoint APIs with history."""
+
+import asyncio
+import errno
+import json
+import os
+import stat
+import time
+from collections.abc import Awaitable, Callable, Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+import nbformat
+from tornado.web import HTTPError
+
+from regent_atomic import KeepPrevious, replacement_file
+from regent_contents import AtomicContentsManager, Model, move
+from regent_kernels.share import is_outage
+from regent_settings import versions_bytes
+
+from . import legacy
+from .files import is_full, status_of
+from .history import History, is_kept
+from .objects import DamagedError
+from .version import Version
+
+# A brick of GlusterFS notices free space within 5 s.
+ROOM_TIMEOUT_S, ROOM_RETRY_S = 6, 1
+STATUS_OF_ERRNO = {
+    **dict.fromkeys((errno.ENAMETOOLONG, errno.ELOOP, errno.EXDEV), 400),
+    **dict.fromkeys((errno.EACCES, errno.EPERM), 403),
+    **dict.fromkeys((errno.EEXIST, errno.EISDIR, errno.ENOTDIR), 409),
+    errno.ENOENT: 404,
+}
+
+
+@contextmanager
+def http_errors(action: str) -> Generator[None]:
+    try:
+        yield
+    except DamagedError as error:
+        raise HTTPError(410, f"Cannot {action}: the version has expired or is damaged") from error
+    except OSError as error:
+        raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error
+
+
+def name_of(version: Version) -> str:
+    return legacy.NAME if version.id == legacy.ID else str(version.id)
+
+
+def time_of(version: Version) -> datetime:
+    """When the content was saved, made a checkpoint or deleted."""
+    is_modified = version.kind == "save" or version.id == legacy.ID
+    return datetime.fromtimestamp(min(max(version.modified_ms / 1000, 0), time.time()) if is_modified else version.id / 1000, UTC)
+
+
+class VersionedContentsManager(AtomicContentsManager):
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        self.history = History(self.root_dir)
+        # Requests that wait for the store must not occupy the threads that uploads and listings need.
+        self._history_threads = ThreadPoolExecutor(8)
+
+    async def in_history_thread[T](self, work: Callable[..., T], *args: Any) -> T:
+        return await asyncio.get_running_loop().run_in_executor(self._history_threads, work, *args)
+
+    def history_path(self, path: str) -> str:
+        """Normalizes an API path. Raises HTTPError if it is hidden or outside the root."""
+        relative = self._relative(self._get_os_path(path))
+        if not self.allow_hidden and "/." in f"/{relative}":
+            raise HTTPError(404, f"Hidden files have no versions: {relative}")
+        return relative
+
+    async def save(self, model: Model, path: str = "") -> Model:
+        is_notebook = model.get("type") == "notebook" and "content" in model and model.get("chunk") is None
+        save = self._save_without_checkpoint if is_notebook and versions_bytes() else super().save
+        return await self._with_room(lambda: save(model, path), lambda: _size_of(model))
+
+    async def list_versions(self, path: str) -> list[Version]:
+        with http_errors(f"list the versions of {path.strip('/')}"):
+            return await self.in_history_thread(self.history.versions, self.history_path(path))
+
+    async def find_version(self, path: str, version_id: str) -> Version:
+        versions = await self.list_versions(path)
+        # Scripts rely on the one id that Jupyter itself gives to every checkpoint.
+        aliases = {legacy.NAME: version for version in versions if version.kind == "checkpoint" and not version.deletion}
+        if found := (aliases | {name_of(version): version for version in versions}).get(version_id):
+            return found
+        raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
+
+    async def restore_version(self, path: str, version_id: str, target: str) -> None:
+        """Writes a version to `target`. Only the file itself is ever replaced, and its content then becomes a version."""
+        version, target = await self.find_version(path, version_id), self.history_path(target)
+        os_path = self._get_os_path(target)
+        with http_errors(f'restore "{target}"'):
+            exists = await self.in_history_thread(status_of, os_path)
+            if exists and (target != version.path or version.type != "file"):
+                raise HTTPError(409, f'"{target}" already exists. Restore under another name.')
+            await self.in_history_thread(partial(os.makedirs, os.path.dirname(os_path), exist_ok=True))
+            if version.kind != "deleted" or not await self.in_history_thread(self.history.move_back, version, target):
+                await self._with_room(await self._writer_of(version, os_path, None if exists else version.mode), lambda: version.size)
+                if version.deletion and target == version.path:
+                    await self.in_history_thread(self.history.reattach, version)
+        self.emit(data={"action": "save", "path": target})
+
+    async def purge_history(self, path: str) -> None:
+        """Removes every version and deleted copy of a file, or of a folder and everything below it."""
+        with http_errors(f"purge the history of {path}"):
+            await self.in_history_thread(self.history.purge, self.history_path(path))
+
+    async def purge_version(self, path: str, version_id: str) -> None:
+        version = await self.find_version(path, version_id)
+        with http_errors(f"purge a version of {path}"):
+            await self.in_history_thread(self.history.purge, version.path, version.id)
+
+    async def list_checkpoints(self, path: str) -> list[Model]:  # pyright: ignore[reportIncompatibleMethodOverride]
+        if versions_bytes():
+            try:
+                versions = await self.in_history_thread(self.history.versions, self.history_path(path))
+                return [_checkpoint_model(version) for version in versions if not version.deletion]
+            except OSError as error:
+                self._fall_back(error)
+        return await super().list_checkpoints(path)
+
+    async def create_checkpoint(self, path: str) -> Model:  # pyright: ignore[reportIncompatibleMethodOverride]
+        with http_errors(f"create a checkpoint of {path.strip('/')}"):
+            status = await self.in_history_thread(os.stat, self._get_os_path(path))
+            if stat.S_ISREG(status.st_mode) and is_kept(status.st_size):
+                create = partial(self.in_history_thread, self.history.checkpoint, self.history_path(path))
+                try:
+                    return _checkpoint_model(await self._with_room(create, lambda: status.st_size))
+                except OSError as error:
+                    self._fall_back(error)
+            return await super().create_checkpoint(path)
+
+    async def restore_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        await self.restore_version(path.strip("/"), checkpoint_id, path.strip("/"))
+
+    async def delete_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        await self.purge_version(path.strip("/"), checkpoint_id)
+
+    def _fall_back(self, error: OSError) -> None:
+        """JupyterLab cannot open or save a document without the checkpoint API, so it must outlast an unusable store."""
+        if is_outage(error):
+            raise HTTPError(500, "The shared storage is unavailable") from error
+        self.log.warning("Using .ipynb_checkpoints instead of the history: %s", error)
+
+    def _keep_previous(self, os_path: str) -> KeepPrevious:
+        return self.history.keep_previous(self._relative(os_path))
+
+    async def _discard(self, os_path: str) -> None:
+        if not (versions_bytes() and await self.in_history_thread(self.history.delete, self._relative(os_path))):
+            await super()._discard(os_path)
+
+    async def _move(self, source: str, target: str) -> None:
+        if not versions_bytes():
+            return await super()._move(source, target)
+        await self.in_history_thread(self.history.rename, self._relative(source), self._relative(target), partial(move, source, target))
+
+    def _relative(self, os_path: str) -> str:
+        relative = os.path.relpath(os_path, self.root_dir)
+        return "" if relative == "." else relative
+
+    async def _writer_of(self, version: Version, os_path: str, mode: int | None) -> Callable[[], Awaitable[None]]:
+        """Reads the version first, because making room may remove it. Jupyter's own checkpoint can be larger than memory."""
+        content = None if version.id == legacy.ID else await self.in_history_thread(self.history.read, version)
+
+        async def write() -> None:
+            with replacement_file(os_path, mode=mode, keep=self._keep_previous(os_path)) as file:
+                if content is None:
+                    await self.in_history_thread(legacy.copy_into, self._get_os_path(version.path), file)
+                else:
+                    await self.in_history_thread(file.write, content)
+
+        return write
+
+    async def _save_without_checkpoint(self, model: Model, path: str) -> Model:
+        """Jupyter's own method looks for a checkpoint at every save of a notebook, and would have to wait for the store."""
+        path = path.strip("/")
+        os_path = self._get_os_path(path)
+        self.run_pre_save_hooks(model=model, path=path)
+        invalid: dict[str, Any] = {}
+        try:
+            self.check_and_sign(notebook := nbformat.from_dict(model["content"]), path)
+            await self._save_notebook(os_path, notebook, capture_validation_error=invalid)
+        except HTTPError:
+            raise
+        except Exception as error:
+            raise HTTPError(500, f"Cannot save {path}: {error}") from error
+        saved = await self.get(path, content=False)
+        if message := self.validate_notebook_model(model, invalid).get("message"):
+            saved["message"] = message
+        self.run_post_save_hooks(model=saved, os_path=os_path)
+        self.emit(data={"action": "save", "path": path})
+        return saved
+
+    async def _with_room[T](self, write: Callable[[], Awaitable[T]], size: Callable[[], int]) -> T:
+        """On a full share, gives up as much history as the write should need, and then all of it."""
+        attempts, deadline = [False, True], 0.0
+        while True:
+            try:
+                return await write()
+            except (OSError, HTTPError) as error:
+                if not is_full(error):
+                    raise
+                if time.monotonic() < deadline:
+                    await asyncio.sleep(ROOM_RETRY_S)
+                    continue
+                while attempts:
+                    if await self._make_room(size(), attempts.pop(0)):
+                        break
+                else:
+                    raise
+                deadline = time.monotonic() + ROOM_TIMEOUT_S
+
+    async def _make_room(self, needed: int, is_last_attempt: bool) -> bool:
+        try:
+            return await self.in_history_thread(self.history.store.make_room, needed, is_last_attempt)
+        except OSError as error:
+            self.log.warning("Cannot free earlier versions: %s", error)
+            return False
+
+
+def _size_of(model: Model) -> int:
+    content = model.get("content")
+    size = len(content if isinstance(content, str) else json.dumps(content, ensure_ascii=False))
+    return size * 3 // 4 if model.get("format") == "base64" else size
+
+
+def _checkpoint_model(version: Version) -> Model:
+    return {"id": name_of(version), "last_modified": time_of(version), "kind": version.kind}

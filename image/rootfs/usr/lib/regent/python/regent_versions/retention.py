@@ -1,0 +1,69 @@
+"""Decides which versions to keep. docs/versions.md states these rules."""
+
+from collections import Counter
+from collections.abc import Iterable
+
+from .version import Version
+
+HOUR_MS = 3600_000
+DAY_MS = 24 * HOUR_MS
+EXPIRY_MS = 30 * DAY_MS
+MAX_FILE_BYTES = 100 << 20
+# The index is held in memory.
+MAX_VERSIONS = 20_000
+
+
+def max_folder_bytes(limit: int) -> int:
+    return limit // 2
+
+
+def max_file_bytes(limit: int) -> int:
+    return min(MAX_FILE_BYTES, max_folder_bytes(limit))
+
+
+def used_bytes(versions: Iterable[Version]) -> int:
+    return sum({version.blob or version.id: version.stored for version in versions}.values())
+
+
+def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
+    """The ids of the versions to keep within `budget` bytes."""
+    oldest_first = sorted(versions)
+    latest_saves = set({version.path: version.id for version in oldest_first if version.kind == "save"}.values())
+    kept: set[int] = set()
+    blobs: set[str] = set()
+    for version in _by_priority(_thin(oldest_first, latest_saves, now_ms), latest_saves):
+        cost = 0 if version.blob and version.blob in blobs else version.stored
+        if cost <= budget and len(kept) < MAX_VERSIONS:
+            budget -= cost
+            kept.add(version.id)
+            blobs.add(version.blob)
+    return kept
+
+
+def _thin(oldest_first: list[Version], latest_saves: set[int], now_ms: int) -> list[Version]:
+    """A period keeps its first version, which is the content from before that period's edits."""
+    periods: set[tuple[str, int, int]] = set()
+    kept: list[Version] = []
+    for version in oldest_first:
+        age_ms = now_ms - version.id
+        if version.deletion and now_ms - version.deletion > EXPIRY_MS:
+            continue
+        if version.kind == "save" and age_ms > DAY_MS:
+            length_ms = HOUR_MS if age_ms <= 7 * DAY_MS else DAY_MS
+            period = (version.path, length_ms, version.id // length_ms)
+            if age_ms > EXPIRY_MS or (period in periods and version.id not in latest_saves):
+                continue
+            periods.add(period)
+        kept.append(version)
+    return kept
+
+
+def _by_priority(oldest_first: list[Version], latest_saves: set[int]) -> list[Version]:
+    """The group that takes the most space loses its oldest version first, so that a flood of one kind cannot displace the others."""
+    newer_bytes: Counter[tuple[str, bool]] = Counter()
+    ranks: dict[int, tuple[int, int]] = {}
+    for version in reversed(oldest_first):
+        group = (version.kind, version.id in latest_saves)
+        ranks[version.id] = (newer_bytes[group], -version.id)
+        newer_bytes[group] += version.stored
+    return sorted(oldest_first, key=lambda version: ranks[version.id])

@@ -1,0 +1,227 @@
+"""
+Keeps the parts of the store consistent: records replaced files, expires versions, and repairs what a crash left. Everything here blocks.
+Walks of the trash can take minutes, so they run without the lock.
+"""
+
+import errno
+import logging
+import os
+import stat
+import threading
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager, suppress
+
+from regent_atomic import RETAIN_S
+from regent_settings import versions_bytes
+
+from . import incoming, retention, trash
+from .files import is_full, status_of
+from .index import Index
+from .objects import Objects
+from .version import Kind, Version, is_within, moved, now_ms
+
+FOLDER = "/shared/.jupyter/versions"
+# History gives way to other files when less than this, or a twentieth of the share, is free.
+RESERVE_BYTES = 256 << 20
+
+log = logging.getLogger("ServerApp")
+
+
+@contextmanager
+def unless_full() -> Generator[None]:
+    """For writes that can wait: versions must stay readable and removable on a full share."""
+    try:
+        yield
+    except OSError as error:
+        if not is_full(error):
+            raise
+
+
+class Store:
+    def __init__(self, root: str) -> None:
+        self.root = root
+        self.incoming = incoming.Incoming(f"{FOLDER}/incoming")
+        self.objects = Objects(FOLDER)
+        self.trash = trash.Trash(f"{FOLDER}/trash")
+        self._lock = threading.Lock()
+        self._index: Index | None = None
+        # Entries of `incoming` that are in the index. They stay for RETAIN_S, for readers on other agents.
+        self._recorded: dict[int, str] = {}
+
+    def create(self) -> None:
+        for folder in (FOLDER, self.incoming.folder, self.trash.folder):
+            os.makedirs(folder, mode=0o700, exist_ok=True)
+
+    @contextmanager
+    def open(self) -> Generator[Index]:
+        """Locks the index, which then includes every acknowledged save."""
+        with self._lock:
+            if self._index is None or not self._index.is_current():
+                self.create()
+                self.objects.create()
+                self._index = Index(f"{FOLDER}/index.jsonl")
+            with unless_full():
+                self._finish_rename(self._index)
+                self._record_incoming(self._index)
+            yield self._index
+
+    def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
+        """Stores a file's content. The caller holds the index, and adds the result to it."""
+        with open(file, "rb") as source:
+            status = os.fstat(source.fileno())
+            content = source.read(min(status.st_size, retention.MAX_FILE_BYTES))
+        blob, stored = self.objects.write(content)
+        modified_ms = status.st_mtime_ns // 10**6
+        return Version(version_id, path, kind, modified_ms, len(content), stat.S_IMODE(status.st_mode), blob=blob, stored=stored)
+
+    def drop(self, index: Index, versions: Sequence[Version]) -> list[str]:
+        """Returns the locations in the trash, which the caller removes after it has released the index."""
+        ids = {version.id for version in versions}
+        needed = {version.blob for version in index.versions.values() if version.id not in ids}
+        # The content goes first, because the index cannot grow on a full share.
+        self._release(ids)
+        for blob in {version.blob for version in versions if version.blob} - needed:
+            self.objects.remove(blob)
+        with unless_full():
+            index.change(drop=sorted(ids))
+        for dropped in ids:
+            index.versions.pop(dropped, None)
+        return [self.trash.location(version.id) for version in versions if not version.blob]
+
+    def drop_incoming(self, top: str) -> bool:
+        """The caller holds the index. Returns whether there was an entry."""
+        entries = [entry for _, entry in self.incoming.entries() if top == "" or is_within(incoming.path_of(entry), top)]
+        for entry in entries:
+            incoming.remove(entry)
+        # These may have the name from before a rename.
+        self._release(set(self._recorded))
+        return bool(entries)
+
+    def expire(self) -> None:
+        with self.open() as index:
+            self._release({each for each in self._recorded if abs(now_ms() - each) >= RETAIN_S * 1000})
+            locations = self._shrink(index, retention.used_bytes(index.versions.values()) + _spare_bytes())
+            if index.is_bloated():
+                with unless_full():
+                    index.compact()
+        _remove_all(locations)
+
+    def make_room(self, needed: int, is_last_attempt: bool) -> bool:
+        """Frees space for a save of about `needed` bytes, unless even the whole history is too little. Returns whether it freed any."""
+        with self.open() as index:
+            count, used = len(index.versions), retention.used_bytes(index.versions.values())
+            waiting = sum(os.lstat(entry).st_size for _, entry in self.incoming.entries())
+            space = os.statvfs(FOLDER)
+            if needed > space.f_bavail * space.f_frsize + used + waiting:
+                return False
+            has_freed = self.drop_incoming("") if is_last_attempt else self._release(set(self._recorded))
+            locations = self._shrink(index, 0 if is_last_attempt else used + min(0, _spare_bytes()) - needed)
+            has_freed |= len(index.versions) < count
+        _remove_all(locations)
+        return has_freed
+
+    def measure(self, deletion: Version) -> None:
+        """Applies the size limits to a deleted folder."""
+        try:
+            trimmed = self.trash.trim(deletion, versions_bytes())
+        except FileNotFoundError:
+            # It was restored or purged meanwhile.
+            return
+        except OSError as error:
+            if error.errno != errno.ENAMETOOLONG:
+                raise
+            # Such a path would make every backup fail.
+            with self.open() as index:
+                locations = self.drop(index, [deletion])
+            return _remove_all(locations)
+        with self.open() as index, unless_full():
+            if current := index.versions.get(deletion.id):
+                index.change([trimmed._replace(path=current.path)])
+
+    def repair(self) -> None:
+        """Removes content without a version and versions without content, and measures deletions that a crash interrupted."""
+        with self.open() as index:
+            deleted = self.trash.ids()
+            orphans = [self.trash.location(each) for each in deleted - index.versions.keys()]
+            for version in [each for each in index.versions.values() if not each.blob and each.id not in deleted]:
+                with unless_full():
+                    undelete(index, version.id, version.path, version.path)
+        _remove_all(orphans)
+        blobs = self.objects.names()
+        with self.open() as index:
+            versions = list(index.versions.values())
+            for blob in blobs - {version.blob for version in versions}:
+                self.objects.remove(blob)
+            self.drop(index, [each for each in versions if each.blob and each.blob not in blobs and not self.objects.has(each.blob)])
+        for version in versions:
+            if not version.stored:
+                with suppress(PermissionError):
+                    self.measure(version)
+
+    def _shrink(self, index: Index, budget: int) -> list[str]:
+        kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, versions_bytes())))
+        return self.drop(index, [version for version in index.versions.values() if version.id not in kept])
+
+    def _release(self, ids: set[int]) -> bool:
+        released = ids & self._recorded.keys()
+        for each in released:
+            incoming.remove(self._recorded[each])
+            del self._recorded[each]
+        return bool(released)
+
+    def _record_incoming(self, index: Index) -> None:
+        entries = {each: entry for each, entry in self.incoming.entries() if each not in self._recorded}
+        if not entries:
+            return
+        latest = {version.path: version for version in sorted(index.versions.values()) if not version.deletion}
+        added: list[Version] = []
+        for version_id, entry in entries.items():
+            if version_id in index.versions:
+                continue
+            with suppress(FileNotFoundError, PermissionError):
+                version = self.read_version(version_id, incoming.path_of(entry), "save", entry)
+                last = latest.get(version.path)
+                # An older copy of the same content would expire too early.
+                if last is None or last.blob != version.blob or version.id - last.id > retention.DAY_MS:
+                    added.append(version)
+                    latest[version.path] = version
+        index.change(added)
+        self._recorded.update(entries)
+
+    def _finish_rename(self, index: Index) -> None:
+        if index.renaming is None:
+            return
+        old, new = index.renaming
+        has_moved = status_of(os.path.join(self.root, new)) and not status_of(os.path.join(self.root, old))
+        index.change(renamed(index, old, new) if has_moved else [])
+
+
+def renamed(index: Index, old: str, new: str) -> list[Version]:
+    """The versions that follow a rename. Those of a deleted file or folder that once had the same name do not."""
+
+    def follows(version: Version) -> bool:
+        deleted = index.versions.get(version.deletion, version)
+        return not version.deletion or not is_within(old, deleted.path)
+
+    return [moved(version, old, new) for version in index.versions.values() if is_within(version.path, old) and follows(version)]
+
+
+def undelete(index: Index, deletion_id: int, path: str, target: str) -> None:
+    """Records that `path` has left the trash, and that its versions now belong to `target`."""
+    versions = [version for version in index.versions.values() if version.deletion == deletion_id and is_within(version.path, path)]
+    restored = [moved(version, path, target)._replace(deletion=0) for version in versions if version.blob]
+    index.change(restored, [version.id for version in versions if not version.blob])
+
+
+def _spare_bytes() -> int:
+    """Negative if less than the reserve is free."""
+    space = os.statvfs(FOLDER)
+    return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
+
+
+def _remove_all(locations: Sequence[str]) -> None:
+    for location in locations:
+        try:
+            trash.remove(location)
+        except PermissionError as error:
+            log.warning("Cannot free %s, which has files of another user: %s", location, error)

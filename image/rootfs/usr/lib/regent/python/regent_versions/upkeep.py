@@ -1,0 +1,38 @@
+"""The thread that maintains the store."""
+
+import threading
+import time
+
+from regent_atomic import RETAIN_S, serving
+
+from .files import status_of
+from .store import FOLDER, Store, log
+
+INTERVAL_S = 30
+MAX_DELAY_S = 10
+REPAIR_INTERVAL_S = 3600
+
+
+def start(store: Store, changed: threading.Event) -> None:
+    threading.Thread(target=_run, args=(store, changed), daemon=True).start()
+
+
+def _run(store: Store, changed: threading.Event) -> None:
+    serving.wait()
+    # Leaves the share to the requests that waited for a failover.
+    repair_at = time.monotonic() + INTERVAL_S
+    while True:
+        changed.wait(INTERVAL_S)
+        # A burst of saves becomes one batch, which does not compete with them.
+        deadline = time.monotonic() + MAX_DELAY_S
+        while changed.is_set() and time.monotonic() < deadline:
+            changed.clear()
+            time.sleep(RETAIN_S)
+        try:
+            if status_of(FOLDER):
+                store.expire()
+                if time.monotonic() >= repair_at:
+                    store.repair()
+                    repair_at = time.monotonic() + REPAIR_INTERVAL_S
+        except Exception as error:
+            log.warning("Cannot maintain earlier versions: %r", error)

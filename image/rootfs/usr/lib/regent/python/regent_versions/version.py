@@ -1,0 +1,50 @@
+"""The record of one version. Paths are relative to Jupyter's root, and normalized."""
+
+import threading
+import time
+from typing import Literal, NamedTuple
+
+Kind = Literal["save", "checkpoint", "deleted"]
+FileType = Literal["file", "directory", "other"]
+
+
+class Version(NamedTuple):
+    # The time in ms at which the content was replaced, deleted or made a checkpoint.
+    id: int
+    path: str
+    kind: Kind
+    modified_ms: int
+    size: int
+    mode: int = 0o600
+    type: FileType = "file"
+    # Without a blob, the content is in the trash.
+    blob: str = ""
+    # Bytes on the share; 0 until a deletion has been measured.
+    stored: int = 0
+    # The id of the deletion that removed this version's file. It separates the version from a new file of the same name.
+    deletion: int = 0
+    # The number of files in a deleted folder that were too large to keep.
+    omitted: int = 0
+
+
+_lock = threading.Lock()
+_last_id = 0
+
+
+def now_ms() -> int:
+    return int(time.time() * 1000)
+
+
+def new_id() -> int:
+    global _last_id
+    with _lock:
+        _last_id = max(_last_id + 1, now_ms())
+        return _last_id
+
+
+def is_within(path: str, top: str) -> bool:
+    return top in ("", path) or path.startswith(f"{top}/")
+
+
+def moved(version: Version, old: str, new: str) -> Version:
+    return version._replace(path=new + version.path.removeprefix(old))
