@@ -57,6 +57,7 @@ export async function probeJupyter(
     const { exitCode } = reader === undefined ? { exitCode: -1 } : await execIn(cluster, reader.id, `test -s /shared/notebooks/${file}`);
     probes.check(exitCode === 0, 'a notebook saved through Jupyter is not in the shared directory');
     await request(`/api/contents/${file}`, { method: 'DELETE' });
+    await purgeHistory(request, file);
   }
   await probeFiles(request, probes);
 }
@@ -99,6 +100,13 @@ async function probeFiles(request: (path: string, init?: RequestInit) => Promise
   const gone = await request(`/api/contents/${file}?content=0`);
   await gone.body?.cancel();
   probes.check(gone.status === 404, `a deleted file still exists: ${gone.status}`);
+  await purgeHistory(request, file);
+}
+
+/** Keeps a probe's file out of the user's deleted files. The status is ignored, because earlier releases lack the route. */
+async function purgeHistory(request: (path: string, init?: RequestInit) => Promise<Response>, file: string): Promise<void> {
+  const response = await request(`/api/regent/versions?path=${encodeURIComponent(file)}`, { method: 'DELETE' });
+  await response.body?.cancel();
 }
 
 /** Prints the IP address of the kernel's container. */

@@ -36,7 +36,6 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
         api('PUT', url('a.ipynb'), { type: 'notebook', content: { cells: [], metadata: { text }, nbformat: 4, nbformat_minor: 5 } }),
     },
     'an upload': { file: /saves\/a\.bin$/, write: (text) => save('a.bin', '.', 1).then(() => save('a.bin', text, -1)) },
-    'a checkpoint': { file: /b-checkpoint\.py$/, write: (text) => save('b.py', text).then(() => api('POST', url('b.py/checkpoints'))) },
     'a restored checkpoint': {
       file: /saves\/c\.py$/,
       write: (text) => {

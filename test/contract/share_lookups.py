@@ -6,6 +6,7 @@ import os
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
 from nbformat.sign import NotebookNotary
@@ -13,6 +14,7 @@ from tornado.web import HTTPError
 
 from regent_contents import AtomicContentsManager
 from regent_signatures import FolderSignatureStore
+from regent_versions.manager import VersionedContentsManager
 
 ROOT = "/mnt/regent/share/notebooks"
 notary = NotebookNotary(secret=b"secret", store_factory=FolderSignatureStore)
@@ -23,12 +25,12 @@ def mark(name: str) -> None:
     os.access(f"/mark/{name}", os.F_OK)
 
 
-async def save(text: str) -> None:
+async def save(text: str, manager: AtomicContentsManager = ours) -> None:
     """The calls of Jupyter's handler."""
-    await ours.is_hidden("d/a.ipynb")
-    await ours.file_exists("d/a.ipynb")
+    await manager.is_hidden("d/a.ipynb")
+    await manager.file_exists("d/a.ipynb")
     notebook = {"cells": [], "metadata": {"text": text}, "nbformat": 4, "nbformat_minor": 5}
-    await ours.save({"type": "notebook", "content": notebook}, "d/a.ipynb")
+    await manager.save({"type": "notebook", "content": notebook}, "d/a.ipynb")
 
 
 async def outcome(manager: Any, question: str, path: str) -> object:
@@ -70,6 +72,17 @@ async def main() -> None:
     await ours.get("d/a.ipynb", type="notebook", require_hash=True)
     mark("checkpoint")
     await ours.create_checkpoint("d/a.ipynb")
+    mark("setup")
+    versioned = VersionedContentsManager(root_dir=ROOT, notary=notary)
+    await save("third", versioned)
+    mark("save with history")
+    await save("fourth", versioned)
+    mark("setup")
+    device = os.stat(ROOT).st_dev
+    mounts = f"90 80 {os.major(device)}:{os.minor(device)} / /mnt/regent/share rw - fuse.glusterfs host:/share rw\n"
+    with patch("pathlib.Path.read_bytes", return_value=mounts.encode()):
+        mark("save on GlusterFS")
+        await save("fifth", versioned)
     mark("end")
     cases = [(name, path) for name in QUESTIONS for path in FILES]
     cases += [(name, path) for name in ("is_hidden", "content") for path in INVALID]

@@ -27,6 +27,17 @@ export function addRecoveryCommands(program: Command, act: Act): void {
     .addHelpText('after', '\nExample:\n  ./regent restore --repository /mnt/backups/regent --password-file /root/backup-password')
     .action(act(async () => (await import('../commands/restore.ts')).restore));
 
+  common(withCluster(program.command('versions')))
+    .description('list, compare, restore or purge earlier versions of files, and deleted files')
+    .argument('[action]', 'list (the default), diff, restore or purge')
+    .argument('[path]', 'a file or folder in /shared/notebooks; a folder lists what was deleted in it')
+    .argument('[id]', 'a version (default for diff: the newest; restore: the deleted file; purge: all)')
+    .option('--against <ID>', 'diff: compare with this version (default: the current file)')
+    .option('--to <PATH>', 'restore: use this new name')
+    .option('--yes', 'purge: do not ask')
+    .addHelpText('after', '\nExample:\n  ./regent versions list analysis.ipynb')
+    .action(act(async () => (await import('../commands/versions.ts')).versions));
+
   common(withTimeout(withCluster(program.command('snapshot')), '15m'))
     .description('save an etcd snapshot to the shared storage')
     .addHelpText('after', '\nExample:\n  ./regent snapshot')

@@ -55,11 +55,12 @@ async function connectToSshd(address: string): Promise<Duplex> {
   }
 }
 
-/** Runs the program for one connection, and resolves to its exit status. */
+/** Runs the program for one connection, and resolves to its exit status. `out` receives its standard output. */
 export async function withLogin(
   { address, authorize, openTunnel }: Login,
   program: 'ssh' | 'scp',
   args: readonly string[],
+  out?: (text: string) => void,
 ): Promise<number> {
   const { privateKey, publicKey } = makeKeyPair('regent-cli');
   const { certificate, hostCas } = await authorize(publicKey);
@@ -85,7 +86,7 @@ export async function withLogin(
         HostKeyAlias: address,
         LogLevel: 'ERROR',
       }).flatMap(([option, value]) => ['-o', `${option}=${value}`]);
-      return await terminal.run(program, ['-i', key, ...options, '-F', 'none', ...args]);
+      return await terminal.run(program, ['-i', key, ...options, '-F', 'none', ...args], out);
     } finally {
       relay?.close();
       await rm(folder, { recursive: true, force: true });

@@ -82,6 +82,15 @@ export function jupyterClient({ outside, token }: ChaosCluster): FileClient {
   };
 }
 
+/** Keeps a workload's files out of the user's history. Failures are ignored: earlier releases lack the route, and versions expire. */
+export async function purgeHistory({ outside, token }: ChaosCluster, path: string): Promise<void> {
+  const init = { method: 'DELETE', headers: { authorization: `token ${token}` }, signal: AbortSignal.timeout(purgeTimeoutMs) };
+  await outside
+    .ask(`/api/regent/versions?path=${path}`, init)
+    .then((response) => response.text())
+    .catch(() => undefined);
+}
+
 function parseContent(value: unknown): Content {
   if (value === null || typeof value === 'string') return value;
   throw new Error('the response has no file content');

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessageOf } from '../../domain/errors.ts';
 import type { ObservedContainer } from '../cluster-view.ts';
-import { containerClient, jupyterClient, notebookFolder, type ContainerClient, type FileClient } from './file-clients.ts';
+import { containerClient, jupyterClient, notebookFolder, purgeHistory, type ContainerClient, type FileClient } from './file-clients.ts';
 import {
   applyChange,
   checkCounter,
@@ -69,6 +69,7 @@ export class FileWorkload implements Workload {
       ...describe(`${this.#root}/${counterFile}`, checkCounter(this.#increments)),
     ];
     const all = [...failures, ...new Set(violations)];
+    await purgeHistory(this.#context.cluster, this.#root);
     // After a violation the files stay for diagnosis.
     if (violations.length === 0)
       await this.#containerClients(containers)[0]

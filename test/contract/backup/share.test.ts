@@ -83,3 +83,12 @@ test('a file that changes while it is read is named in a warning', async () => {
   assert.match(warnings, /^\['run:1.log changed while it was read[^']*'\]/);
   assert.equal(child.exitCode, 0);
 });
+
+test('an earlier version that expires while it is archived does not fail the backup, unlike a stale file of the user', () => {
+  const share = newFolder();
+  mkdirSync(join(share, '.jupyter/versions'), { recursive: true });
+  for (const name of ['.jupyter/versions/blob', 'work']) writeFileSync(join(share, name), `content of ${name}`);
+  const withStale = (name: string) => archiveOf(share, { wrapper: `strace -fo /dev/null --inject=%%stat:error=ESTALE -P${name}` });
+  assert.deepEqual(String(withStale('blob')).match(/content of [\w./]+/g), ['content of work']);
+  assert.throws(() => withStale('work'), /Stale file handle/);
+});

@@ -31,7 +31,7 @@ export function contentsTests(world: GetWorld): void {
     await assert.rejects(api(world(), 'GET', 'contents/listed/.hidden?content=0'), /404/);
   });
 
-  test('deleting a file, a full folder or a link leaves no copy on the share', async () => {
+  test('deleting a file, a full folder or a link leaves no copy on the share once it is purged', async () => {
     await inNotebooks(`mkdir -p doomed/full/fixed doomed/kept; cd doomed; touch doomed-{a,fixed} full/fixed/doomed-b kept/c
       chmod 555 full/fixed doomed-fixed; ln -s kept link; ln -s nowhere broken`);
     const remove = async (path: string): Promise<number> => {
@@ -41,6 +41,12 @@ export function contentsTests(world: GetWorld): void {
     const paths = ['doomed-a', 'full', 'link', 'broken', 'doomed-fixed', 'absent'];
     assert.deepEqual(await Promise.all(paths.map(remove)), [204, 204, 204, 204, 403, 404]);
     assert.equal(await inNotebooks('ls doomed doomed/kept | xargs'), 'doomed: doomed-fixed kept doomed/kept: c');
+    const { versions } = await api<{ versions: { id: string; path: string }[] }>(world(), 'GET', 'regent/versions?path=doomed');
+    const folder = versions.find(({ path }) => path === 'doomed/full');
+    await api(world(), 'POST', `regent/versions/restore?path=doomed/full&id=${folder?.id}`);
+    assert.equal(await inNotebooks('ls doomed/full/fixed'), 'doomed-b');
+    assert.equal(await remove('full'), 204);
+    await api(world(), 'DELETE', 'regent/versions?path=doomed');
     assert.equal(await inNotebooks("find /shared/ -name python -prune -o -name 'doomed-[ab]*' -print 2>/dev/null || true"), '');
   });
 }

@@ -20,8 +20,8 @@ except OSError:
     pass
 
 c.KernelProvisionerFactory.default_provisioner_name = "regent"
-c.ServerApp.contents_manager_class = "regent_contents.AtomicContentsManager"
-# A trash on the share would be invisible, and would keep the space.
+c.ServerApp.contents_manager_class = "regent_versions.manager.VersionedContentsManager"
+# regent_versions keeps deleted files. A desktop trash would be invisible, and would never expire.
 c.FileContentsManager.delete_to_trash = False
 c.FileContentsManager.always_delete_dir = True
 # A terminal that is opened for no folder begins where the notebooks are: what is written elsewhere ends with the container.

@@ -33,7 +33,7 @@ REMOVED = re.compile(r"tar: (.*): File removed before we read it")
 # Jupyter appends to its history and expires parts of it at any time. regent_versions opens whatever such a copy holds.
 HISTORY_CHANGED = re.compile(
     r"tar: \./\.jupyter/versions/.*: "
-    r"(?:file changed as we read it|(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"
+    r"(?:file changed as we read it|(?<!/index\.jsonl: )(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"
 )
 FAILURE_SUMMARY = "tar: Exiting with failure status due to previous errors"
 

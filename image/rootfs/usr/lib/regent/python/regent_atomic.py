@@ -34,6 +34,8 @@ serving = threading.Event()
 # Called with a file and its size just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps a
 # link to the file for at least RETAIN_S.
 KeepPrevious = Callable[[str, int, bool], bool]
+# Called immediately before the rename. If it raises, nothing is replaced.
+Check = Callable[[], None]
 
 
 def staging_folder(target: str, device: int | None = None) -> str:
@@ -74,14 +76,14 @@ def replacing(path: str, mode: int | None = None, keep: KeepPrevious | None = No
 
 @contextmanager
 def replacement_file(
-    path: str, encoding: str | None = None, mode: int | None = None, keep: KeepPrevious | None = None
+    path: str, encoding: str | None = None, mode: int | None = None, keep: KeepPrevious | None = None, check: Check | None = None
 ) -> Generator[IO[Any]]:
     """Like `replacing`, but yields the open file, which saves opening it again. It is binary without an encoding."""
     target, device = _writable_target(path)
     with staged_path(target, device) as staged, open(staged, "x" if encoding else "xb", encoding=encoding) as file:
         yield file
         file.flush()
-        _commit_open(file.fileno(), staged, target, mode, keep)
+        _commit_open(file.fileno(), staged, target, mode, keep, check)
 
 
 def writable_target(path: str) -> str:
@@ -121,7 +123,7 @@ def commit(staged: str, target: str, mode: int | None = None, keep: KeepPrevious
         _commit_open(file.fileno(), staged, target, mode, keep)
 
 
-def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None) -> None:
+def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None, check: Check | None = None) -> None:
     status = None
     with suppress(FileNotFoundError):
         status = os.stat(target)
@@ -147,6 +149,8 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
     os.fsync(descriptor)
     if status and not (keep and keep(target, status.st_size, False)):
         _retain(target)
+    if check:
+        check()
     try:
         os.replace(staged, target)
     except PermissionError:

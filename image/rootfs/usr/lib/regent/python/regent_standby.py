@@ -77,6 +77,7 @@ def main():
     import regent_lease_proof
     import regent_login
     import regent_readiness
+    import regent_versions.handlers
     from regent_acceptor import Acceptor
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
@@ -103,6 +104,7 @@ def main():
 
         async def _stand_by(self):
             regent_login.bind_cookies_to_token(self)
+            regent_versions.handlers.install(self)
             regent_readiness.install(self)
             setup.install(self)
             find_config()

@@ -1,5 +1,5 @@
 """
-The routes for the JupyterLab plugin and `regent versions`. Each takes `path` in its query.
+The routes under api/regent for the JupyterLab plugin and `regent versions`. Each takes `path` in its query.
 
     GET     versions                       its versions and what was deleted below it, newest first
     DELETE  versions[?id]                  purges its history, or one version
@@ -13,6 +13,8 @@ from typing import Any, cast
 
 from jupyter_server.auth.decorator import authorized
 from jupyter_server.base.handlers import APIHandler
+from jupyter_server.serverapp import ServerApp
+from jupyter_server.utils import url_path_join
 from tornado.web import HTTPError, authenticated
 
 from regent_settings import versions_bytes
@@ -28,6 +30,14 @@ class _Handler(APIHandler):
     @property
     def manager(self) -> VersionedContentsManager:
         return cast(VersionedContentsManager, self.contents_manager)
+
+    def write_error(self, status_code: int, **details: Any) -> None:
+        """Jupyter's own method doubles each percent sign in a file name."""
+        _, error, _ = details.get("exc_info", (None, None, None))
+        if isinstance(error, HTTPError) and (message := error.get_message()):
+            self.finish({"message": message})
+        else:
+            super().write_error(status_code, **details)
 
     def optional(self, name: str) -> str | None:
         """Tornado's own methods replace control characters, which a file name may contain."""
@@ -114,4 +124,6 @@ def _model(version: Version) -> dict[str, Any]:
     }
 
 
-HANDLERS = [("versions", VersionsHandler), ("versions/diff", DiffHandler), ("versions/restore", RestoreHandler)]
+def install(app: ServerApp) -> None:
+    routes = {"versions": VersionsHandler, "versions/diff": DiffHandler, "versions/restore": RestoreHandler}
+    app.web_app.add_handlers(".*", [(url_path_join(app.base_url, "api/regent", route), handler) for route, handler in routes.items()])

@@ -13,10 +13,10 @@ from regent_kernels.share import is_outage
 from regent_settings import versions_bytes
 
 from . import incoming, legacy, retention, trash, upkeep
-from .files import status_of, stored_bytes
+from .files import status_of, stored_bytes, unless_full
 from .index import Index
 from .objects import DamagedError
-from .store import Store, log, renamed, undelete, unless_full
+from .store import Store, log, renamed, spare_bytes, undelete
 from .version import Version, is_within, new_id
 
 
@@ -65,7 +65,8 @@ class History:
     def deletions(self, folder: str) -> list[Version]:
         """The files and folders that were deleted below `folder`, oldest first."""
         with self.store.open() as index:
-            return sorted(each for each in index.versions.values() if not each.blob and each.path != folder and is_within(each.path, folder))
+            deletions = [each for each in index.versions.values() if not each.blob]
+        return sorted(each for each in deletions if each.path != folder and is_within(each.path, folder))
 
     def read(self, version: Version) -> bytes:
         if version.id == legacy.ID:
@@ -98,7 +99,7 @@ class History:
             if index:
                 # The next use of the store finishes the rename.
                 with suppress(OSError):
-                    index.change(versions)
+                    index.record(versions)
 
     def delete(self, path: str) -> bool:
         """Moves a file or folder to the trash. False if it cannot be kept, so that the caller must remove it."""
@@ -109,8 +110,9 @@ class History:
                 deletion = _deletion(new_id(), path, status)
                 versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
                 versions = [each._replace(deletion=deletion.id) for each in versions]
-                if not is_kept(deletion.size):
-                    index.change(versions)
+                # On a full share, users delete in order to free space.
+                if not is_kept(deletion.size) or spare_bytes() < 0:
+                    index.record(versions)
                     return False
                 index.change([*versions, deletion])
                 try:
@@ -139,17 +141,16 @@ class History:
             if exists:
                 raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), target)
             os.rename(source, destination)
-            with unless_full():
-                undelete(index, version.id, version.path, target)
+            undelete(index, version.id, version.path, target)
         if deletion.path != version.path:
             self._measure(deletion)
         return True
 
     def reattach(self, version: Version) -> None:
         """Returns a deleted file's versions to the file that was restored from one of them."""
-        with self.store.open() as index, unless_full():
+        with self.store.open() as index:
             versions = [each for each in index.versions.values() if (each.path, each.deletion) == (version.path, version.deletion)]
-            index.change([each._replace(deletion=0) for each in versions if each.blob])
+            index.record([each._replace(deletion=0) for each in versions if each.blob])
 
     def purge(self, top: str, only: int | None = None) -> None:
         """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""

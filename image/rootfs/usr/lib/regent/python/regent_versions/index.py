@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from regent_atomic import replacement_file
 
-from .files import status_of
+from .files import is_full, status_of, unless_full
 from .version import Version
 
 SPARE_RECORDS = 1000
@@ -21,6 +21,7 @@ class Index:
     def __init__(self, path: str) -> None:
         self._path = path
         self._records = 0
+        self._is_unsaved = False
         self.versions: dict[int, Version] = {}
         # A rename that was announced, and whose outcome is not recorded yet.
         self.renaming: tuple[str, str] | None = None
@@ -35,28 +36,39 @@ class Index:
             self._size = file.tell()
 
     def is_current(self) -> bool:
-        """False after a failed write, or if the user has removed the store."""
+        """False after an outage cut a write short, or if the user has removed the store."""
         status = status_of(self._path)
         return status is not None and status.st_size == self._size
 
     def change(self, put: Sequence[Version] = (), drop: Sequence[int] = (), renaming: tuple[str, str] | None = None) -> None:
         if not (put or drop or renaming or self.renaming):
             return
-        with open(self._path, "ab") as file:
-            file.write(_line(put, drop, renaming))
-            file.flush()
-            os.fsync(file.fileno())
-            self._size = file.tell()
+        try:
+            with open(self._path, "ab") as file:
+                file.write(_line(put, drop, renaming))
+                file.flush()
+                os.fsync(file.fileno())
+                self._size = file.tell()
+        except OSError as error:
+            if is_full(error):
+                self._size, self._is_unsaved = os.stat(self._path).st_size, True
+            raise
         self._apply(put, drop, renaming)
 
-    def is_bloated(self) -> bool:
-        return self._records > 2 * len(self.versions) + SPARE_RECORDS
+    def record(self, put: Sequence[Version] = (), drop: Sequence[int] = ()) -> None:
+        """For a change that has already happened. On a full share it stays in memory until the next compaction."""
+        with unless_full():
+            return self.change(put, drop)
+        self._apply(put, drop, None)
+
+    def needs_compaction(self) -> bool:
+        return self._is_unsaved or self._records > 2 * len(self.versions) + SPARE_RECORDS
 
     def compact(self) -> None:
         lines = b"".join(_line([version], [], None) for version in self.versions.values())
         with replacement_file(self._path) as file:
             file.write(lines)
-        self._size, self._records = len(lines), len(self.versions)
+        self._size, self._records, self._is_unsaved = len(lines), len(self.versions), False
 
     def _apply(self, put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None) -> None:
         self.versions.update((version.id, version) for version in put)

@@ -84,7 +84,9 @@ class VersionedContentsManager(AtomicContentsManager):
             return await self.in_history_thread(self.history.versions, self.history_path(path))
 
     async def find_version(self, path: str, version_id: str) -> Version:
-        versions = await self.list_versions(path)
+        with http_errors(f"find a version of {path}"):
+            own = version_id == legacy.NAME and await self.in_history_thread(legacy.versions, self.root_dir, self.history_path(path))
+        versions = own or await self.list_versions(path)
         # Scripts rely on the one id that Jupyter itself gives to every checkpoint.
         aliases = {legacy.NAME: version for version in versions if version.kind == "checkpoint" and not version.deletion}
         if found := (aliases | {name_of(version): version for version in versions}).get(version_id):

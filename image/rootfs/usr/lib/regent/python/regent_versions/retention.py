@@ -25,6 +25,11 @@ def used_bytes(versions: Iterable[Version]) -> int:
     return sum({version.blob or version.id: version.stored for version in versions}.values())
 
 
+def repeats(version: Version, previous: Version | None) -> bool:
+    """Whether `previous` can stand for `version`. A much older one would expire too early."""
+    return previous is not None and previous.blob == version.blob and version.id - previous.id <= DAY_MS
+
+
 def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
     """The ids of the versions to keep within `budget` bytes."""
     oldest_first = sorted(versions)

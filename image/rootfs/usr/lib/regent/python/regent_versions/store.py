@@ -15,7 +15,7 @@ from regent_atomic import RETAIN_S
 from regent_settings import versions_bytes
 
 from . import incoming, retention, trash
-from .files import is_full, status_of
+from .files import status_of, unless_full
 from .index import Index
 from .objects import Objects
 from .version import Kind, Version, is_within, moved, now_ms
@@ -25,16 +25,6 @@ FOLDER = "/shared/.jupyter/versions"
 RESERVE_BYTES = 256 << 20
 
 log = logging.getLogger("ServerApp")
-
-
-@contextmanager
-def unless_full() -> Generator[None]:
-    """For writes that can wait: versions must stay readable and removable on a full share."""
-    try:
-        yield
-    except OSError as error:
-        if not is_full(error):
-            raise
 
 
 class Store:
@@ -82,10 +72,7 @@ class Store:
         self._release(ids)
         for blob in {version.blob for version in versions if version.blob} - needed:
             self.objects.remove(blob)
-        with unless_full():
-            index.change(drop=sorted(ids))
-        for dropped in ids:
-            index.versions.pop(dropped, None)
+        index.record(drop=sorted(ids))
         return [self.trash.location(version.id) for version in versions if not version.blob]
 
     def drop_incoming(self, top: str) -> bool:
@@ -100,8 +87,8 @@ class Store:
     def expire(self) -> None:
         with self.open() as index:
             self._release({each for each in self._recorded if abs(now_ms() - each) >= RETAIN_S * 1000})
-            locations = self._shrink(index, retention.used_bytes(index.versions.values()) + _spare_bytes())
-            if index.is_bloated():
+            locations = self._shrink(index, retention.used_bytes(index.versions.values()) + spare_bytes())
+            if index.needs_compaction():
                 with unless_full():
                     index.compact()
         _remove_all(locations)
@@ -115,7 +102,7 @@ class Store:
             if needed > space.f_bavail * space.f_frsize + used + waiting:
                 return False
             has_freed = self.drop_incoming("") if is_last_attempt else self._release(set(self._recorded))
-            locations = self._shrink(index, 0 if is_last_attempt else used + min(0, _spare_bytes()) - needed)
+            locations = self._shrink(index, 0 if is_last_attempt else used + min(0, spare_bytes()) - needed)
             has_freed |= len(index.versions) < count
         _remove_all(locations)
         return has_freed
@@ -134,9 +121,9 @@ class Store:
             with self.open() as index:
                 locations = self.drop(index, [deletion])
             return _remove_all(locations)
-        with self.open() as index, unless_full():
+        with self.open() as index:
             if current := index.versions.get(deletion.id):
-                index.change([trimmed._replace(path=current.path)])
+                index.record([trimmed._replace(path=current.path)])
 
     def repair(self) -> None:
         """Removes content without a version and versions without content, and measures deletions that a crash interrupted."""
@@ -144,8 +131,7 @@ class Store:
             deleted = self.trash.ids()
             orphans = [self.trash.location(each) for each in deleted - index.versions.keys()]
             for version in [each for each in index.versions.values() if not each.blob and each.id not in deleted]:
-                with unless_full():
-                    undelete(index, version.id, version.path, version.path)
+                undelete(index, version.id, version.path, version.path)
         _remove_all(orphans)
         blobs = self.objects.names()
         with self.open() as index:
@@ -175,25 +161,26 @@ class Store:
             return
         latest = {version.path: version for version in sorted(index.versions.values()) if not version.deletion}
         added: list[Version] = []
-        for version_id, entry in entries.items():
-            if version_id in index.versions:
-                continue
-            with suppress(FileNotFoundError, PermissionError):
-                version = self.read_version(version_id, incoming.path_of(entry), "save", entry)
-                last = latest.get(version.path)
-                # An older copy of the same content would expire too early.
-                if last is None or last.blob != version.blob or version.id - last.id > retention.DAY_MS:
-                    added.append(version)
-                    latest[version.path] = version
+        done: dict[int, str] = {}
+        # A batch that fills the share is recorded up to there, so that its blobs can be freed.
+        with unless_full():
+            for version_id, entry in entries.items():
+                with suppress(FileNotFoundError, PermissionError):
+                    if version_id not in index.versions:
+                        version = self.read_version(version_id, incoming.path_of(entry), "save", entry)
+                        if not retention.repeats(version, latest.get(version.path)):
+                            added.append(version)
+                            latest[version.path] = version
+                done[version_id] = entry
         index.change(added)
-        self._recorded.update(entries)
+        self._recorded.update(done)
 
     def _finish_rename(self, index: Index) -> None:
         if index.renaming is None:
             return
         old, new = index.renaming
         has_moved = status_of(os.path.join(self.root, new)) and not status_of(os.path.join(self.root, old))
-        index.change(renamed(index, old, new) if has_moved else [])
+        index.record(renamed(index, old, new) if has_moved else [])
 
 
 def renamed(index: Index, old: str, new: str) -> list[Version]:
@@ -210,10 +197,10 @@ def undelete(index: Index, deletion_id: int, path: str, target: str) -> None:
     """Records that `path` has left the trash, and that its versions now belong to `target`."""
     versions = [version for version in index.versions.values() if version.deletion == deletion_id and is_within(version.path, path)]
     restored = [moved(version, path, target)._replace(deletion=0) for version in versions if version.blob]
-    index.change(restored, [version.id for version in versions if not version.blob])
+    index.record(restored, [version.id for version in versions if not version.blob])
 
 
-def _spare_bytes() -> int:
+def spare_bytes() -> int:
     """Negative if less than the reserve is free."""
     space = os.statvfs(FOLDER)
     return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)

@@ -1,0 +1,100 @@
+import { posix } from 'node:path';
+import type { Options } from '../../config/options.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { formatSize, formatTime } from '../../targets/backup/format.ts';
+import { findCluster } from '../../targets/find-target.ts';
+import { loginTo, type Login } from '../../targets/ssh/login.ts';
+import { compareVersion, listVersions, purgeVersions, restoreVersion, type FileVersion } from '../../targets/ssh/versions.ts';
+import { printResult, table, warn, type Output } from '../../util/output.ts';
+import { confirm } from '../confirm.ts';
+
+type VersionsOptions = Options & { readonly against?: string; readonly to?: string; readonly yes?: boolean };
+
+interface Request {
+  /** Relative to Jupyter's root, which is `.`. */
+  readonly path: string;
+  readonly id: string | undefined;
+  readonly to: string;
+  readonly options: VersionsOptions;
+}
+
+const actions = { list, diff, restore, purge };
+const actionOfOption = { against: 'diff', to: 'restore' } as const;
+const isAction = (word = ''): word is keyof typeof actions => Object.hasOwn(actions, word);
+const usage = { next: 'Run `./regent versions --help`.' };
+
+export async function versions(options: VersionsOptions, output: Output, args: readonly string[], connect = findLeader): Promise<number> {
+  const [first] = args;
+  if (!isAction(first) && args.length > 1) throw new UsageError(`"${first}" is not one of ${Object.keys(actions).join(', ')}`, usage);
+  const action = isAction(first) ? first : 'list';
+  const [given, id] = isAction(first) ? args.slice(1) : args;
+  if (action !== 'list' && given === undefined) throw new UsageError(`${action} needs a path`, usage);
+  if (action === 'list' && id !== undefined) throw new UsageError('list takes only a path', usage);
+  for (const [option, owner] of Object.entries(actionOfOption))
+    if (option in options && action !== owner) throw new UsageError(`--${option} applies only to ${owner}`, usage);
+  const path = notebookPath(given ?? '.');
+  const to = options.to === undefined ? path : notebookPath(options.to);
+  await actions[action](await connect(options), { path, id, to, options }, output);
+  return 0;
+}
+
+async function findLeader(options: Options): Promise<Login> {
+  const cluster = await findCluster(options);
+  return loginTo(cluster, `${cluster.name}-0`, await cluster.containers(), 'regent');
+}
+
+function notebookPath(given: string): string {
+  const path = posix.normalize(given.replace(/^\/(shared|mnt\/regent\/share)\/notebooks(\/|$)/, './'));
+  if (given === '' || /^(\/|\.\.(\/|$))/.test(path)) throw new UsageError(`"${given}" is not a path in /shared/notebooks`, usage);
+  return path.replace(/\/$/, '');
+}
+
+async function list(leader: Login, { path }: Request, output: Output): Promise<void> {
+  const history = await listVersions(leader, path);
+  if (!history.enabled) warn(output, 'history is off, because versions-size is 0');
+  const rows = history.versions.map((version) => [
+    version.id,
+    formatTime(version.atMs),
+    version.kind,
+    version.bytes < 2 ** 20 ? `${(version.bytes / 1024).toFixed(1)} KiB` : formatSize(version.bytes),
+    version.path.replace(/[\n\t]/g, '�') + (version.type === 'directory' ? '/' : ''),
+  ]);
+  const none = path === '.' ? 'No deleted files.' : `"${path}" has no earlier versions.`;
+  printResult(output, { path, ...history }, rows.length === 0 ? none : table([['ID', 'TIME', 'KIND', 'SIZE', 'PATH'], ...rows]));
+}
+
+async function diff(leader: Login, request: Request, output: Output): Promise<void> {
+  const { path, options } = request;
+  const id = request.id ?? (await findVersion(leader, request)).id;
+  const text = await compareVersion(leader, path, id, options.against);
+  const header = `--- ${path}\t${id}\n+++ ${path}\t${options.against ?? 'current'}`;
+  printResult(output, { path, id, diff: text }, text === '' ? 'No differences.' : `${header}\n${text}`);
+}
+
+async function restore(leader: Login, request: Request, output: Output): Promise<void> {
+  const { path, to } = request;
+  const { id, kind, atMs, omittedFiles } = await findVersion(leader, request);
+  if (request.id === undefined && kind !== 'deleted')
+    throw new UsageError(`restoring "${path}" needs the id of a version`, { next: `The newest is ${id}, of ${formatTime(atMs)}.` });
+  await restoreVersion(leader, path, id, to);
+  if (omittedFiles > 0) warn(output, `the folder lacks ${omittedFiles} of its files, which exceeded the size limits`);
+  printResult(output, { path: to, id, omittedFiles }, `Restored "${to}" as of ${formatTime(atMs)}.`);
+}
+
+async function purge(leader: Login, { path, id, options }: Request, output: Output): Promise<void> {
+  const what = `${id === undefined ? 'the history' : `version ${id}`} of ${path === '.' ? 'all files' : `"${path}"`}`;
+  if (options.yes !== true && !(process.stdin.isTTY && (await confirm(`Permanently delete ${what}?`))))
+    throw new RegentError('REGENT_CANCELLED', 'nothing was purged', { next: `To permanently delete ${what}, add --yes.` });
+  await purgeVersions(leader, path, id);
+  printResult(output, { path, id, purged: true }, `Purged ${what}.`);
+}
+
+/** Without an id, the newest. */
+async function findVersion(leader: Login, { path, id }: Request): Promise<FileVersion> {
+  const history = await listVersions(leader, path);
+  const found = history.versions.find((version) => version.path === path && (id === undefined || version.id === id));
+  if (found !== undefined) return found;
+  throw new UsageError(`"${path}" has no ${id === undefined ? 'earlier versions' : `version "${id}"`}`, {
+    next: 'Run `./regent versions list` with the path of the file or its folder.',
+  });
+}

@@ -1,0 +1,83 @@
+/** The plugin in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { openBrowser } from '../../browser/visitor.ts';
+import { skipUnless } from '../../prerequisites.ts';
+import { baseUrl, contents, save, type Server } from './server.ts';
+
+const load = 'import pandas as pd\nsales = pd.read_csv("data/sales.csv")';
+
+function saveNotebook(source: string, text: string): Promise<unknown> {
+  const cells = [
+    { source: load, outputs: [] },
+    { source, outputs: [{ output_type: 'stream', name: 'stdout', text }] },
+  ].map((cell, k) => Object.assign(cell, { cell_type: 'code', id: `c${k}`, metadata: {}, execution_count: k + 1 }));
+  const metadata = { kernelspec: { name: 'python3', display_name: 'Python 3 (ipykernel)', language: 'python' } };
+  return contents('PUT', 'sales.ipynb', { type: 'notebook', content: { cells, metadata, nbformat: 4, nbformat_minor: 5 } });
+}
+
+export function pageCases(current: () => Server): void {
+  const skip = skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing');
+
+  test('JupyterLab restores an overwritten notebook and a deleted folder, and purges a history', { skip }, async (t) => {
+    const server = current();
+    await saveNotebook('paid = sales[sales.paid]\nprint(paid.amount.sum())', '48210\n');
+    const original = server.read('sales.ipynb');
+    await saveNotebook('print("<b>draft</b>")', '<b>draft</b>\n');
+    await saveNotebook('print(len(sales))', '312\n');
+    await contents('PUT', 'data', { type: 'directory' });
+    await save('data/sales.csv', 'amount,paid\n');
+
+    const browser = await openBrowser();
+    t.after(() => browser.close());
+    const page = await browser.newPage({ viewport: { width: 1100, height: 460 } });
+    page.setDefaultTimeout(120_000);
+    const panel = page.locator('.regent-versions:visible');
+    const list = panel.getByRole('listbox');
+    const file = (name: string) => page.locator('.jp-DirListing-item', { hasText: name });
+    const choose = (label: string) => page.locator('.lm-Menu').getByText(label, { exact: true }).click();
+    const press = (name: string) => panel.getByRole('button', { name, exact: true }).click();
+    const accept = () => page.locator('.jp-Dialog .jp-mod-accept').click();
+
+    await page.goto(`${baseUrl}lab/tree/sales.ipynb?token=token`);
+    await page.getByText('| Idle').waitFor();
+    await page.locator('.jp-Notebook .cm-content').first().fill('unsaved = True');
+    await page.getByRole('menuitem', { name: 'File', exact: true }).click();
+    await choose('Earlier Versions');
+    await panel.locator('del', { hasText: 'print("<b>draft</b>")' }).waitFor();
+    await list.getByRole('option').last().click();
+    await panel.locator('del', { hasText: '48210' }).waitFor();
+    if (process.env['REGENT_PICTURES'] !== undefined)
+      await page.screenshot({ path: join(import.meta.dirname, '../../../docs/images/versions.png') });
+    await press('Restore');
+    await panel.getByText('No differences.').waitFor();
+    assert.equal(server.read('sales.ipynb'), original);
+    await panel.getByRole('combobox').selectOption({ index: 1 });
+    await panel.locator('ins', { hasText: 'unsaved = True' }).waitFor();
+    await file('sales.ipynb').dblclick();
+    await page.locator('.jp-Notebook').getByText('48210').waitFor();
+
+    await file('data').click({ button: 'right' });
+    await page.locator('.lm-Menu [data-command="filebrowser:delete"]').click();
+    await accept();
+    await file('data').waitFor({ state: 'detached' });
+    await file('sales.ipynb').click({ button: 'right' });
+    await choose('Deleted Files');
+    await list.getByRole('option', { name: 'data/' }).click();
+    await press('Restore');
+    await file('data').waitFor();
+    assert.equal(server.read('data/sales.csv'), 'amount,paid\n');
+
+    await file('sales.ipynb').click({ button: 'right' });
+    await choose('Earlier Versions');
+    await press('Restore As…');
+    await accept();
+    await file('sales-restored.ipynb').waitFor();
+    assert.equal(server.read('sales-restored.ipynb'), original);
+    await press('Purge All…');
+    await accept();
+    await panel.getByText('No earlier versions.').waitFor();
+  });
+}

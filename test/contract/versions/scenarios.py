@@ -1,0 +1,355 @@
+"""Runs in the node image on a share of 40 MiB. Prints each scenario's description with its error, or null."""
+
+import asyncio
+import base64
+import errno
+import itertools
+import json
+import os
+import subprocess
+import time
+import traceback
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from unittest.mock import patch
+
+from tornado.web import HTTPError
+
+import regent_settings
+from regent_contents import remove_tree
+from regent_versions import retention
+from regent_versions.compare import compare
+from regent_versions.manager import VersionedContentsManager, name_of
+from regent_versions.store import FOLDER
+from regent_versions.version import Version
+
+ROOT = "/mnt/regent/share/notebooks"
+MIB = 1 << 20
+regent_settings.FOLDER = Path("/tmp")
+scenarios = []
+scenario = scenarios.append
+
+
+class Server(VersionedContentsManager):
+    def __init__(self):
+        super().__init__(root_dir=ROOT)
+
+    async def write(self, path, *contents, **more):
+        for content in contents:
+            await self.save({"type": "file", "format": "base64", "content": base64.b64encode(content).decode(), **more}, path)
+
+    async def contents(self, path):
+        return [self.history.read(version) for version in await self.list_versions(path)]
+
+    async def restore(self, path, position=-1, to=None):
+        await self.restore_version(path, name_of((await self.list_versions(path))[position]), to or path)
+
+    def maintain(self, days_later=0.001):
+        with patch("time.time", return_value=time.time() + days_later * 86400):
+            self.history.store.expire()
+            self.history.store.repair()
+
+
+def sh(script):
+    return subprocess.run(script, shell=True, check=True, capture_output=True).stdout
+
+
+def set_limit(mib):
+    Path("/tmp/versions-size").write_text(str(mib))
+
+
+def stored_mib():
+    return int(sh(f"du -sk {FOLDER}").split()[0]) / 1024
+
+
+def same(actual, expected):
+    assert actual == expected, f"{actual!r:.300} != {expected!r:.300}"
+
+
+@contextmanager
+def refused(status):
+    try:
+        yield
+    except HTTPError as error:
+        same(error.status_code, status)
+    else:
+        raise AssertionError(f"no status {status}")
+
+
+def reset():
+    for folder in (ROOT, "/shared/.jupyter"):
+        with suppress(FileNotFoundError):
+            remove_tree(folder)
+    os.mkdir(ROOT)
+    os.chdir(ROOT)
+    set_limit(1024)
+    return Server()
+
+
+@scenario
+async def saves(server):
+    """saves, uploads and restores keep the previous content once, as blobs that git reads"""
+    await server.write("a", b"1", b"2", b"2", b"1")
+    await server.write("a", b"up", chunk=1)
+    await server.write("a", b"load", chunk=-1)
+    await server.restore("a", 1)
+    same((sh("cat a"), await server.contents("a")), (b"2", [b"1", b"2", b"1", b"upload"]))
+    same(len(server.history.store.objects.names()), 3)
+    same(sh(f"git --git-dir {FOLDER} cat-file blob {(await server.list_versions('a'))[-1].blob}"), b"upload")
+
+
+@scenario
+async def unusual_files(server):
+    """any name, a link to another file system and a file in a read-only folder have versions"""
+    sh("mkdir fixed; touch fixed/a /tmp/far; chmod 555 fixed; ln -s /tmp/far link")
+    for path in ("n" * 255, "笔记" * 40, "a%2Fb %\n-", "\udcff", "fixed/a", "link"):
+        await server.write(path, b"1", b"2", b"3")
+        same((await Server().contents(path))[-2:], [b"1", b"2"])
+    server.maintain()
+    same(os.listdir(f"{FOLDER}/incoming"), [])
+
+
+@scenario
+async def checkpoints(server):
+    """every checkpoint is listed and outlasts the saves, beside that of an earlier release"""
+    sh("mkdir .ipynb_checkpoints; printf old > .ipynb_checkpoints/a-checkpoint.txt")
+    await server.write("a.txt", b"1", b"2")
+    ids = [(await server.create_checkpoint("a.txt"))["id"] for _ in range(3)]
+    await server.delete_checkpoint(ids.pop(), "a.txt")
+    await server.rename("a.txt", "b.txt")
+    same(len(await server.list_checkpoints("b.txt")), 4)
+    server.maintain(days_later=400)
+    same([each["id"] for each in await server.list_checkpoints("b.txt")], ["checkpoint", *ids])
+    for name, content in (("checkpoint", b"old"), (ids[0], b"2")):
+        await server.restore_checkpoint(name, "b.txt")
+        same(sh("cat b.txt"), content)
+
+
+@scenario
+async def renames(server):
+    """history follows a renamed file or folder, but that of a deleted namesake stays"""
+    sh("mkdir d d2")
+    await server.write("d2/a", b"other", b"")
+    await server.write("d/a", b"1", b"2")
+    await server.delete("d/a")
+    await server.write("d/a", b"3", b"4")
+    same(len(await server.list_checkpoints("d/a")), 1)
+    await server.rename("d/a", "d/b")
+    await server.rename("d", "e")
+    same([await server.contents(path) for path in ("e/a", "e/b", "d/a", "d2/a")], [[b"1", b"2"], [b"3"], [], [b"other"]])
+
+
+@scenario
+async def folders(server):
+    """a deleted folder returns with modes, links and history, as a whole or in parts, and replaces nothing"""
+    sh("mkdir -p d/empty d/fixed; echo x > d/fixed/.x; chmod 555 d/fixed; ln -s /etc d/link")
+    await server.write("d/a", b"1", b"2")
+    listing = "find . -printf '%p %m %l %T@\\n' | sort"
+    before = sh(f"cd d; {listing}")
+    await server.delete("d")
+    same(await server.list_versions("d/link/passwd"), [])
+    await server.restore("d/a", to="d/copy")
+    with refused(409):
+        await server.restore("d")
+    await server.restore("d", to="new/e")
+    same((sh(f"cd new/e; {listing}"), sh("cat d/copy"), await server.contents("new/e/a")), (before, b"2", [b"1"]))
+    await server.delete("new")
+    await server.restore("new/e")
+    same(sh(f"cd new/e; {listing}"), before)
+    await server.create_checkpoint("new/e/a")
+    await server.delete("new")
+    server.maintain(days_later=31)
+    same((os.listdir(f"{FOLDER}/trash"), server.history.store.objects.names()), ([], set()))
+
+
+@scenario
+async def large_files(server):
+    """a large file is freed at once, also within a folder, and can still have a checkpoint"""
+    set_limit(2)
+    sh("mkdir d; echo x > d/small; head -c 2M /dev/urandom | tee large > d/large")
+    same((await server.create_checkpoint("large"))["id"], "checkpoint")
+    for path in ("large", "d"):
+        await server.delete(path)
+    same(sh("find /shared/ -size +1M"), b"")
+    same([(each.path, each.omitted) for each in server.history.deletions("")], [("d", 1)])
+
+
+@scenario
+async def size_limit(server):
+    """a busy file stays within the limit, and displaces no checkpoint, deletion or other file's last version"""
+    set_limit(2)
+    await server.write("a", b"1", b"2")
+    await server.create_checkpoint("a")
+    await server.delete("a")
+    contents = [os.urandom(MIB // 4) for _ in range(20)]
+    await server.write("busy", *contents)
+    server.maintain()
+    assert stored_mib() <= 2
+    same((await server.contents("a"), await server.contents("busy")), ([b"1", b"2", b"2"], contents[-8:-1]))
+
+
+@scenario
+async def thinning(_):
+    """saves are thinned to hours after a day and to days after a week, and expire after 30 days"""
+    day, now = retention.DAY_MS, 100 * retention.DAY_MS
+    versions = [Version(at, "a", "save", at, 1, blob=str(at), stored=1) for at in range(60 * day, now, day // 144)]
+    kept = retention.select(versions, now, MIB)
+    same([sum(1 for at in kept if at // day == 99 - age) for age in range(32)], [144, *[24] * 6, *[1] * 23, 0, 0])
+
+
+@scenario
+async def full_share(server):
+    """on a full share, history gives way to a save that can then fit, and files can be listed, renamed and deleted"""
+    await server.write("a", *(os.urandom(MIB) for _ in range(11)))
+    server.maintain()
+    await server.write("b", os.urandom(MIB), b"")
+    sh("cat /dev/zero > filler || true")
+    with refused(500):
+        await server.write("huge", bytes(15 * MIB))
+    await server.rename("a", "c")
+    same(len(await server.contents("c")), 10)
+    await server.write("c", content := os.urandom(3 * MIB))
+    same(sh("cat c"), content)
+    assert 3 < len(await server.contents("c")) < 10
+    sh("cat /dev/zero >> filler || true")
+    await server.delete("filler")
+    server.maintain()
+    assert stored_mib() < 10 and len(await Server().contents("c")) > 3
+
+
+@scenario
+async def purge(server):
+    """a purge leaves neither content nor name, not even in a deleted folder, and keeps other files' versions"""
+    await server.write("other", b"common", b"")
+    for is_deleted in (True, False):
+        sh("mkdir -p d/.ipynb_checkpoints; echo secret > d/.ipynb_checkpoints/secret-checkpoint")
+        await server.write("d/secret", b"common", b"secret 1", b"secret 2")
+        await (server.delete("d") if is_deleted else server.write("d/secret", b"clean"))
+    await server.purge_history("d/secret")
+    # A serving Jupyter removes the replaced index from the staging folder after 2 s.
+    same(sh("grep -rl --exclude-dir=staging secret /shared/ || true"), b"")
+    same((sh("cat d/secret"), await Server().contents("d/secret")), (b"clean", []))
+    same((len(server.history.store.objects.names()), await server.contents("other")), (1, [b"common"]))
+
+
+@scenario
+async def turned_off(server):
+    """a size of 0 frees the history, and gives Jupyter's single checkpoint"""
+    await server.write("a", b"1", b"2")
+    set_limit(0)
+    await server.create_checkpoint("a")
+    await server.write("a", b"3")
+    await server.restore_checkpoint("checkpoint", "a")
+    same(sh("cat a"), b"2")
+    await server.delete("a")
+    server.maintain()
+    same((await server.contents("a"), server.history.store.objects.names()), ([], set()))
+
+
+@scenario
+async def bad_restores(server):
+    """a restore refuses bad ids and paths, a read-only file and damaged content"""
+    await server.write("a", b"1", b"2")
+    sh("touch b")
+    with refused(404):
+        await server.restore_checkpoint("7", "a")
+    for target, status in {"../a": 404, ".a": 404, "a\0": 404, "b": 409, "b/c": 409, "/": 409, "n" * 300: 400}.items():
+        with refused(status):
+            await server.restore("a", to=target)
+    for damage, status in (("chmod 444 a", 403), (f"chmod 644 a; truncate -s 5 {FOLDER}/objects/*/*", 410)):
+        sh(damage)
+        with refused(status):
+            await server.restore("a")
+    same(sh("cat a b"), b"2")
+
+
+@scenario
+async def damaged_store(server):
+    """work continues with a torn index, and with a removed or unusable store"""
+    await server.write("a", b"1", b"2")
+    server.maintain()
+    sh(f"""printf '\\n{{"put":[' >> {FOLDER}/index.jsonl""")
+    await server.write("a", b"3")
+    server.maintain()
+    same(await Server().contents("a"), [b"1", b"2"])
+    sh(f"rm -r {FOLDER}")
+    await server.write("a", b"4")
+    same(await server.contents("a"), [b"3"])
+    sh(f"rm -r {FOLDER}; touch {FOLDER}")
+    await server.write("a", b"5")
+    await server.create_checkpoint("a")
+    await server.write("a", b"6")
+    await server.rename("a", "b")
+    await server.restore_checkpoint((await server.list_checkpoints("b"))[0]["id"], "b")
+    same(sh("cat b"), b"5")
+    await server.delete("b")
+    assert not os.path.exists("b")
+
+
+class Killed(BaseException):
+    pass
+
+
+@contextmanager
+def failing_from(step, error):
+    """Yields the calls so far."""
+    calls = []
+
+    def failing(real):
+        def call(*args, **options):
+            calls.append(real)
+            if len(calls) > step:
+                raise error
+            return real(*args, **options)
+
+        return call
+
+    with ExitStack() as stack, suppress(Killed, HTTPError, OSError):
+        for name in ("os.link", "os.rename", "os.replace", "os.unlink", "os.fsync", "builtins.open"):
+            module, function = name.split(".")
+            stack.enter_context(patch(name, failing(getattr(__import__(module), function))))
+        yield calls
+
+
+@scenario
+async def interruptions(_):
+    """a crash or an outage at any step of a save, rename, deletion or restore loses no version"""
+    for error in (Killed(), OSError(errno.ENOTCONN, "injected")):
+        for step in itertools.count():
+            server = reset()
+            os.mkdir("d")
+            await server.write("d/a", b"1", b"2")
+            with failing_from(step, error) as calls:
+                await server.write("d/a", b"3")
+                await server.rename("d", "e")
+                await server.delete("e")
+                await server.restore("e")
+                server.maintain()
+            server = Server() if isinstance(error, Killed) else server
+            server.maintain()
+            if not (os.path.exists("d") or os.path.exists("e")):
+                await server.restore("e")
+            path = "d/a" if os.path.exists("d") else "e/a"
+            same((step, {*await server.contents(path), sh(f"cat {path}")} - {b"3"}), (step, {b"1", b"2"}))
+            same((server.history.deletions(""), len(await server.list_checkpoints(path))), ([], len(await server.contents(path))))
+            if len(calls) <= step:
+                break
+        assert step > 20
+
+
+@scenario
+async def comparisons(_):
+    """damaged notebooks, binary files and long differences are compared"""
+    same(compare("a.ipynb", b"{\n", b"[]\n"), "@@ -1 +1 @@\n-{\n+[]")
+    same(compare("a", b"\0", b"ab"), "The binary contents differ (1 and 2 bytes).")
+    same(compare("a", b"", b"x\n" * 9000).splitlines()[4999:], ["+x", "Further differences are not shown."])
+
+
+async def outcome(run):
+    try:
+        await run(reset())
+    except Exception:
+        return traceback.format_exc()
+
+
+print(json.dumps({run.__doc__: asyncio.run(outcome(run)) for run in scenarios}))
