@@ -29,6 +29,8 @@ export function pageCases(current: () => Server): void {
     await saveNotebook('print(len(sales))', '312\n');
     await contents('PUT', 'data', { type: 'directory' });
     await save('data/sales.csv', 'amount,paid\n');
+    const settings = `${baseUrl}lab/api/settings/@jupyterlab/docmanager-extension:plugin?token=token`;
+    assert.ok((await fetch(settings, { method: 'PUT', body: JSON.stringify({ raw: '{"autosave": false}' }) })).ok);
 
     const browser = await openBrowser();
     t.after(() => browser.close());

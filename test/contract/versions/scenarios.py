@@ -237,10 +237,13 @@ async def turned_off(server):
     """a size of 0 frees the history, and gives Jupyter's single checkpoint"""
     await server.write("a", b"1", b"2")
     set_limit(0)
-    await server.create_checkpoint("a")
-    await server.write("a", b"3")
-    await server.restore_checkpoint("checkpoint", "a")
-    same(sh("cat a"), b"2")
+    sh("mkdir fixed; cp a fixed; chmod 555 fixed")
+    for path in ("a", "fixed/a"):
+        await server.create_checkpoint(path)
+        await server.write(path, b"3")
+        await server.restore_checkpoint("checkpoint", path)
+        await server.delete_checkpoint("checkpoint", path)
+        same((sh(f"cat {path}"), await server.list_checkpoints(path)), (b"2", []))
     await server.delete("a")
     server.maintain()
     same((await server.contents("a"), server.history.store.objects.names()), ([], set()))

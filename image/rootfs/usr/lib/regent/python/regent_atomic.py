@@ -120,10 +120,10 @@ def _follow_links(path: str) -> tuple[str, os.stat_result | None]:
 def commit(staged: str, target: str, mode: int | None = None, keep: KeepPrevious | None = None) -> None:
     """Durably replaces `target` with `staged`. Keeps the target's extended attributes, and by default its mode."""
     with open(staged, "rb") as file:
-        _commit_open(file.fileno(), staged, target, mode, keep)
+        _commit_open(file.fileno(), staged, target, mode, keep, None)
 
 
-def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None, check: Check | None = None) -> None:
+def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None, check: Check | None) -> None:
     status = None
     with suppress(FileNotFoundError):
         status = os.stat(target)

@@ -46,15 +46,17 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
                 await asyncio.to_thread(_copy_into, src, file)
 
     async def list_checkpoints(self, path: str) -> list[Model]:
-        """Every save of a notebook calls this. `checkpoint_path` would first try to create the folder."""
+        """Every rename and deletion calls this. `checkpoint_path` would first try to create the folder."""
         folder, name = os.path.split(self._get_os_path(path))
         stem, extension = os.path.splitext(name)
+        os_path = os.path.join(folder, self.checkpoint_dir, f"{stem}-checkpoint{extension}")
         with suppress(OSError):
-            status = os.stat(os.path.join(folder, self.checkpoint_dir, f"{stem}-checkpoint{extension}"))
+            status = os.stat(os_path)
             # The checkpoints of a read-only folder are elsewhere.
             if stat.S_ISREG(status.st_mode) and os.access(folder, os.W_OK):
                 return [{"id": "checkpoint", "last_modified": datetime.fromtimestamp(status.st_mtime, UTC)}]
-        os_path = self.checkpoint_path("checkpoint", path.strip("/"))
+        if not os.access(folder, os.W_OK):
+            os_path = self.checkpoint_path("checkpoint", path.strip("/"))
         return [await self.checkpoint_model("checkpoint", os_path)] if stat.S_ISREG(_mode_of(os_path)) else []
 
     async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:

@@ -88,9 +88,10 @@ class VersionedContentsManager(AtomicContentsManager):
             own = version_id == legacy.NAME and await self.in_history_thread(legacy.versions, self.root_dir, self.history_path(path))
         versions = own or await self.list_versions(path)
         # Scripts rely on the one id that Jupyter itself gives to every checkpoint.
-        aliases = {legacy.NAME: version for version in versions if version.kind == "checkpoint" and not version.deletion}
-        if found := (aliases | {name_of(version): version for version in versions}).get(version_id):
-            return found
+        for version in reversed(versions):
+            is_alias = version_id == legacy.NAME and version.kind == "checkpoint" and not version.deletion
+            if is_alias or name_of(version) == version_id:
+                return version
         raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
 
     async def restore_version(self, path: str, version_id: str, target: str) -> None:
@@ -139,10 +140,19 @@ class VersionedContentsManager(AtomicContentsManager):
             return await super().create_checkpoint(path)
 
     async def restore_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        if await self._is_local_checkpoint(checkpoint_id, path):
+            return await super().restore_checkpoint(checkpoint_id, path)
         await self.restore_version(path.strip("/"), checkpoint_id, path.strip("/"))
 
     async def delete_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        if await self._is_local_checkpoint(checkpoint_id, path):
+            return await super().delete_checkpoint(checkpoint_id, path)
         await self.purge_version(path.strip("/"), checkpoint_id)
+
+    async def _is_local_checkpoint(self, checkpoint_id: str, path: str) -> bool:
+        """Jupyter keeps its own checkpoints of a read-only folder in the container."""
+        folder = os.path.dirname(self._get_os_path(path))
+        return checkpoint_id == legacy.NAME and not os.access(folder, os.W_OK) and bool(await super().list_checkpoints(path))
 
     def _fall_back(self, error: OSError) -> None:
         """JupyterLab cannot open or save a document without the checkpoint API, so it must outlast an unusable store."""
