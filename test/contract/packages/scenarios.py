@@ -5,7 +5,9 @@ import itertools
 import os
 import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -216,6 +218,46 @@ def test_an_update_starts_again_if_an_install_deletes_its_archives(world):
     assert a.install(FIRST) == 0
     assert b.call("sync", prepare=before("open", ".zip", lambda: a.sh(f"cd {a.site}; regent-packages run sh -c '{SECOND}'"))) == 0
     assert b.log == "" and b.packages() == NEW
+
+
+def test_a_backup_has_the_archives_of_its_manifest_although_a_package_is_upgraded_meanwhile(world):
+    first = world.container("first")
+    assert first.install("echo old > a.py") == 0
+    # tar reads this after the manifest and before the archives, and blocks until its output is read.
+    write(world.store / "padding", "x" * 4 * MIB)
+    reader, writer = os.pipe()
+
+    def back_up():
+        import regent_backup
+
+        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        os.dup2(writer, 1)
+        scratch = tempfile.TemporaryDirectory(dir=world.folder)
+        tempfile.TemporaryDirectory = lambda **_: scratch
+        regent_backup.enter_share = lambda _: os.chdir(world.home.parent)
+        regent_backup.save_snapshot = lambda _, folder: (folder / ".regent").mkdir()
+        regent_backup.main()
+
+    backup = first.fork(back_up)
+    os.close(writer)
+    with open(reader, "rb") as stream:
+        archive = stream.read(MIB)
+        assert first.install("echo newer > a.py") == 0
+        archive += stream.read()
+    assert first.wait(backup) == 0
+    assert first.install("true") == 0
+    world.assert_no_garbage()
+    shutil.rmtree(world.store)
+    subprocess.run(["tar", "-x", "-C", world.home.parent], input=archive, check=True)
+    assert world.container("restored").packages() == {"a.py": b"old\n"}
+
+
+def test_an_install_says_once_that_a_server_extension_is_not_loaded(world):
+    first = world.container("first")
+    folder = first.venv / "etc/jupyter/jupyter_server_config.d"
+    assert first.install(f"mkdir -p {folder}; echo {{}} > {folder}/ours.json") == 0
+    assert "server extensions of ours" in first.log
+    assert (first.install("touch a.py"), first.log) == (0, "")
 
 
 def test_without_the_share_the_local_copy_works_and_an_install_fails(world):

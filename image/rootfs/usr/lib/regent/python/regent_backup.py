@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.dirname(__file__))
 import regent_snapshot
 from regent_archive import enter_share, write_archive
 from regent_etcd_client import retry
+from regent_packages.pin import pinned_archives
 
 QUORUM_TIMEOUT_S = 15
 
@@ -35,7 +36,7 @@ def main() -> None:
     os.umask(0o077)
     try:
         enter_share("/shared")
-        with tempfile.TemporaryDirectory(dir="/var/lib") as scratch:
+        with tempfile.TemporaryDirectory(dir="/var/lib") as scratch, pinned_archives():
             save_snapshot(key, Path(scratch))
             print(json.dumps(write_archive(scratch)), file=sys.stderr)
     except subprocess.CalledProcessError as error:

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 from contextlib import suppress
+from pathlib import Path
 
 from regent_sessions import sessions_of
 
@@ -43,6 +44,7 @@ def run(command: list[str]) -> int:
             local.sync()
             # A rollback must not discard earlier changes.
             local.save(shared)
+            known = _server_extensions()
             try:
                 with local.changing():
                     _run_installer(command)
@@ -51,7 +53,13 @@ def run(command: list[str]) -> int:
                 return failure.status
             finally:
                 _roll_back(local)
+            if added := ", ".join(sorted(_server_extensions() - known)):
+                warn(f"the server extensions of {added} are not loaded from here. To use them, add them to the `requirements` setting")
     return 0
+
+
+def _server_extensions() -> set[str]:
+    return {path.stem for path in Path(layout.VENV).glob("etc/jupyter/jupyter_server_config.d/*.json")}
 
 
 def _roll_back(local: replica.Replica) -> None:

@@ -10,13 +10,14 @@ import fcntl
 import os
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from . import archive, disk, layout, tree
 from .errors import DoesNotFit, PackagesError, warn
 from .manifest import Archive, Manifest, decode
+from .pin import is_pinned
 
 # A backup reads names in sorted order, so it lists the archives after it has read the manifest.
 ARCHIVES = Path(layout.STORE, "zip")
@@ -58,7 +59,7 @@ class Store:
         finally:
             # The next writer repeats this.
             with suppress(OSError, PackagesError):
-                self._collect_garbage()
+                self._collect_garbage(own=[stored.name for stored in added.values()])
         return manifest.encode()
 
     def _replace_manifest(self, text: bytes) -> None:
@@ -81,7 +82,7 @@ class Store:
         except OSError as error:
             raise PackagesError(f"the lock on {layout.STORE} was lost ({error.strerror}). Repeat the command") from error
 
-    def _collect_garbage(self) -> None:
+    def _collect_garbage(self, own: Iterable[str] = ()) -> None:
         """Lists before it confirms the lock, so that it never deletes what a later writer is adding."""
         names = set(os.listdir(ARCHIVES))
         self._confirm_lock()
@@ -89,6 +90,9 @@ class Store:
             if name.endswith(_STAGED):
                 (ARCHIVES / name).unlink(missing_ok=True)
         self._text = layout.read_manifest()
+        if is_pinned():
+            # No backup needs the archives of a commit that failed.
+            names &= set(own)
         for name in names - {stored.name for stored in self.manifest.archives.values()}:
             (ARCHIVES / name).unlink(missing_ok=True)
 
