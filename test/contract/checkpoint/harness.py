@@ -5,8 +5,10 @@ import ctypes
 import os
 import re
 import socket
+import sys
 import time
 import uuid
+import venv
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -16,16 +18,19 @@ HOME = Path("/shared/home")
 FOLDER = HOME / ".regent/variables"
 TIMEOUT_S = 240
 
+sys.path.append("/usr/lib/regent/python")
+
 
 class Kernel:
-    def __init__(self, *cells, kernel_id="notebook", cgroup=None):
-        self._id, self._cgroup = kernel_id, cgroup
+    def __init__(self, *cells, kernel_id="notebook", cgroup=None, python=sys.executable):
+        self._id, self._cgroup, self._python = kernel_id, cgroup, python
         self.start()
         self.output = "".join(map(self.run, cells))
 
     def start(self, **environment):
         connection = f"/tmp/kernel-{self._id}.json"
         self._manager = KernelManager(connection_file=connection)
+        self._manager.kernel_spec.argv[0] = self._python
 
         def enter():
             if self._cgroup:
@@ -69,8 +74,33 @@ class Kernel:
     def save(self):
         return self.value("__import__('regent').save()")
 
+    def debug(self, command, **arguments):
+        """Sends a request as JupyterLab's debugger does."""
+        content = {"type": "request", "seq": 1, "command": command, "arguments": arguments}
+        self.client.control_channel.send(self.client.session.msg("debug_request", content))
+        reply = self.client.get_control_msg(timeout=TIMEOUT_S)["content"]
+        assert reply["success"], reply
+        return reply.get("body")
+
+    def wait_for_status(self, state):
+        """Returns the problems that the status bar would show."""
+        from regent_checkpoint.status import read_status
+
+        until(lambda: read_status(self._id)["state"] == state)
+        return read_status(self._id)["problems"]
+
     def wait_for_background_save(self):
         until(lambda: self.value("all(thread.name != 'regent-checkpoint' for thread in __import__('threading').enumerate())"))
+
+
+def own_environment():
+    """Returns the Python and the packages of a virtual environment that has ipykernel, but no cloudpickle."""
+    venv.create("/tmp/own", symlinks=True)
+    packages = next(Path("/tmp/own").glob("lib/*/site-packages"))
+    for entry in Path(sys.prefix).glob("lib/*/site-packages/*"):
+        if not entry.name.startswith("cloudpickle"):
+            (packages / entry.name).symlink_to(entry)
+    return "/tmp/own/bin/python", packages
 
 
 def listed(output, label="not restored"):

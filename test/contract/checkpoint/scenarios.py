@@ -6,7 +6,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from .harness import FOLDER, Kernel, equal, kernel_with_memory_limit, listed, mount, until
+from .harness import FOLDER, HOME, Kernel, equal, kernel_with_memory_limit, listed, mount, own_environment, until
 
 HERE = Path(__file__).parent
 LOAD = "%load_ext regent"
@@ -73,6 +73,7 @@ answer, after = 42, [before]
     kernel.wait_for_background_save()
     equal(listed(kernel.output + kernel.run("pass"), "not saved"), {"unloadable", "crashes_saving"})
     equal(kernel.run("pass"), "")
+    until(lambda: kernel.wait_for_status("partial").keys() == {"unloadable", "crashes_saving"})
     assert not Path("/tmp/written").exists(), "the trial load has no side effects"
     with suppress(RuntimeError):
         kernel.fail_over()
@@ -118,6 +119,7 @@ def change(): indirect.append(2)
     Path("/tmp/hold").touch()
     kernel.run("direct.append(2); change(); data[0] = 1; del deleted; number = 2; grown = [2]; new = [1]; import json")
     until(Path("/tmp/held").exists)
+    kernel.wait_for_status("saving")
     lost = {"direct", "holder", "indirect", "change", "data", "grown", "new"}
     equal(listed(kernel.fail_over()), lost)
     equal(kernel.value(f"json.dumps(untouched), number, list(globals().keys() & {lost | {'deleted'}})"), ("[1]", 2, []))
@@ -161,11 +163,13 @@ def test_a_full_share_gives_a_warning_and_no_outdated_value():
     mount("share", FOLDER, "tmpfs", "size=16m")
     kernel = Kernel(LOAD, "import os; kept = [1]; changed = [1]; big = os.urandom(20 << 20)")
     equal(kernel.save(), {"big": "not enough free space on the share"})
+    kernel.wait_for_status("partial")
     with suppress(OSError):
         (FOLDER / "filler").write_bytes(bytes(16 << 20))
     output = kernel.run("changed.append(2); answer = 42")
     kernel.wait_for_background_save()
     assert "not saved: all variables (No space left on device)" in output + kernel.run("pass")
+    equal(kernel.wait_for_status("failed"), {"*": "No space left on device"})
     equal(listed(kernel.fail_over()), {"big", "changed"})
     equal(kernel.value("kept, answer"), ([1], 42))
     (FOLDER / "filler").unlink()
@@ -251,8 +255,61 @@ def test_the_setting_turns_checkpoints_on_until_the_extension_is_unloaded():
     kernel = Kernel("data = [1]")
     kernel.wait_for_background_save()
     kernel.fail_over()
+    kernel.wait_for_status("saved")
     kernel.run("%unload_ext regent")
+    kernel.wait_for_status("off")
     equal((kernel.value("data"), os.listdir(FOLDER)), ([1], []))
+
+
+def test_saves_continue_under_the_debugger_and_ignore_its_breakpoints():
+    kernel = Kernel(LOAD)
+    kernel.debug("initialize", adapterID="python", pathFormat="path", linesStartAt1=True)
+    kernel.debug("attach")
+    cell = "class Saved:\n    def __reduce__(self):\n        return Saved, ()\ndata = [Saved()]"
+    path = kernel.debug("dumpCell", code=cell)["sourcePath"]
+    kernel.debug("setBreakpoints", source={"path": path}, breakpoints=[{"line": 3}])
+    kernel.debug("configurationDone")
+    kernel.run(cell)
+    equal(kernel.save(), {})
+    kernel.run("data.append(2)")
+    kernel.wait_for_background_save()
+    equal(listed(kernel.fail_over()), set())
+    equal(kernel.value("type(data[0]) is Saved, data[1]"), (True, 2))
+
+
+def test_a_kernel_with_its_own_environment_and_extensions_saves_or_says_why_not():
+    Path("/etc/regent/checkpoints").write_text("all")
+    python, packages = own_environment()
+    kernel = Kernel("data = [1]; double = lambda n: 2 * n", python=python)
+    kernel.run("%reload_ext regent")
+    kernel.wait_for_background_save()
+    (HOME / ".ipython/profile_default/ipython_config.py").write_text("c.InteractiveShellApp.extensions = ['autoreload']")
+    kernel.fail_over()
+    equal(kernel.value("__import__('sys').prefix, double(data)"), ("/tmp/own", [1, 1]))
+    (packages / "cloudpickle.py").write_text("raise RuntimeError('broken')")
+    assert "neither saved nor restored" in kernel.fail_over()
+    assert "broken" in kernel.wait_for_status("failed")["*"]
+    equal(kernel.run("pass"), "")
+
+
+def test_a_save_that_hangs_in_a_fork_handler_gives_a_warning():
+    kernel = Kernel(LOAD, "import os, time, regent_checkpoint.attempt as attempt; attempt.STALL_S = 1")
+    output = kernel.run("os.register_at_fork(after_in_child=lambda: time.sleep(600)); data = [1]")
+    kernel.wait_for_status("failed")
+    assert "all variables" in listed(output + kernel.run("pass"), "not saved")
+
+
+def test_restored_settings_take_effect_although_libc_or_a_library_caches_them():
+    setup = """
+import locale, os, tempfile, time
+os.environ.update(TZ="Asia/Shanghai", LC_ALL="de_DE.UTF-8", TMPDIR=os.getcwd())
+time.tzset(); locale.setlocale(locale.LC_ALL, ""); os.umask(0o027)
+tempfile.tempdir = None
+"""
+    kernel = Kernel(LOAD, setup, "del tempfile")
+    equal(listed(kernel.fail_over()), set())
+    probe = "time.localtime(0).tm_hour, time.tzname[0], f'{1234.5:n}', __import__('tempfile').gettempdir() == os.getcwd(), os.umask(0)"
+    equal(kernel.value(probe), (8, "CST", "1.234,5", True, 0o027))
 
 
 def test_format_1_is_migrated_and_a_newer_format_is_left_unchanged():

@@ -4,6 +4,8 @@
 Every kernel imports this module, so regent_checkpoint is imported only on use.
 """
 
+from __future__ import annotations
+
 import os
 import shutil
 import sys
@@ -14,9 +16,11 @@ from typing import Any
 FOLDER = Path("/shared/home/.regent/variables")
 SETTING = Path("/etc/regent/checkpoints")
 
-_kernel_id = ""
-_initial_environment: dict[str, str] = {}
-_session: Any = None
+# %reload_ext runs this module again.
+if "_session" not in globals():
+    _kernel_id = ""
+    _initial_environment: dict[str, str] = {}
+    _session: Any = None
 
 
 def startup_extensions() -> list[str]:
@@ -35,7 +39,7 @@ def _may_exist(path: Path) -> bool:
     try:
         path.stat()
     except OSError as error:
-        return not isinstance(error, FileNotFoundError | NotADirectoryError)
+        return not isinstance(error, (FileNotFoundError, NotADirectoryError))
     return True
 
 
@@ -45,12 +49,19 @@ def is_on_for_all() -> bool:
     return False
 
 
+def kernel_id() -> str:
+    return _kernel_id
+
+
 def session() -> Any:
     global _session
     if _session is None:
         from IPython.core.error import UsageError
         from IPython.core.getipython import get_ipython
 
+        from regent_checkpoint.startup import prepare_imports
+
+        prepare_imports()
         from regent_checkpoint.session import Session
         from regent_checkpoint.store import Store
 

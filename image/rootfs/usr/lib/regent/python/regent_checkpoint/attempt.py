@@ -2,14 +2,17 @@
 
 import json
 import os
+import posix
+import select
 import signal
 import threading
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
 
+from .debugger import UntracedThread
 from .store import Store
-from .writer import Job, Writer
+from .writer import STALL_S, Job, Writer
 
 
 class Attempt:
@@ -27,8 +30,10 @@ class Attempt:
         kernel_pid = os.getpid()
         reader, writer = os.pipe()
         try:
-            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-                self._pid = os.fork()
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", DeprecationWarning)
+                # The debugger replaces os.fork with one whose child waits for a client.
+                self._pid = posix.fork()
             if self._pid == 0:
                 Writer(store, job, writer).run(kernel_pid)
         except OSError:
@@ -39,7 +44,7 @@ class Attempt:
             if os.getpid() != kernel_pid:
                 os._exit(1)
             os.close(writer)
-        threading.Thread(target=self._follow, args=(reader, on_exit), name="regent-checkpoint", daemon=True).start()
+        UntracedThread(target=self._follow, args=(reader, on_exit), name="regent-checkpoint", daemon=True).start()
 
     def cancel(self) -> None:
         self.is_cancelled = True
@@ -48,6 +53,12 @@ class Attempt:
                 os.kill(self._pid, signal.SIGKILL)
 
     def _follow(self, pipe: int, on_exit: Callable[["Attempt"], None]) -> None:
+        first_report = select.poll()
+        first_report.register(pipe, select.POLLIN)
+        if not first_report.poll(1000 * STALL_S):
+            self.failure = "the saving process hung at its start"
+            with suppress(ProcessLookupError):
+                os.kill(self._pid, signal.SIGKILL)
         with open(pipe, "rb") as lines, suppress(ValueError):
             for kind, value in map(json.loads, lines):
                 if kind == "variable":

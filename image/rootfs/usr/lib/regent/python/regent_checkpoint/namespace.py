@@ -66,7 +66,8 @@ def _locate(namespace: dict[str, Any], path: str) -> tuple[object, str]:
 def assigned_attributes(shell: Any, source: str) -> set[str]:
     """The pattern covers code inside magics, which the parser sees as strings."""
     paths = set(ATTRIBUTE_ASSIGNMENT.findall(source))
-    with suppress(Exception), warnings.catch_warnings(action="ignore"):
+    with suppress(Exception), warnings.catch_warnings():
+        warnings.simplefilter("ignore")
         nodes = ast.walk(ast.parse(shell.input_transformer_manager.transform_cell(source)))
         paths |= {ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)}
     return paths

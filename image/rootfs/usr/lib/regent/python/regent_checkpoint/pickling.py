@@ -106,7 +106,7 @@ class _Pickler(cloudpickle.Pickler):
     def _reduce_definition(self, value: Any) -> Any:
         if definitions.is_importable(value):
             return NotImplemented
-        if isinstance(value, enum.EnumType):
+        if isinstance(value, enum.EnumMeta):
             return definitions.with_member_attributes(value, super().reducer_override(value))
         if isinstance(value, type):
             return definitions.reduce_class(value)

@@ -11,7 +11,7 @@ ANY_CELL = "+"
 CLOSED_FILE = "it is a closed file"
 
 # The SHA-256 of a chunk file, or inline data.
-type Chunk = str | bytes
+Chunk = str | bytes
 
 
 @dataclass

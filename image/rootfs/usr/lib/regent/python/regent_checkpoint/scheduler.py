@@ -18,20 +18,26 @@ OVERDUE_S = 60
 
 
 class Scheduler:
-    def __init__(self, store: Store, read_variables: Callable[[], dict[str, object]]) -> None:
+    def __init__(self, store: Store, read_variables: Callable[[], dict[str, object]], on_change: Callable[[], None]) -> None:
         self.is_large = False
         # Reasons by variable. The key EVERYTHING means that the last attempt saved nothing.
         self.problems: dict[str, str] = {}
         self._store = store
         self._read_variables = read_variables
+        self._on_change = on_change
         self._lock = threading.RLock()
         self._head = Head()
         self._attempt: Attempt | None = None
         # One byte that snapshot processes can read: 1 between cells.
         self._idle = mmap.mmap(-1, 1)
-        self._has_saved = False
+        self._saved_sequence = 0
         self._behind_since: float | None = None
         self._excluded: dict[str, str] = {}
+
+    @property
+    def is_behind(self) -> bool:
+        with self._lock:
+            return self._saved_sequence < self._head.sequence
 
     def cell_started(self) -> None:
         with self._lock:
@@ -45,6 +51,7 @@ class Scheduler:
     def submit(self, head: Head, rebound: set[str], is_urgent: bool) -> None:
         with self._lock:
             self._head, self._idle[0] = head, 1
+            self._on_change()
             unchanged = set(head.objects) - rebound
             self._excluded = {name: reason for name, reason in self._excluded.items() if name in unchanged}
             self._behind_since = self._behind_since or time.monotonic()
@@ -78,7 +85,7 @@ class Scheduler:
     def _start(self, is_deferred: bool) -> None:
         current = self._read_variables()
         variables = {name: current[name] for name in self._head.objects if name in current}
-        job = Job(self._head, variables, self._excluded, is_deferred, lambda: bool(self._idle[0]), not self._has_saved)
+        job = Job(self._head, variables, self._excluded, is_deferred, lambda: bool(self._idle[0]), not self._saved_sequence)
         try:
             self._attempt = Attempt(self._store, job, self._on_exit)
         except OSError as error:
@@ -86,9 +93,10 @@ class Scheduler:
 
     def _on_exit(self, attempt: Attempt) -> None:
         with self._lock:
+            self._on_change()
             self.is_large |= attempt.is_large
             if attempt.is_saved:
-                self._has_saved, self._behind_since = True, None
+                self._saved_sequence, self._behind_since = attempt.sequence, None
                 self.is_large, self.problems = attempt.is_large, attempt.problems
             if attempt is not self._attempt:
                 return

@@ -15,6 +15,7 @@ from . import namespace, settings
 from .records import ANY_CELL, CLOSED_FILE, EVERYTHING, Head, describe
 from .restore import Restore
 from .scheduler import Scheduler
+from .status import Status, StatusWriter, failed
 from .store import FORMAT, Store
 
 
@@ -23,13 +24,15 @@ class Session:
         self._shell = shell
         self._store = store
         self._initial_environment = initial_environment
-        self._scheduler = Scheduler(store, self._variables)
+        self._status = StatusWriter(store.kernel_id, self._current_status)
+        self._scheduler = Scheduler(store, self._variables, self._status.update)
         self._head = Head()
         self._restore: Restore | None = None
         # A kernel that was saved for a move keeps its checkpoint current, but its successor does not.
         self._is_enabled = self._is_saving = False
         self._is_report_due = self._has_announced_large = False
         self._refusal = ""
+        self._head_failure: dict[str, str] = {}
         # Cells nest, as in %%capture.
         self._running: list[object] = []
         self._used: set[str] = set()
@@ -43,9 +46,10 @@ class Session:
     def start(self) -> None:
         try:
             self._start()
-        except OSError as error:
+        except Exception as error:
             self._refusal = f"cannot read the checkpoint ({describe(error)}); no variable is restored or saved until the kernel restarts"
             self._restore, self._is_report_due = None, True
+        self._status.update()
 
     def _start(self) -> None:
         """Restores the checkpoint of another container. A kernel that restarts in the same container starts empty."""
@@ -60,14 +64,19 @@ class Session:
             self._load(is_format_1=header.get("format") == 1)
         if self._is_enabled or regent.is_on_for_all():
             self._shell.extension_manager.load_extension("regent")
+        else:
+            self._status.remove()
 
     def enable(self) -> None:
         self._is_enabled = self._is_saving = not self._refusal
+        if self._refusal:
+            print(f"regent: {self._refusal}", file=sys.stderr)
 
     def disable(self) -> None:
         self._is_enabled = self._is_saving = False
         self._scheduler.stop()
         if not self._refusal:
+            self._status.remove()
             regent.discard(self._store.kernel_id)
 
     def save(self) -> dict[str, str]:
@@ -82,6 +91,7 @@ class Session:
         # The calling cell may continue.
         self._used = used
         self._store.write_head(self._head)
+        self._head_failure = {}
         return self._snapshot_now(rebound)
 
     def _snapshot_now(self, rebound: set[str]) -> dict[str, str]:
@@ -126,15 +136,27 @@ class Session:
         if self._running or not self._is_saving or self._is_report_due:
             return
         rebound = self._advance(self._shell.execution_count - 1)
-        head, failure = self._head, {}
+        head, self._head_failure = self._head, {}
         try:
             self._store.write_head(head)
         except OSError as error:
-            failure = {EVERYTHING: describe(error)}
+            self._head_failure = {EVERYTHING: describe(error)}
         self._scheduler.submit(head, rebound, is_urgent=False)
         if any(head.used.get(name) == head.sequence for name in (EVERYTHING, *head.objects)):
             self._scheduler.wait_if_small()
-        self._warn(self._scheduler.problems | failure)
+        self._warn(self._scheduler.problems | self._head_failure)
+
+    def _current_status(self) -> Status | None:
+        cell, is_behind = self._head.cell, self._scheduler.is_behind
+        problems = self._scheduler.problems | self._head_failure
+        if reason := self._refusal or (self._is_saving and problems.get(EVERYTHING)):
+            return failed(reason)
+        if not self._is_saving:
+            return None
+        problems = {name: reason for name, reason in problems.items() if name in self._ids and reason != CLOSED_FILE}
+        if is_behind:
+            return Status(state="saving", cell=None, problems=problems)
+        return Status(state="partial" if problems else "saved", cell=cell, problems=problems)
 
     def _variables(self) -> dict[str, Any]:
         return namespace.variables(self._shell, self._attributes)

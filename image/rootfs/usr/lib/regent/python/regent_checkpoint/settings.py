@@ -2,10 +2,14 @@
 
 import os
 import pickle
+import re
 import sys
+import tempfile
+import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import cloudpickle
@@ -30,10 +34,25 @@ def _plot_style(matplotlib: Any) -> dict[str, object]:
     return {key: value for key, value in changed.items() if key not in ("backend", "interactive")}
 
 
+def _locale(locale: Any) -> str | None:
+    names = locale.setlocale(locale.LC_ALL)
+    return None if all(part.rpartition("=")[2] in ("C", "C.UTF-8") for part in names.split(";")) else names
+
+
+def _umask(_os: object) -> int | None:
+    """os.umask() would change it for a moment, also for other threads."""
+    mask = int(re.findall(rb"Umask:\s*(\d+)", Path("/proc/self/status").read_bytes())[0], 8)
+    return None if mask == 0o022 else mask
+
+
 # The module, a getter and a setter. The first two come first because imports depend on them.
+# None is the default and is not stored, because 0.3.0 lists a setting that it does not know as lost.
 SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], object]]] = {
     "working directory": ("os", lambda m: m.getcwd(), lambda m, value: m.chdir(value)),
     "sys.path": ("sys", lambda m: to_stored(m.path), lambda m, value: setattr(m, "path", from_stored(value))),
+    "locale": ("locale", _locale, lambda m, value: m.setlocale(m.LC_ALL, value)),
+    "umask": ("os", _umask, lambda m, value: m.umask(value)),
+    "socket timeout": ("socket", lambda m: m.getdefaulttimeout(), lambda m, value: m.setdefaulttimeout(value)),
     "recursion limit": ("sys", lambda m: m.getrecursionlimit(), lambda m, value: m.setrecursionlimit(value)),
     "decimal context": ("decimal", lambda m: m.getcontext(), lambda m, value: m.setcontext(value)),
     "random state": ("random", lambda m: m.getstate(), lambda m, value: m.setstate(value)),
@@ -51,9 +70,11 @@ def capture(initial_environment: dict[str, str], modules: Iterable[str]) -> dict
     settings = {"environment": pickle.dumps(changes)}
     for name, (module, read, _) in SETTINGS.items():
         if module in sys.modules:
-            settings[name] = b""
-            with suppress(Exception):
-                settings[name] = cloudpickle.dumps(read(sys.modules[module]))
+            try:
+                if (value := read(sys.modules[module])) is not None:
+                    settings[name] = cloudpickle.dumps(value)
+            except Exception:
+                settings[name] = b""
     prefixes = tuple(f"{module}." for module in modules)
     settings["submodules"] = pickle.dumps([name for name in list(sys.modules) if name.startswith(prefixes)])
     return settings
@@ -70,13 +91,23 @@ def apply(settings: dict[str, bytes]) -> dict[str, str]:
     return failures
 
 
+def _set_environment(values: dict[str, str | None]) -> None:
+    changes = {variable: text for variable, text in values.items() if os.environ.get(variable) != text}
+    for variable, text in changes.items():
+        if text is None:
+            del os.environ[variable]
+        else:
+            os.environ[variable] = text
+    # The kernel has read and cached these at its start. Libraries are imported after this.
+    if changes.keys() & {"TZ", "TZDIR"}:
+        time.tzset()
+    if changes.keys() & {"TMPDIR", "TEMP", "TMP"}:
+        tempfile.tempdir = None
+
+
 def _apply(name: str, value: Any) -> None:
     if name == "environment":
-        for variable, text in value.items():
-            if text is None:
-                os.environ.pop(variable, None)
-            else:
-                os.environ[variable] = text
+        _set_environment(value)
     elif name == "submodules":
         for module in value:
             # sys.modules also holds generated modules, which cannot be imported.

@@ -4,6 +4,7 @@ A kernel's checkpoint on the share.
     ID.pickle           a header with format and container, then the head
     ID.data/snapshot    the latest complete snapshot
     ID.data/withheld    the entries that the last restore left out
+    ID.data/status      see status.py
     ID.data/SHA256      chunks, which snapshots share
 
 No file stays open, because a kernel with open files does not survive a remount.
@@ -15,10 +16,9 @@ import os
 import pickle
 import shutil
 import socket
-import tempfile
 import time
 import zlib
-from collections.abc import Buffer, Callable, Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
@@ -44,8 +44,8 @@ class Store:
         self._data = folder / f"{kernel_id}.data"
 
     def local_path(self, purpose: str) -> Path:
-        """A file that survives a restart of the kernel, but not the container."""
-        return Path(tempfile.gettempdir(), f"regent-{socket.gethostname()}-{self.kernel_id}.{purpose}")
+        """A file that survives a restart of the kernel, but not the container. Its path must not depend on a restored TMPDIR."""
+        return Path("/tmp", f"regent-{socket.gethostname()}-{self.kernel_id}.{purpose}")
 
     def read_header(self) -> dict[str, Any]:
         """Empty if it is missing or corrupt."""
@@ -117,7 +117,7 @@ class Store:
             self._files.add(digest)
 
     def delete_unused(self, snapshot: Snapshot) -> None:
-        unused = self._files - {"snapshot", "withheld", *_chunks(snapshot)}
+        unused = self._files - {"snapshot", "withheld", "status", *_chunks(snapshot)}
         if unused:
             for name in unused.difference(_chunks(self.read_snapshot("withheld"))):
                 (self._data / name).unlink(missing_ok=True)
@@ -137,7 +137,7 @@ class Store:
             return set(os.listdir(self._data))
         return set()
 
-    def _replace(self, name: str, data: Buffer) -> None:
+    def _replace(self, name: str, data: bytes | memoryview) -> None:
         temporary = self._data / f"{os.urandom(8).hex()}.new"
         try:
             _write(temporary, data, sync=True)
@@ -162,7 +162,7 @@ def _chunks(snapshot: Snapshot) -> Iterable[Chunk]:
     return (chunk for entry in snapshot.entries.values() for chunk in entry.pickle + entry.arrays)
 
 
-def _write(path: Path, data: Buffer, sync: bool = False) -> None:
+def _write(path: Path, data: bytes | memoryview, sync: bool = False) -> None:
     """Creates the folder if it is missing. A file object would cost two more round trips to the bricks."""
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)

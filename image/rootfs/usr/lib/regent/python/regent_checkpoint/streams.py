@@ -2,9 +2,13 @@
 
 import io
 import pickle
-from collections.abc import Buffer, Callable
+from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from .records import Chunk
+
+if TYPE_CHECKING:
+    from collections.abc import Buffer
 
 CHUNK_BYTES = 4 << 20
 INLINE_BYTES = 64 << 10
@@ -17,7 +21,7 @@ class ChunkWriter:
         self._chunks: list[Chunk] = []
         self._pending = bytearray()
 
-    def write(self, data: Buffer) -> None:
+    def write(self, data: "Buffer") -> None:
         view = pickle.PickleBuffer(data).raw()
         self.size += len(view)
         if len(view) >= CHUNK_BYTES:
@@ -47,7 +51,7 @@ class ChunkReader(io.RawIOBase):
     def readable(self) -> bool:
         return True
 
-    def readinto(self, buffer: Buffer) -> int:
+    def readinto(self, buffer: "Buffer") -> int:
         if count := self._current.readinto(buffer):
             return count
         self._current = io.BytesIO(next(self._remaining, b""))

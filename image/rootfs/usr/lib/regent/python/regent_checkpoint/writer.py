@@ -3,7 +3,7 @@ The forked process that writes one snapshot. It sees the variables as they were 
 
 It reports to the kernel in JSON lines of [kind, value]:
 
-    variable    the name whose pickling code runs now, or null
+    variable    the name whose pickling code runs now, or null; the first null shows that the process has started
     large       the snapshot is too large to wait for
     saved       it is durable; the reasons for omitted variables
     unloadable  reasons for saved variables that a restore would fail on
@@ -16,7 +16,6 @@ import json
 import os
 import signal
 import sys
-import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -26,6 +25,7 @@ from typing import NoReturn
 from regent_kernels.share import is_outage
 
 from . import memory
+from .debugger import UntracedThread, stop_tracing
 from .pickling import DEFINITIONS, Loader, Saver
 from .records import Head, Snapshot, describe
 from .store import Store
@@ -73,7 +73,8 @@ class Writer:
         try:
             self._detach()
             reserve = min(MEMORY_RESERVE_BYTES, memory.available_bytes() // 2)
-            threading.Thread(target=self._watch, args=(kernel_pid, reserve), daemon=True).start()
+            UntracedThread(target=self._watch, args=(kernel_pid, reserve), daemon=True).start()
+            self._report("variable", None)
             self._store.sync_head()
             if self._job.is_deferred:
                 self._defer(reserve)
@@ -97,7 +98,7 @@ class Writer:
     def _detach(self) -> None:
         """Keeps this process from running the kernel's finalizers, moving its file offsets and holding its pipes, sockets and locks."""
         gc.disable()
-        sys.settrace(None)
+        stop_tracing()
         signal.set_wakeup_fd(-1)
         signal.signal(signal.SIGINT, signal.SIG_IGN)
         for number in (signal.SIGALRM, signal.SIGTERM):
