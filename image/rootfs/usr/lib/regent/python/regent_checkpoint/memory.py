@@ -1,5 +1,6 @@
 """How much memory is left before the OOM killer acts."""
 
+import re
 from contextlib import suppress
 from pathlib import Path
 
@@ -16,7 +17,7 @@ def available_bytes() -> int:
     available = _sum(Path("/proc/meminfo"), ("MemAvailable:",)) << 10
     for limit, fields in CGROUPS:
         with suppress(OSError, ValueError):
-            available = min(available, int(limit.read_text()) - _sum(limit.with_name("memory.stat"), fields))
+            available = min(available, int(_read(limit)) - _sum(limit.with_name("memory.stat"), fields))
     return available
 
 
@@ -25,4 +26,10 @@ def own_bytes() -> int:
 
 
 def _sum(path: Path, fields: tuple[str, ...]) -> int:
-    return sum(int(words[1]) for words in map(str.split, path.read_text().splitlines()) if words[0] in fields)
+    return sum(map(int, re.findall(rf"\n(?:{'|'.join(fields)})\s+(\d+)", f"\n{_read(path)}")))
+
+
+def _read(path: Path) -> str:
+    """Unbuffered, because a snapshot process polls these files beside the running cell."""
+    with open(path, "rb", buffering=0) as file:
+        return file.readall().decode("latin-1")

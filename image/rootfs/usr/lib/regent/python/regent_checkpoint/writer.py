@@ -67,12 +67,13 @@ class Writer:
         self._store = store
         self._job = job
         self._pipe = pipe
-        self._bytes = 0
+        self._bytes = self._available_bytes = 0
 
     def run(self, kernel_pid: int) -> NoReturn:
         try:
             self._detach()
-            reserve = min(MEMORY_RESERVE_BYTES, memory.available_bytes() // 2)
+            self._available_bytes = memory.available_bytes()
+            reserve = min(MEMORY_RESERVE_BYTES, self._available_bytes // 2)
             UntracedThread(target=self._watch, args=(kernel_pid, reserve), daemon=True).start()
             self._report("variable", None)
             self._store.sync_head()
@@ -90,9 +91,9 @@ class Writer:
     def _defer(self, reserve_bytes: int) -> None:
         """A cell that is using up the memory would soon end this process, so the snapshot does not wait for it."""
         deadline = time.monotonic() + BUSY_DELAY_S
-        enough_bytes = (memory.available_bytes() + reserve_bytes) // 2
+        enough_bytes = (self._available_bytes + reserve_bytes) // 2
         time.sleep(IDLE_DELAY_S)
-        while not self._job.is_kernel_idle() and time.monotonic() < deadline and memory.available_bytes() > enough_bytes:
+        while not self._job.is_kernel_idle() and time.monotonic() < deadline and self._available_bytes > enough_bytes:
             time.sleep(0.1)
 
     def _detach(self) -> None:
@@ -111,8 +112,13 @@ class Writer:
     def _watch(self, kernel_pid: int, reserve_bytes: int) -> None:
         """Each page that the kernel changes or frees stays allocated while this process lives."""
         try:
-            while os.getppid() == kernel_pid and memory.available_bytes() >= reserve_bytes:
+            at_least = self._available_bytes
+            while os.getppid() == kernel_pid and at_least >= reserve_bytes:
                 time.sleep(MEMORY_POLL_S)
+                # The reserve is the most that a cell can use in one interval, so ample memory is measured less often.
+                at_least -= MEMORY_RESERVE_BYTES
+                if at_least < MEMORY_RESERVE_BYTES:
+                    at_least = self._available_bytes = memory.available_bytes()
             self._report("failed", LOW_MEMORY)
         finally:
             os._exit(0)
