@@ -10,8 +10,8 @@ import { noNode, NodeRoot } from './ports/real-node.ts';
 const folder = join(import.meta.dirname, 'checkpoint');
 const scenarios = readFileSync(join(folder, 'scenarios.py'), 'utf8').matchAll(/^def (test_\w+)/gm);
 
-/** Further variants of the scenarios with a full share and with corrupt files. */
-const slowScenarios = /an_outage_of_the_share|an_unreadable_checkpoint/;
+/** Further variants of the scenarios with a full share, with corrupt files and with the debugger. */
+const slowScenarios = /an_outage_of_the_share|an_unreadable_checkpoint|a_fork_handler/;
 
 describe('kernel checkpoints', { skip: noNode, concurrency: 2 }, () => {
   let root: NodeRoot;

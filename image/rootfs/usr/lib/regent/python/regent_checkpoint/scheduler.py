@@ -85,7 +85,7 @@ class Scheduler:
     def _start(self, is_deferred: bool) -> None:
         current = self._read_variables()
         variables = {name: current[name] for name in self._head.objects if name in current}
-        job = Job(self._head, variables, self._excluded, is_deferred, lambda: bool(self._idle[0]), not self._saved_sequence)
+        job = Job(self._head, variables, self._excluded, self.problems, is_deferred, lambda: bool(self._idle[0]), not self._saved_sequence)
         try:
             self._attempt = Attempt(self._store, job, self._on_exit)
         except OSError as error:

@@ -57,6 +57,8 @@ class Job:
     variables: dict[str, object]
     # Variables to omit, with reasons.
     excluded: dict[str, str]
+    # What the previous snapshot reported.
+    problems: dict[str, str]
     is_deferred: bool
     is_kernel_idle: Callable[[], bool]
     deletes_expired: bool
@@ -143,12 +145,16 @@ class Writer:
             if previous.entries:
                 store.delete_unused(previous)
             raise
-        self._report("saved", snapshot.omitted)
+        changed = {name for name, entry in snapshot.entries.items() if entry != previous.entries.get(name)}
+        # A value stays unloadable until it or something that it needs has changed.
+        suspects = job.problems.keys() & snapshot.entries.keys()
+        unloadable = {name: job.problems[name] for name in suspects if not changed & snapshot.with_dependencies([name])}
+        self._report("saved", snapshot.omitted | unloadable)
         with suppress(OSError):
             store.delete_unused(snapshot)
             if job.deletes_expired:
                 store.delete_expired()
-        self._verify(snapshot, previous)
+        self._verify(snapshot, changed | (suspects - unloadable.keys()))
 
     def _write_chunks(self, parts: list[memoryview]) -> list[str]:
         signal.alarm(0)
@@ -168,13 +174,13 @@ class Writer:
         signal.alarm(STALL_S)
         return digests
 
-    def _verify(self, snapshot: Snapshot, previous: Snapshot) -> None:
+    def _verify(self, snapshot: Snapshot, names: set[str]) -> None:
         """Loads small new values, so that the user hears of a broken one before it matters."""
         # Kept until the process exits, because the finalizer of a copy could delete what the original uses.
         self._loader = Loader(self._store, snapshot, self._working_on)
         sys.addaudithook(_refuse_side_effects)
-        for name, entry in snapshot.entries.items():
-            if entry == previous.entries.get(name):
+        for name in snapshot.entries:
+            if name not in names:
                 continue
             if sum(snapshot.entries[other].size for other in snapshot.with_dependencies([name])) <= LARGE_BYTES:
                 try:
