@@ -81,6 +81,7 @@ def main():
     from regent_acceptor import Acceptor
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
+    from regent_packages import lab
     from regent_packages.jupyter import find_config
 
     class ServerApp(serverapp.ServerApp):
@@ -108,6 +109,7 @@ def main():
             regent_readiness.install(self)
             setup.install(self)
             find_config()
+            lab.install()
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
                 await self._ask_itself(path)
             await asyncio.start_unix_server(self._obey, sock=control)

@@ -1,0 +1,86 @@
+"""Lets JupyterLab's server find the translations and default settings that the user's packages install. It runs none of their code."""
+
+import gettext
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from copy import deepcopy
+from importlib.metadata import PathDistribution
+from pathlib import Path
+from typing import Any
+
+from jupyter_server.config_manager import recursive_update
+from jupyterlab_server import settings_utils, translation_utils
+
+from . import layout
+
+_PACKAGES = Path(layout.VENV, layout.SITE_PACKAGES)
+_SETTINGS = f"{layout.VENV}/share/jupyter/lab/settings"
+
+# Returns folders by name, and error messages.
+_Finder = Callable[[], tuple[dict[str, Any], str]]
+
+
+def _folders(group: str) -> dict[str, str]:
+    """The folders of the modules that the entry points of this group name."""
+    found = {}
+    for file in _PACKAGES.glob("*-info/entry_points.txt"):
+        # A malformed file must not hide the other packages.
+        with suppress(Exception):
+            for entry in PathDistribution(file.parent).entry_points.select(group=group):
+                if os.path.isdir(folder := _PACKAGES.joinpath(*entry.module.split("."))):
+                    found[entry.name] = str(folder)
+    return found
+
+
+def _with_packages(find: _Finder, group: str) -> _Finder:
+    def find_all() -> tuple[dict[str, Any], str]:
+        folders, errors = find()
+        return folders | _folders(group), errors
+
+    return find_all
+
+
+def _find_translations() -> None:
+    for name, group in (
+        ("_get_installed_language_pack_locales", translation_utils.JUPYTERLAB_LANGUAGEPACK_ENTRY),
+        ("_get_installed_package_locales", translation_utils.JUPYTERLAB_LOCALE_ENTRY),
+    ):
+        setattr(translation_utils, name, _with_packages(getattr(translation_utils, name), group))
+
+
+def _translate_schemas() -> None:
+    """The server translates menus and settings itself, and would import the language pack for that."""
+    update_locale = translation_utils.TranslationBundle.update_locale
+
+    def update_from_packages(self: translation_utils.TranslationBundle, locale_: str) -> None:
+        update_locale(self, locale_)
+        folder = _PACKAGES / f"jupyterlab_language_pack_{locale_}" / translation_utils.LOCALE_DIR
+        with suppress(Exception):
+            self._translator = gettext.translation(self._domain, folder, [locale_])
+
+    translation_utils.TranslationBundle.update_locale = update_from_packages
+
+
+def _find_default_settings() -> None:
+    """JupyterLab reads them only at its start, which users cannot repeat."""
+    initialize = settings_utils.SchemaHandler.initialize
+
+    def initialize_with_packages(self: settings_utils.SchemaHandler, *args: Any, **kwargs: Any) -> None:
+        initialize(self, *args, **kwargs)
+        try:
+            additions, problem = settings_utils._get_overrides(_SETTINGS)
+            self.overrides = deepcopy(self.overrides)
+            recursive_update(self.overrides, additions)
+        except Exception as error:
+            problem = error
+        if problem:
+            self.log.warning("Cannot read a package's default settings: %s", problem)
+
+    settings_utils.SchemaHandler.initialize = initialize_with_packages
+
+
+def install() -> None:
+    _find_translations()
+    _translate_schemas()
+    _find_default_settings()
