@@ -17,6 +17,7 @@ import { runCell } from '../../src/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until } from '../patience.ts';
+import { environmentCases, timezone } from './environment-cases.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { saveCases } from './saves.ts';
@@ -63,6 +64,7 @@ function cases(): void {
       cookieSecret: 'cookie',
       snapshotKey: 'a key',
       standby: 'warm',
+      timezone,
     });
     await serveFrom('contract-s0-g1-i1');
   });
@@ -351,6 +353,8 @@ for pid in os.getpid(), os.getppid(): print(os.getpriority(os.PRIO_PROCESS, pid)
     );
   });
 
+  const channelsUrl = (kernelId: string): string => `ws://${address}:8888/api/kernels/${kernelId}/channels?token=token`;
+  environmentCases({ api, run, inside: (command) => node.inside(command), ssh: ssh('regent'), channelsUrl });
   saveCases({ share, api, inside: (command) => node.inside(command), failOver: () => serveFrom('contract-s0-g3-i3') });
 }
 

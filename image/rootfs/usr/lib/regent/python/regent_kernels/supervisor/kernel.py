@@ -39,6 +39,7 @@ class Kernel(Hosted):
             raise ValueError(f"invalid kernel id: {record['id']!r}")
         super().__init__(record, Backlog(USUAL_BYTES, MOST_BYTES, self._notice), on_change)
         self.is_ready = False
+        self.has_used_debugger = False
         self._launcher = launcher
         self._channels: Channels | None = None
         self._report: KillReport | None = None
@@ -147,6 +148,7 @@ class Kernel(Hosted):
         kind, request = str(header.get("msg_type")), str(parent.get("msg_id"))
         self._session = str(header.get("session"))
         self._has_iopub |= channel == "iopub"
+        self.has_used_debugger |= kind == "debug_event"
         if parent.get("session") == self._own_session:
             if channel == "shell" and (reply := self._own_requests.pop(request, None)) and not reply.done():
                 reply.set_result(_object(parts[3]))

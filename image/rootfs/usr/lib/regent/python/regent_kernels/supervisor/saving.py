@@ -5,12 +5,14 @@ import signal
 from contextlib import suppress
 
 from ..link import Json
+from .channels import message
 from .kernel import Kernel
 
 INTERRUPT_EVERY_S = 1
 RETRY_S = 0.05
 # Leaves no name and no history entry.
 SAVE = {"code": "__import__('regent').save()", "silent": True, "store_history": False, "allow_stdin": False, "stop_on_error": False}
+DISCONNECT = {"type": "request", "seq": 0, "command": "disconnect", "arguments": {"restart": False, "terminateDebuggee": False}}
 
 
 async def save_all(kernels: list[Kernel], timeout_s: float) -> Json:
@@ -46,6 +48,10 @@ async def _save(kernel: Kernel) -> str | None:
 async def _interrupt(kernel: Kernel) -> None:
     while kernel.activity == "busy":
         kernel.signal(signal.SIGINT)
+        if kernel.has_used_debugger:
+            # After an interrupt at a breakpoint, the debugger would pause the kernel again.
+            kernel.has_used_debugger = False
+            kernel.control(message("debug_request", DISCONNECT, "regent"))
         with suppress(TimeoutError):
             async with asyncio.timeout(INTERRUPT_EVERY_S):
                 while kernel.activity == "busy":
