@@ -17,8 +17,8 @@ export interface JupyterOptions {
   /** Which kernels save their variables. Default: those that load the extension. */
   readonly checkpoints?: 'opt-in' | 'all';
   /** For these three settings, regent_settings.py has the defaults. */
-  readonly keepOutputs?: 'on' | 'off';
-  readonly versionsSizeMib?: number;
+  readonly keepOutputs?: 'on' | 'off' | undefined;
+  readonly versionsSizeMib?: number | undefined;
   readonly timezone?: string | undefined;
 }
 
