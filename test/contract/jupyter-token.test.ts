@@ -139,7 +139,7 @@ function cases(): void {
       container.inside(change);
       assert.equal((await get('/.regent/ready')).status, status, change);
     }
-    assert.equal(container.inside('find /shared/notebooks /shared/.jupyter/staging -type f'), '');
+    assert.equal(container.inside('find /shared/notebooks /shared/.jupyter/staging -type f'), '/shared/notebooks/Welcome.ipynb\n');
   });
 }
 
