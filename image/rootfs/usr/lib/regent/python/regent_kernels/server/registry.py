@@ -39,6 +39,14 @@ class Registry:
         self._is_open = False
         self._list: open_list.OpenList | None = None
 
+    @property
+    def hosts(self) -> list[Host]:
+        return list(self._hosts.values())
+
+    @property
+    def has_roster(self) -> bool:
+        return self._epoch is not None
+
     async def open(self, roster: Json | None, root: str) -> None:
         """Adopts what earlier servers have left. A daemon of an earlier release sends no roster."""
         if self._opening is None:

@@ -6,6 +6,7 @@ from contextlib import closing, suppress
 
 import regent_sessions
 from regent_checkpoint.memory import available_bytes
+from regent_dashboards.tunnel import serve_port
 
 from ..link import Json, Link
 from ..tasks import spawn
@@ -27,7 +28,7 @@ class Service:
         with closing(Link(reader, writer)) as link, suppress(OSError):
             request, _ = await link.receive()
             match request["purpose"]:
-                case "manage" | "attach":
+                case "manage" | "attach" | "port":
                     await self._serve_jupyter(link, request)
                 case "spare":
                     await self._keep_spare(link)
@@ -53,6 +54,8 @@ class Service:
         try:
             if request["purpose"] == "manage":
                 await self._manage(link, request["endsWithServer"])
+            elif request["purpose"] == "port":
+                await serve_port(link, request["port"])
             elif hosted := self._table.hosted.get(request["id"]):
                 await hosted.serve(link, request)
         finally:

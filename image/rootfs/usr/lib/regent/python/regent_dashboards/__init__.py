@@ -1,0 +1,1 @@
+"""Serves the user's ports at /proxy/PORT/. Jupyter checks the login, and the supervisor of the port's container makes the connection."""

@@ -1,0 +1,39 @@
+"""Finds the container in which the user listens on a port."""
+
+import asyncio
+from contextlib import suppress
+
+from regent_hostnames import hostnames
+from regent_kernels.link import CONNECT_TIMEOUT_S, Link
+from regent_kernels.server.host import Host
+from regent_kernels.server.registry import registry
+
+ANY_CONTAINER = (None, "localhost", "127.0.0.1")
+
+# The task that last served each port. It is asked first, so that a second dashboard on that port does not replace an open one.
+_last_task: dict[int, str] = {}
+
+
+async def open_port(container: str | None, port: int) -> Link | None:
+    """`container` is a hostname or task id. It is only compared with the roster, and never resolved."""
+    hosts = [host for host in registry.hosts if host.is_connected or not host.was_tried]
+    if container not in ANY_CONTAINER:
+        names = hostnames()
+        named = next((host for host in hosts if container in (host.task_id, names.get(host.task_id))), None)
+        return await _open(named, port) if named else None
+    for host in sorted(hosts, key=lambda host: (host.task_id != _last_task.get(port), host.task_id)):
+        if link := await _open(host, port):
+            _last_task[port] = host.task_id
+            return link
+    return None
+
+
+async def _open(host: Host, port: int) -> Link | None:
+    with suppress(OSError):
+        link = await host.open("port", {"port": port})
+        with suppress(OSError):
+            reply, _ = await asyncio.wait_for(link.receive(), 2 * CONNECT_TIMEOUT_S)
+            if "connected" in reply:
+                return link
+        link.abort()
+    return None
