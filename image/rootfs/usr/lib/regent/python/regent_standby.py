@@ -77,8 +77,10 @@ def main():
     import regent_lease_proof
     import regent_login
     import regent_readiness
+    import regent_status
     import regent_versions.handlers
     from regent_acceptor import Acceptor
+    from regent_dashboards import handler as dashboards
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
     from regent_packages import lab
@@ -107,6 +109,8 @@ def main():
             regent_login.bind_cookies_to_token(self)
             regent_versions.handlers.install(self)
             regent_readiness.install(self)
+            regent_status.install(self)
+            dashboards.install(self)
             setup.install(self)
             find_config()
             lab.install()

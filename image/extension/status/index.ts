@@ -1,0 +1,63 @@
+/** The status bar item: cluster health, the current kernel's container, and whether its variables are saved. */
+import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
+import type { ISessionContext } from '@jupyterlab/apputils';
+import { ServerConnection } from '@jupyterlab/services';
+import { IStatusBar } from '@jupyterlab/statusbar';
+import { Debouncer, Poll } from '@lumino/polling';
+import { request } from '../request.ts';
+import { StatusItem } from './item.ts';
+import { refused, sectionsOf, unanswered, type Section, type Status } from './report.ts';
+
+const pollMs = 5_000;
+/** Keeps the request away from a series of short cells. */
+const settleMs = 500;
+const timeoutMs = 8_000;
+
+async function fetchSections(session: ISessionContext | undefined): Promise<readonly Section[]> {
+  const kernel = session?.session?.kernel;
+  const language = session?.specsManager.specs?.kernelspecs[kernel?.name ?? '']?.language;
+  try {
+    const path = `api/regent/status?kernel=${encodeURIComponent(kernel?.id ?? '')}`;
+    return sectionsOf(await request<Status>(path, { signal: AbortSignal.timeout(timeoutMs) }), language === 'python');
+  } catch (error) {
+    // The gateway sends 502 and 503.
+    return [error instanceof ServerConnection.ResponseError && error.response.status < 502 ? refused(error.response.status) : unanswered];
+  }
+}
+
+const plugin: JupyterFrontEndPlugin<void> = {
+  id: 'regent:status',
+  description: "Shows the cluster's health and the kernel's checkpoint in the status bar.",
+  autoStart: true,
+  requires: [IStatusBar],
+  activate({ shell }, statusBar: IStatusBar) {
+    const item = new StatusItem();
+    statusBar.registerStatusItem(plugin.id, { item, align: 'left', rank: 10 });
+
+    let session: ISessionContext | undefined;
+    let sections: readonly Section[] = [];
+    // The poll pauses in a hidden tab, and drops a response that a later request has superseded.
+    const poll = new Poll({ name: plugin.id, factory: () => fetchSections(session), frequency: { interval: pollMs, backoff: false } });
+    poll.ticked.connect((_, { phase, payload }) => {
+      if (phase === 'resolved') item.render((sections = payload as readonly Section[]));
+    });
+    // Unlike this, `poll.refresh` does nothing while an earlier refresh is pending.
+    const refresh = (): Promise<void> => poll.schedule({ interval: Poll.IMMEDIATE, phase: 'refreshed' });
+    const debouncer = new Debouncer(refresh, settleMs);
+    const refreshSoon = (): void => void debouncer.invoke();
+
+    const followCurrentWidget = (): void => {
+      session?.statusChanged.disconnect(refreshSoon);
+      // Notebooks and consoles have one.
+      session = (shell.currentWidget as { sessionContext?: ISessionContext } | null)?.sessionContext;
+      session?.statusChanged.connect(refreshSoon);
+      // The other sections describe the previous kernel.
+      item.render(sections.slice(0, 1));
+      void refresh();
+    };
+    shell.currentChanged?.connect(followCurrentWidget);
+    followCurrentWidget();
+  },
+};
+
+export default [plugin];

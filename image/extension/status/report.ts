@@ -1,0 +1,73 @@
+/** Turns the response of regent_status.py into text. */
+
+interface Variables {
+  readonly state: 'off' | 'saving' | 'saved' | 'partial' | 'failed';
+  readonly cell: number | null;
+  /** Reasons by variable name; `*` stands for all variables. */
+  readonly problems: Readonly<Record<string, string>>;
+}
+
+export interface Status {
+  readonly health: 'healthy' | 'changing' | 'degraded' | 'unknown';
+  readonly size: number;
+  readonly containers: readonly { readonly name: string; readonly state: keyof typeof containerStates }[];
+  readonly storage: 'available' | 'full' | 'unavailable';
+  readonly kernel: { readonly container: string; readonly variables: Variables | null } | null;
+}
+
+export interface Section {
+  readonly label: string;
+  readonly level: 'good' | 'neutral' | 'warning';
+  readonly details: readonly string[];
+}
+
+const containerStates = { ready: 'ready', changing: 'joining, recovering or about to be replaced', unreachable: 'unreachable' };
+const healthLevels = { healthy: 'good', changing: 'neutral', degraded: 'warning', unknown: 'neutral' } as const;
+
+export const unanswered: Section = { label: 'Cluster unreachable', level: 'warning', details: ['Jupyter does not answer. Retrying.'] };
+
+export function refused(httpStatus: number): Section {
+  return { label: 'Cluster unknown', level: 'neutral', details: [`Jupyter answered with status ${httpStatus}. Reload the page.`] };
+}
+
+export function sectionsOf(status: Status, isPython: boolean): readonly Section[] {
+  const { kernel } = status;
+  if (kernel === null) return [clusterSection(status)];
+  const details = ['This container runs the kernel. Its name can change at an election, because the leader always has number 0.'];
+  return [clusterSection(status), { label: kernel.container, level: 'neutral', details }, variablesSection(kernel.variables, isPython)];
+}
+
+function clusterSection({ health, size, containers, storage }: Status): Section {
+  const missing = health === 'unknown' ? 0 : size - containers.length;
+  const details = [
+    ...containers.map(({ name, state }) => `${name}: ${containerStates[state]}`).sort(),
+    ...(missing > 0 ? [`Missing containers: ${missing} of ${size}`] : []),
+    `Shared storage: ${storage}`,
+    ...(health === 'healthy' ? [] : ['Run "regent status" for the cause.']),
+  ];
+  return { label: `Cluster ${health}`, level: healthLevels[health], details };
+}
+
+function variablesSection(variables: Variables | null, isPython: boolean): Section {
+  if (variables === null) return { label: 'Variables unknown', level: 'warning', details: ['The checkpoint cannot be read.'] };
+  const { state, cell, problems } = variables;
+  const reasons = Object.entries(problems).map(([name, reason]) => (name === '*' ? reason : `${name}: ${reason}`));
+  switch (state) {
+    case 'off': {
+      const advice = isPython ? 'Run "%load_ext regent" to save them after every cell.' : 'Only Python kernels can save them.';
+      return { label: 'Variables not saved', level: 'neutral', details: ['They are lost if the container dies.', advice] };
+    }
+    case 'saving':
+      return { label: 'Saving variables', level: 'neutral', details: ['The changes of the last cell are not saved yet.'] };
+    case 'saved':
+      return {
+        label: 'Variables saved',
+        level: 'good',
+        details: [`As of the end of ${cell === null ? 'the last cell' : `cell [${cell}]`}.`],
+      };
+    case 'partial':
+      return { label: 'Variables partly saved', level: 'warning', details: ['These are lost if the container dies:', ...reasons] };
+    case 'failed':
+      return { label: 'Saving variables failed', level: 'warning', details: reasons };
+  }
+}
