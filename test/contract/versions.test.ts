@@ -50,6 +50,7 @@ function cases(): void {
   test('the command refuses wrong arguments, and the routes need a login', async () => {
     for (const args of [['purge'], ['purge', ''], ['undo', 'a'], ['/etc/passwd'], ['a/../..'], ['list', 'a', '1'], ['.hidden']])
       await assert.rejects(regent(args, { yes: true }), { code: 'REGENT_USAGE' });
+    await assert.rejects(regent(['purge', 'typo'], { yes: true }), /does not exist and has no versions/);
     await assert.rejects(regent(['diff', 'a'], { to: 'b' }), /--to applies only to restore/);
     for (const [method, route] of [
       ['GET', ''],

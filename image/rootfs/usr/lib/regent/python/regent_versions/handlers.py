@@ -67,7 +67,12 @@ class VersionsHandler(_Handler):
     @authorized
     async def delete(self) -> None:
         path, version_id = self.file_path(), self.optional("id")
+        with http_errors(f'purge "{path}"'):
+            is_known = await self.manager.in_history_thread(self.manager.history.is_known, path)
         await (self.manager.purge_history(path) if version_id is None else self.manager.purge_version(path, version_id))
+        # A mistyped name must not look purged. This comes last, because a subclass of the manager may hold data of its own.
+        if not is_known:
+            raise HTTPError(404, f'"{path}" does not exist and has no versions')
         self.finish({"path": path})
 
 

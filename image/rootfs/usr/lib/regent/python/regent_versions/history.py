@@ -68,6 +68,13 @@ class History:
             deletions = [each for each in index.versions.values() if not each.blob]
         return sorted(each for each in deletions if each.path != folder and is_within(each.path, folder))
 
+    def is_known(self, path: str) -> bool:
+        """Whether the path exists, or it or anything below it has versions."""
+        if status_of(os.path.join(self._root, path)) or self.versions(path):
+            return True
+        with self.store.open() as index:
+            return any(is_within(version.path, path) for version in index.versions.values())
+
     def read(self, version: Version) -> bytes:
         if version.id == legacy.ID:
             return Path(legacy.location(os.path.join(self._root, version.path))).read_bytes()
