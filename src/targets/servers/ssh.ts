@@ -101,7 +101,10 @@ export class SshHost {
       return failure(`SSH login failed (${lastLine})`, `Check ssh-user and \`ssh-add -l\`: ${login} must work without a prompt.`);
     // The control master reports nothing once it has logged in.
     if (stderr.includes('Failed to connect to new control master'))
-      return failure('SSH logged in, but no session started', `The host may be overloaded. Check ${login}, then repeat the command.`);
+      return failure(
+        'SSH logged in, but no session started',
+        `The host may be overloaded, or its systemd may have a stuck job. Check ${login}, then repeat the command.`,
+      );
     return failure(`unreachable over SSH (${lastLine})`, `Check that ${login} works. If only this host is lost, list its replacement.`);
   }
 

@@ -18,5 +18,10 @@ chown -R "$user:" "/home/$user"
 ssh-keygen -q -t ed25519 -N '' -C "$name" -f /etc/ssh/ssh_host_ed25519_key
 printf 'PermitRootLogin no\nPasswordAuthentication no\nHostKey /etc/ssh/ssh_host_ed25519_key\n' >/etc/ssh/sshd_config.d/site.conf
 
+# In a container with only cgroup v1, systemd is not notified of an empty cgroup. It would wait two minutes for a user manager that has
+# exited, and so would that user's next login.
+mkdir -p /etc/systemd/system/user@.service.d
+printf '[Service]\nTimeoutStopSec=500ms\n' >/etc/systemd/system/user@.service.d/site.conf
+
 systemctl --quiet enable ssh.service systemd-networkd.service
 systemctl --quiet add-wants multi-user.target network-online.target
