@@ -79,7 +79,7 @@ class StatusHandler(APIHandler):
         size = _cluster_size(names.values(), len(hosts))
         kernel = None
         if (record := registry.records.get(self.get_query_argument("kernel", ""))) and record["kind"] == "kernel" and record["host"]:
-            variables = None if storage == "unavailable" else await _read_share(record["id"], lambda: read_status(record["id"]))
+            variables = None if storage == "unavailable" else await _read_share(record["id"], lambda: dict(read_status(record["id"])))
             kernel = {"container": names.get(record["host"], record["host"]), "variables": variables}
         health = _health(states, size, storage)
         self.finish(json.dumps({"health": health, "size": size, "containers": containers, "storage": storage, "kernel": kernel}))
