@@ -19,7 +19,7 @@ import regent_settings
 from regent_contents import remove_tree
 from regent_versions import retention
 from regent_versions.compare import compare
-from regent_versions.manager import VersionedContentsManager, name_of
+from regent_versions.manager import VersionedContentsManager
 from regent_versions.store import FOLDER
 from regent_versions.version import Version
 
@@ -42,7 +42,11 @@ class Server(VersionedContentsManager):
         return [self.history.read(version) for version in await self.list_versions(path)]
 
     async def restore(self, path, position=-1, to=None):
-        await self.restore_version(path, name_of((await self.list_versions(path))[position]), to or path)
+        await self.restore_version(path, str((await self.list_versions(path))[position].id), to or path)
+
+    async def revert(self, path, checkpoint="checkpoint"):
+        await self.restore_checkpoint(checkpoint, path)
+        return sh(f"cat {path}")
 
     def maintain(self, days_later=0.001):
         with patch("time.time", return_value=time.time() + days_later * 86400):
@@ -119,10 +123,126 @@ async def checkpoints(server):
     await server.rename("a.txt", "b.txt")
     same(len(await server.list_checkpoints("b.txt")), 4)
     server.maintain(days_later=400)
-    same([each["id"] for each in await server.list_checkpoints("b.txt")], ["checkpoint", *ids])
-    for name, content in (("checkpoint", b"old"), (ids[0], b"2")):
-        await server.restore_checkpoint(name, "b.txt")
-        same(sh("cat b.txt"), content)
+    same([each["id"] for each in await server.list_checkpoints("b.txt")], ["0", *ids])
+    for name, content in (("0", b"old"), (ids[0], b"2")):
+        same(await server.revert("b.txt", name), content)
+
+
+@scenario
+async def newest_checkpoint(server):
+    """the id "checkpoint" means the last one made, wherever it is stored and whatever the files' times"""
+    set_limit(2)
+    sh("mkdir .ipynb_checkpoints; printf old | tee a > .ipynb_checkpoints/a-checkpoint; touch -d tomorrow .ipynb_checkpoints/*")
+    same(([each["id"] for each in await server.list_checkpoints("a")], await server.revert("a")), (["checkpoint"], b"old"))
+    for content in (b"new", bytes(2 * MIB), b"newer"):
+        await server.write("a", content)
+        sh("touch -d 2001-01-01 a")
+        await server.create_checkpoint("a")
+        await server.write("a", b"edited")
+        same(await Server().revert("a"), content)
+
+
+@scenario
+async def first_checkpoint(server):
+    """a save gives a notebook a checkpoint only if it has none, and succeeds without one"""
+
+    async def save(path, *titles):
+        for title in titles:
+            content = {"cells": [], "metadata": {"title": title}, "nbformat": 4, "nbformat_minor": 5}
+            await server.save({"type": "notebook", "content": content}, path)
+
+    set_limit(1)
+    sh("mkdir .ipynb_checkpoints; echo first | tee explicit.ipynb > .ipynb_checkpoints/old-checkpoint.ipynb")
+    await server.create_checkpoint("explicit.ipynb")
+    await save("new.ipynb", "first")
+    await save("large.ipynb", "first" + " " * MIB)
+    for path in ("new.ipynb", "large.ipynb", "old.ipynb", "explicit.ipynb"):
+        server = Server()
+        await save(path, "second", "third")
+        assert b"first" in await server.revert(path), path
+    sh(f"rm -r {FOLDER}; touch {FOLDER}")
+    await save("other.ipynb", "saved")
+    assert b"saved" in sh("cat other.ipynb")
+
+
+@scenario
+async def unknown_limit(server):
+    """the default size applies only once a daemon has installed the setting"""
+    sh("mkdir d; touch d/a; head -c 2M /dev/urandom > d/b")
+    await server.delete("d")
+    Path("/tmp/versions-size").unlink()
+    with patch("regent_settings.DEFAULT_VERSIONS_MIB", 1):
+        await server.purge_history("d/a")
+        server.maintain()
+        same(len(await server.contents("d/b")), 1)
+        set_limit("")
+        server.maintain()
+        same(await server.contents("d/b"), [])
+
+
+@scenario
+async def nearly_full_share(server):
+    """a file's newest checkpoint does not give way to the reserve of free space"""
+    await server.write("a", b"1", b"2")
+    sh("head -c 39M /dev/zero > filler")
+    await server.create_checkpoint("a")
+    await server.write("a", b"3")
+    server.maintain()
+    same((await server.contents("a"), await server.revert("a")), ([b"2"], b"2"))
+
+
+@scenario
+async def other_full_disk(server):
+    """a save to another file system that is full costs no history"""
+    await server.write("a", b"1", b"2")
+    sh("ln -s /tmp scratch; cat /dev/zero > /tmp/filler || true")
+    try:
+        with refused(500):
+            await server.write("scratch/b", bytes(MIB))
+    finally:
+        os.unlink("/tmp/filler")
+    same(await server.contents("a"), [b"1"])
+
+
+@scenario
+async def waiting_rename(server):
+    """a rename that waits for the store does not replace a file that is saved meanwhile"""
+    await server.write("a", b"1", b"2")
+    with server.history.store.open():
+        rename = asyncio.create_task(server.rename("a", "b"))
+        await asyncio.sleep(0)
+        await server.write("b", b"3")
+    with refused(409):
+        await rename
+    same((sh("cat a b"), await server.contents("a")), (b"23", [b"1"]))
+
+
+@scenario
+async def unreadable_version(server):
+    """a replaced file that the share cannot read blocks no other, and is stored once it has healed"""
+    real_open = open
+
+    def failing(path, *args, **options):
+        if str(path).endswith("-bad"):
+            raise OSError(errno.EIO, "injected")
+        return real_open(path, *args, **options)
+
+    for path in ("bad", "good"):
+        await server.write(path, b"1", b"2")
+    with patch("builtins.open", failing):
+        server.maintain()
+        same(await server.contents("good"), [b"1"])
+    same(await server.contents("bad"), [b"1"])
+
+
+@scenario
+async def emptied_by_hand(server):
+    """versions are kept again after a user has removed the trash and the objects"""
+    server.maintain()
+    sh(f"rm -r {FOLDER}/trash {FOLDER}/objects")
+    await server.write("a", b"1", b"2")
+    await server.delete("a")
+    same(await server.contents("a"), [b"1", b"2"])
 
 
 @scenario
@@ -336,8 +456,8 @@ async def interruptions(_):
             same((step, {*await server.contents(path), sh(f"cat {path}")} - {b"3"}), (step, {b"1", b"2"}))
             same((server.history.deletions(""), len(await server.list_checkpoints(path))), ([], len(await server.contents(path))))
             if len(calls) <= step:
+                assert step > 20
                 break
-        assert step > 20
 
 
 @scenario

@@ -20,7 +20,7 @@ from tornado.web import HTTPError, authenticated
 from regent_settings import versions_bytes
 
 from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare
-from .manager import VersionedContentsManager, http_errors, name_of, time_of
+from .manager import VersionedContentsManager, http_errors, time_of
 from .version import Version
 
 
@@ -119,7 +119,7 @@ def _current_content(file: str) -> bytes | None:
 
 def _model(version: Version) -> dict[str, Any]:
     return {
-        "id": name_of(version),
+        "id": str(version.id),
         "path": version.path,
         "kind": version.kind,
         "type": version.type,

@@ -17,7 +17,7 @@ from .files import status_of, stored_bytes, unless_full
 from .index import Index
 from .objects import DamagedError
 from .store import Store, log, renamed, spare_bytes, undelete
-from .version import Version, is_within, new_id
+from .version import Version, is_live_checkpoint, is_within, new_id
 
 
 def is_kept(size: int) -> bool:
@@ -83,10 +83,16 @@ class History:
         with self.store.open() as index:
             return Path(self._locate(index, version)).read_bytes()
 
+    def has_checkpoint(self, path: str) -> bool:
+        """Every save of a notebook asks this, so it rarely waits for the store."""
+        is_listed = any(each.path == path and is_live_checkpoint(each) for each in self.store.peek())
+        return is_listed or bool(legacy.versions(self._root, path))
+
     def checkpoint(self, path: str) -> Version:
+        supersedes = next((copy.modified_ms for copy in legacy.versions(self._root, path)), None)
         with self.store.open() as index:
             version = self.store.read_version(new_id(), path, "checkpoint", os.path.join(self._root, path))
-            index.change([version])
+            index.change([version._replace(supersedes=supersedes)])
         self._changed.set()
         return version
 
@@ -121,6 +127,7 @@ class History:
                 if not is_kept(deletion.size) or spare_bytes() < 0:
                     index.record(versions)
                     return False
+                os.makedirs(self.store.trash.folder, mode=0o700, exist_ok=True)
                 index.change([*versions, deletion])
                 try:
                     os.rename(source, self.store.trash.location(deletion.id))

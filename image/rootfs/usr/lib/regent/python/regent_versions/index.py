@@ -31,7 +31,7 @@ class Index:
                 # A killed writer or a backup can cut a line short.
                 with suppress(ValueError, TypeError, KeyError):
                     change = json.loads(line)
-                    put = [Version(**{name: fields[name] for name in Version._fields}) for fields in change["put"]]
+                    put = [Version(**{name: fields[name] for name in Version._fields if name in fields}) for fields in change["put"]]
                     self._apply(put, change["drop"], change["renaming"])
             self._size = file.tell()
 

@@ -8,7 +8,7 @@ from typing import IO
 
 from . import trash
 from .files import status_of
-from .version import Version
+from .version import Version, is_live_checkpoint
 
 FOLDER = ".ipynb_checkpoints"
 ID, NAME = 0, "checkpoint"
@@ -25,6 +25,14 @@ def versions(root: str, path: str) -> list[Version]:
         if (status := status_of(location(os.path.join(root, path)))) and stat.S_ISREG(status.st_mode):
             return [Version(ID, path, "checkpoint", status.st_mtime_ns // 10**6, status.st_size, stat.S_IMODE(status.st_mode))]
     return []
+
+
+def newest_checkpoint(oldest_first: list[Version]) -> Version | None:
+    """The version of a file that NAME stands for. Scripts rely on this id, which Jupyter itself gives to every checkpoint."""
+    if not (checkpoints := list(filter(is_live_checkpoint, oldest_first))):
+        return None
+    first, last = checkpoints[0], checkpoints[-1]
+    return first if first.id == ID and first.modified_ms != last.supersedes else last
 
 
 def copy_into(file: str, target: IO[bytes]) -> None:

@@ -25,6 +25,7 @@ from . import legacy
 from .files import is_full, status_of
 from .history import History, is_kept
 from .objects import DamagedError
+from .store import FOLDER
 from .version import Version
 
 # A brick of GlusterFS notices free space within 5 s.
@@ -45,10 +46,6 @@ def http_errors(action: str) -> Generator[None]:
         raise HTTPError(410, f"Cannot {action}: the version has expired or is damaged") from error
     except OSError as error:
         raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error
-
-
-def name_of(version: Version) -> str:
-    return legacy.NAME if version.id == legacy.ID else str(version.id)
 
 
 def time_of(version: Version) -> datetime:
@@ -76,22 +73,21 @@ class VersionedContentsManager(AtomicContentsManager):
 
     async def save(self, model: Model, path: str = "") -> Model:
         is_notebook = model.get("type") == "notebook" and "content" in model and model.get("chunk") is None
-        save = self._save_without_checkpoint if is_notebook and versions_bytes() else super().save
-        return await self._with_room(lambda: save(model, path), lambda: _size_of(model))
+        save = self._save_notebook_model if is_notebook and versions_bytes() else super().save
+        return await self._with_room(self._get_os_path(path), lambda: save(model, path), lambda: _size_of(model))
 
     async def list_versions(self, path: str) -> list[Version]:
         with http_errors(f"list the versions of {path.strip('/')}"):
             return await self.in_history_thread(self.history.versions, self.history_path(path))
 
     async def find_version(self, path: str, version_id: str) -> Version:
-        with http_errors(f"find a version of {path}"):
-            own = version_id == legacy.NAME and await self.in_history_thread(legacy.versions, self.root_dir, self.history_path(path))
-        versions = own or await self.list_versions(path)
-        # Scripts rely on the one id that Jupyter itself gives to every checkpoint.
-        for version in reversed(versions):
-            is_alias = version_id == legacy.NAME and version.kind == "checkpoint" and not version.deletion
-            if is_alias or name_of(version) == version_id:
-                return version
+        if version_id == legacy.NAME:
+            with http_errors(f"find the checkpoint of {path}"):
+                version = await self.in_history_thread(self._newest_checkpoint, self.history_path(path))
+        else:
+            version = next((each for each in await self.list_versions(path) if str(each.id) == version_id), None)
+        if version:
+            return version
         raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
 
     async def restore_version(self, path: str, version_id: str, target: str) -> None:
@@ -104,7 +100,8 @@ class VersionedContentsManager(AtomicContentsManager):
                 raise HTTPError(409, f'"{target}" already exists. Restore under another name.')
             await self.in_history_thread(partial(os.makedirs, os.path.dirname(os_path), exist_ok=True))
             if version.kind != "deleted" or not await self.in_history_thread(self.history.move_back, version, target):
-                await self._with_room(await self._writer_of(version, os_path, None if exists else version.mode), lambda: version.size)
+                write = await self._writer_of(version, os_path, None if exists else version.mode)
+                await self._with_room(os_path, write, lambda: version.size)
                 if version.deletion and target == version.path:
                     await self.in_history_thread(self.history.reattach, version)
         self.emit(data={"action": "save", "path": target})
@@ -123,7 +120,8 @@ class VersionedContentsManager(AtomicContentsManager):
         if versions_bytes():
             try:
                 versions = await self.in_history_thread(self.history.versions, self.history_path(path))
-                return [_checkpoint_model(version) for version in versions if not version.deletion]
+                newest = legacy.newest_checkpoint(versions)
+                return [_checkpoint_model(version, version == newest) for version in versions if not version.deletion]
             except OSError as error:
                 self._fall_back(error)
         return await super().list_checkpoints(path)
@@ -134,7 +132,7 @@ class VersionedContentsManager(AtomicContentsManager):
             if stat.S_ISREG(status.st_mode) and is_kept(status.st_size):
                 create = partial(self.in_history_thread, self.history.checkpoint, self.history_path(path))
                 try:
-                    return _checkpoint_model(await self._with_room(create, lambda: status.st_size))
+                    return _checkpoint_model(await self._with_room(FOLDER, create, lambda: status.st_size))
                 except OSError as error:
                     self._fall_back(error)
             return await super().create_checkpoint(path)
@@ -154,6 +152,22 @@ class VersionedContentsManager(AtomicContentsManager):
         folder = os.path.dirname(self._get_os_path(path))
         return checkpoint_id == legacy.NAME and not os.access(folder, os.W_OK) and bool(await super().list_checkpoints(path))
 
+    def _newest_checkpoint(self, path: str) -> Version | None:
+        if versions_bytes():
+            try:
+                return legacy.newest_checkpoint(self.history.versions(path))
+            except OSError as error:
+                self._fall_back(error)
+        return legacy.newest_checkpoint(legacy.versions(self.root_dir, path))
+
+    async def _ensure_checkpoint(self, path: str, size: int) -> None:
+        """As in Jupyter, a saved notebook always has a checkpoint. This one neither fails the save nor makes room."""
+        try:
+            if not await asyncio.to_thread(self.history.has_checkpoint, path):
+                await (self.in_history_thread(self.history.checkpoint, path) if is_kept(size) else super().create_checkpoint(path))
+        except (OSError, HTTPError) as error:
+            self.log.warning("Cannot create the first checkpoint of %r: %s", path, error)
+
     def _fall_back(self, error: OSError) -> None:
         """JupyterLab cannot open or save a document without the checkpoint API, so it must outlast an unusable store."""
         if is_outage(error):
@@ -170,7 +184,14 @@ class VersionedContentsManager(AtomicContentsManager):
     async def _move(self, source: str, target: str) -> None:
         if not versions_bytes():
             return await super()._move(source, target)
-        await self.in_history_thread(self.history.rename, self._relative(source), self._relative(target), partial(move, source, target))
+
+        def move_unless_taken() -> None:
+            # The name may have been taken during the wait for the store.
+            if status_of(target) and os.path.exists(target) and not os.path.samefile(source, target):
+                raise HTTPError(409, f"File already exists: {self._relative(target)}")
+            move(source, target)
+
+        await self.in_history_thread(self.history.rename, self._relative(source), self._relative(target), move_unless_taken)
 
     def _relative(self, os_path: str) -> str:
         relative = os.path.relpath(os_path, self.root_dir)
@@ -189,8 +210,8 @@ class VersionedContentsManager(AtomicContentsManager):
 
         return write
 
-    async def _save_without_checkpoint(self, model: Model, path: str) -> Model:
-        """Jupyter's own method looks for a checkpoint at every save of a notebook, and would have to wait for the store."""
+    async def _save_notebook_model(self, model: Model, path: str) -> Model:
+        """Jupyter's own method sees only .ipynb_checkpoints, so it would add a checkpoint at every save."""
         path = path.strip("/")
         os_path = self._get_os_path(path)
         self.run_pre_save_hooks(model=model, path=path)
@@ -203,13 +224,14 @@ class VersionedContentsManager(AtomicContentsManager):
         except Exception as error:
             raise HTTPError(500, f"Cannot save {path}: {error}") from error
         saved = await self.get(path, content=False)
+        await self._ensure_checkpoint(self._relative(os_path), saved["size"])
         if message := self.validate_notebook_model(model, invalid).get("message"):
             saved["message"] = message
         self.run_post_save_hooks(model=saved, os_path=os_path)
         self.emit(data={"action": "save", "path": path})
         return saved
 
-    async def _with_room[T](self, write: Callable[[], Awaitable[T]], size: Callable[[], int]) -> T:
+    async def _with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int]) -> T:
         """On a full share, gives up as much history as the write should need, and then all of it."""
         attempts, deadline = [False, True], 0.0
         while True:
@@ -222,15 +244,15 @@ class VersionedContentsManager(AtomicContentsManager):
                     await asyncio.sleep(ROOM_RETRY_S)
                     continue
                 while attempts:
-                    if await self._make_room(size(), attempts.pop(0)):
+                    if await self._make_room(target, size(), attempts.pop(0)):
                         break
                 else:
                     raise
                 deadline = time.monotonic() + ROOM_TIMEOUT_S
 
-    async def _make_room(self, needed: int, is_last_attempt: bool) -> bool:
+    async def _make_room(self, target: str, needed: int, is_last_attempt: bool) -> bool:
         try:
-            return await self.in_history_thread(self.history.store.make_room, needed, is_last_attempt)
+            return await self.in_history_thread(self.history.store.make_room, target, needed, is_last_attempt)
         except OSError as error:
             self.log.warning("Cannot free earlier versions: %s", error)
             return False
@@ -242,5 +264,6 @@ def _size_of(model: Model) -> int:
     return size * 3 // 4 if model.get("format") == "base64" else size
 
 
-def _checkpoint_model(version: Version) -> Model:
-    return {"id": name_of(version), "last_modified": time_of(version), "kind": version.kind}
+def _checkpoint_model(version: Version, is_newest: bool = True) -> Model:
+    name = legacy.NAME if is_newest and version.id == legacy.ID else str(version.id)
+    return {"id": name, "last_modified": time_of(version), "kind": version.kind}

@@ -42,7 +42,7 @@ class Objects:
         path = self._path(blob := digest.hexdigest())
         if status := status_of(str(path)):
             return blob, stored_bytes(status.st_size)
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         compressor = zlib.compressobj(zlib.Z_BEST_SPEED)
         with replacement_file(str(path)) as file:
             file.writelines((compressor.compress(header), compressor.compress(content), compressor.flush()))

@@ -7,18 +7,19 @@ import errno
 import logging
 import os
 import stat
+import sys
 import threading
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
 
+import regent_settings
 from regent_atomic import RETAIN_S
-from regent_settings import versions_bytes
 
 from . import incoming, retention, trash
 from .files import status_of, unless_full
 from .index import Index
 from .objects import Objects
-from .version import Kind, Version, is_within, moved, now_ms
+from .version import Kind, Version, is_live_checkpoint, is_within, moved, now_ms
 
 FOLDER = "/shared/.jupyter/versions"
 # History gives way to other files when less than this, or a twentieth of the share, is free.
@@ -55,6 +56,13 @@ class Store:
                 self._record_incoming(self._index)
             yield self._index
 
+    def peek(self) -> list[Version]:
+        """The versions in memory, which may lack the latest saves. Takes the lock only to load the index."""
+        if self._index:
+            return list(self._index.versions.values())
+        with self.open() as index:
+            return list(index.versions.values())
+
     def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
         """Stores a file's content. The caller holds the index, and adds the result to it."""
         with open(file, "rb") as source:
@@ -87,14 +95,18 @@ class Store:
     def expire(self) -> None:
         with self.open() as index:
             self._release({each for each in self._recorded if abs(now_ms() - each) >= RETAIN_S * 1000})
-            locations = self._shrink(index, retention.used_bytes(index.versions.values()) + spare_bytes())
+            locations = self._shrink(index, _limit_bytes())
+            if (spare := spare_bytes()) < 0 and not locations:
+                locations = self._shrink(index, retention.used_bytes(index.versions.values()) + spare, _newest_checkpoints(index))
             if index.needs_compaction():
                 with unless_full():
                     index.compact()
         _remove_all(locations)
 
-    def make_room(self, needed: int, is_last_attempt: bool) -> bool:
+    def make_room(self, target: str, needed: int, is_last_attempt: bool) -> bool:
         """Frees space for a save of about `needed` bytes, unless even the whole history is too little. Returns whether it freed any."""
+        if os.stat(os.path.dirname(os.path.realpath(target))).st_dev != os.stat(FOLDER).st_dev:
+            return False
         with self.open() as index:
             count, used = len(index.versions), retention.used_bytes(index.versions.values())
             waiting = sum(os.lstat(entry).st_size for _, entry in self.incoming.entries())
@@ -102,7 +114,8 @@ class Store:
             if needed > space.f_bavail * space.f_frsize + used + waiting:
                 return False
             has_freed = self.drop_incoming("") if is_last_attempt else self._release(set(self._recorded))
-            locations = self._shrink(index, 0 if is_last_attempt else used + min(0, spare_bytes()) - needed)
+            budget = used + min(0, spare_bytes()) - needed
+            locations = self._shrink(index, 0) if is_last_attempt else self._shrink(index, budget, _newest_checkpoints(index))
             has_freed |= len(index.versions) < count
         _remove_all(locations)
         return has_freed
@@ -110,7 +123,7 @@ class Store:
     def measure(self, deletion: Version) -> None:
         """Applies the size limits to a deleted folder."""
         try:
-            trimmed = self.trash.trim(deletion, versions_bytes())
+            trimmed = self.trash.trim(deletion, _limit_bytes())
         except FileNotFoundError:
             # It was restored or purged meanwhile.
             return
@@ -144,8 +157,8 @@ class Store:
                 with suppress(PermissionError):
                     self.measure(version)
 
-    def _shrink(self, index: Index, budget: int) -> list[str]:
-        kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, versions_bytes())))
+    def _shrink(self, index: Index, budget: int, exempt: Sequence[int] = ()) -> list[str]:
+        kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, _limit_bytes()))).union(exempt)
         return self.drop(index, [version for version in index.versions.values() if version.id not in kept])
 
     def _release(self, ids: set[int]) -> bool:
@@ -165,12 +178,20 @@ class Store:
         # A batch that fills the share is recorded up to there, so that its blobs can be freed.
         with unless_full():
             for version_id, entry in entries.items():
-                with suppress(FileNotFoundError, PermissionError):
+                try:
                     if version_id not in index.versions:
                         version = self.read_version(version_id, incoming.path_of(entry), "save", entry)
                         if not retention.repeats(version, latest.get(version.path)):
                             added.append(version)
                             latest[version.path] = version
+                except (FileNotFoundError, PermissionError):
+                    pass
+                except OSError as error:
+                    # GlusterFS can fail a single file until it is healed, and JupyterLab opens no document while the store fails.
+                    if error.errno not in (errno.EIO, errno.ESTALE):
+                        raise
+                    log.warning("Cannot store %r yet: %s", entry, error)
+                    continue
                 done[version_id] = entry
         index.change(added)
         self._recorded.update(done)
@@ -204,6 +225,15 @@ def spare_bytes() -> int:
     """Negative if less than the reserve is free."""
     space = os.statvfs(FOLDER)
     return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
+
+
+def _limit_bytes() -> int:
+    """The daemon of an earlier release installs no setting. The default would then cut down a history that has a larger limit."""
+    return regent_settings.versions_bytes() if (regent_settings.FOLDER / "versions-size").exists() else sys.maxsize
+
+
+def _newest_checkpoints(index: Index) -> list[int]:
+    return list({each.path: each.id for each in sorted(filter(is_live_checkpoint, index.versions.values()))}.values())
 
 
 def _remove_all(locations: Sequence[str]) -> None:

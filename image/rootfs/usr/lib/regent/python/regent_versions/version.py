@@ -25,6 +25,8 @@ class Version(NamedTuple):
     deletion: int = 0
     # The number of files in a deleted folder that were too large to keep.
     omitted: int = 0
+    # For a checkpoint, `modified_ms` of the copy that was then in .ipynb_checkpoints. A copy with another time was made later.
+    supersedes: int | None = None
 
 
 _lock = threading.Lock()
@@ -40,6 +42,10 @@ def new_id() -> int:
     with _lock:
         _last_id = max(_last_id + 1, now_ms())
         return _last_id
+
+
+def is_live_checkpoint(version: Version) -> bool:
+    return version.kind == "checkpoint" and not version.deletion
 
 
 def is_within(path: str, top: str) -> bool:
