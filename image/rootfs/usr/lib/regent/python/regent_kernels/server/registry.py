@@ -124,6 +124,12 @@ class Registry:
                     await self.changes.next()
         return False
 
+    async def ask(self, hosted_id: str, method: str, request: Json) -> Json | None:
+        """Makes one attempt, and returns the supervisor's result. Raises ConnectionError."""
+        if (host := self._host_of(hosted_id)) is None:
+            raise ConnectionError(f"{hosted_id} has no container")
+        return (await host.call(method, {"id": hosted_id, **request}))["result"]
+
     async def describe(self, hosted_id: str, fields: Json) -> None:
         record = self.records.get(hosted_id)
         if record is not None and record | fields != record:

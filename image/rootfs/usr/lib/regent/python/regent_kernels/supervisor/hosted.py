@@ -91,6 +91,7 @@ class Hosted(ABC):
             return
         is_new = request["client"] not in self._clients and request["stream"] is None
         client = self._admit(link, request)
+        self.client_joined()
         link.send(
             {"stream": self._stream, "position": client.position, "received": client.received, "last": self._backlog.last, "isNew": is_new}
         )
@@ -111,6 +112,9 @@ class Hosted(ABC):
             if client.link is link:
                 client.link, client.left_at = None, time.monotonic()
                 self.client_left()
+
+    def client_joined(self) -> None:  # noqa: B027 (optional hook)
+        pass
 
     def client_left(self) -> None:  # noqa: B027 (optional hook)
         pass

@@ -9,6 +9,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+import regent_settings
+from regent_outputs.flusher import Flusher
+
 from ..link import Json
 from ..tasks import spawn
 from .backlog import Backlog, Entry
@@ -51,12 +54,19 @@ class Kernel(Hosted):
         self._cells: set[str] = set()
         self._own_requests: dict[str, asyncio.Future[Json]] = {}
         self._last_notice: Entry | None = None
+        self.flusher = Flusher(self.id, self.changed)
+        self.journal = self.flusher.journal
+        self._is_exit_requested = False
 
     @property
     def activity(self) -> str:
         return "busy" if self._cells else "idle" if self.is_ready else "starting"
 
+    def state(self) -> Json:
+        return {**super().state(), "journal": self.flusher.summary()}
+
     async def start(self, request: Json) -> None:
+        self._is_exit_requested = False
         if request["isRecovery"] and self.child:
             self.publish(self._status("restarting"))
         notebook = request["env"].get("JPY_SESSION_NAME", "")
@@ -76,6 +86,29 @@ class Kernel(Hosted):
     def take(self, client: Client, header: Json, parts: list[bytes]) -> None:
         if header["channel"] in ("shell", "control", "stdin") and len(parts) >= 4:
             self.send(header["channel"], client.owner, parts)
+            if header["channel"] == "stdin":
+                self.journal.on_input_reply(parts)
+            elif header["channel"] == "shell" and regent_settings.keeps_outputs():
+                self.journal.on_request(client.owner, parts, self.record["sessions"])
+
+    def answer(self, run_id: str, prompt_id: str, value: str) -> None:
+        """Answers a request for input that went to another client, unless it has been answered."""
+        run = self.journal.runs.by_id.get(run_id)
+        if run and run.prompt and run.prompt["header"].get("msg_id") == prompt_id:
+            parts = message("input_reply", {"status": "ok", "value": value}, self._own_session, json.dumps(run.prompt["header"]).encode())
+            self.send("stdin", "", parts)
+            self.journal.on_input_reply(parts)
+
+    def leave_runs_to_pages(self) -> None:
+        """After a shutdown by the user, a page that is open decides whether its results are saved."""
+        if self._is_exit_requested:
+            self.flusher.erase([run.id for run in self.journal.runs.by_id.values() if run.is_attended])
+
+    def client_joined(self) -> None:
+        self._update_attendance()
+
+    def client_left(self) -> None:
+        self._update_attendance()
 
     def send(self, channel: str, owner: str, parts: list[bytes]) -> None:
         if not self.is_ready or not self._channels:
@@ -88,6 +121,7 @@ class Kernel(Hosted):
 
     def control(self, parts: list[bytes]) -> None:
         """A request of Jupyter itself. It is meant for the present process, so it is never held."""
+        self._is_exit_requested |= _object(parts[0]).get("msg_type") == "shutdown_request"
         if self._channels:
             self._channels.send("control", parts)
 
@@ -106,11 +140,18 @@ class Kernel(Hosted):
     def signal(self, number: int) -> None:
         if number == signal.SIGKILL and self._report:
             self._report.cancel()
+        self._is_exit_requested |= number in (signal.SIGKILL, signal.SIGTERM)
         super().signal(number)
 
     def close(self) -> None:
         self.signal(signal.SIGKILL)
         super().close()
+        self.journal.on_exit(held=())
+        self.flusher.flush()
+
+    def _update_attendance(self) -> None:
+        if not self._is_closed:
+            self.journal.set_connected({client.owner for client in self._clients.values() if client.link})
 
     async def _supervise(self, exited: asyncio.Future[int], channels: Channels, report: KillReport) -> None:
         handshake = spawn(self._shake_hands())
@@ -122,6 +163,10 @@ class Kernel(Hosted):
         self._channels, self._has_iopub, self.exit_code = None, False, code
         self._owners.clear()
         self._cells.clear()
+        held = {str(_object(parts[0]).get("msg_id")) for _, _, parts in self._held}
+        if not self._is_exit_requested:
+            self.journal.mark_lost(held)
+        self.journal.on_exit(held)
         while self._own_requests:
             if not (reply := self._own_requests.popitem()[1]).done():
                 reply.set_exception(ConnectionError("the kernel has exited"))
@@ -160,6 +205,7 @@ class Kernel(Hosted):
             self.publish(Entry(channel, parts, is_essential=kind in ESSENTIAL))
             if kind == "status" and parent.get("msg_type") == "execute_request":
                 self._track_cell(request, _object(parts[3]).get("execution_state") == "busy")
+        self.journal.on_message(kind, request, parts)
 
     def _track_cell(self, request: str, is_running: bool) -> None:
         if is_running:

@@ -10,6 +10,7 @@ from .kernel import Kernel
 
 INTERRUPT_EVERY_S = 1
 RETRY_S = 0.05
+FLUSH_TIMEOUT_S = 1
 # Leaves no name and no history entry.
 SAVE = {"code": "__import__('regent').save()", "silent": True, "store_history": False, "allow_stdin": False, "stop_on_error": False}
 DISCONNECT = {"type": "request", "seq": 0, "command": "disconnect", "arguments": {"restart": False, "terminateDebuggee": False}}
@@ -31,11 +32,14 @@ async def _try_to_save(kernel: Kernel, timeout_s: float) -> str | None:
         return "its cell ignored the interrupt" if kernel.activity == "busy" else f"not saved within {timeout_s:g} s"
     except ConnectionError as error:
         return str(error)
+    finally:
+        await asyncio.wait([kernel.flusher.flush()], timeout=FLUSH_TIMEOUT_S)
 
 
 async def _save(kernel: Kernel) -> str | None:
     while not kernel.is_ready and kernel.exit_code is None:
         await kernel.changes.next()
+    kernel.journal.mark_lost()
     await _interrupt(kernel)
     if (await kernel.request("kernel_info_request", {})).get("implementation") != "ipython":
         return "only IPython kernels can save their variables"

@@ -11,7 +11,7 @@ from regent_dashboards.tunnel import serve_port
 from ..link import Json, Link
 from ..tasks import spawn
 from .kernel import Kernel
-from .saving import save_all
+from .saving import FLUSH_TIMEOUT_S, save_all
 from .table import Table
 
 log = logging.getLogger("kernels")
@@ -88,7 +88,7 @@ class Service:
             log.warning("%s failed: %s", call["method"], error)
             link.send({"call": call["call"], "error": str(error)})
 
-    async def _call(self, call: Json, parts: list[bytes]) -> int | None:
+    async def _call(self, call: Json, parts: list[bytes]) -> int | Json | None:
         hosted = self._table.hosted.get(call.get("id", ""))
         match call["method"]:
             case "freeBytes":
@@ -96,11 +96,20 @@ class Service:
             case "start":
                 await self._table.start(call)
             case "remove":
+                if isinstance(hosted, Kernel):
+                    hosted.leave_runs_to_pages()
                 self._table.remove(call["id"])
             case "signal" if hosted:
                 hosted.signal(call["signal"])
             case "control" if isinstance(hosted, Kernel):
                 hosted.control(parts)
+            case "journal" if isinstance(hosted, Kernel):
+                hosted.journal.set_stored(call["stored"])
+                if hosted.flusher.erase(call["dropped"]):
+                    await asyncio.wait([hosted.flusher.flush()], timeout=FLUSH_TIMEOUT_S)
+                return hosted.journal.runs.update_since(call["since"])
+            case "answer" if isinstance(hosted, Kernel):
+                hosted.answer(call["run"], call["prompt"], call["value"])
             case "describe" if hosted:
                 hosted.record = call["record"]
                 hosted.changed()
@@ -119,6 +128,8 @@ class Service:
 
     def _end_all(self) -> None:
         leaders = {hosted.child.pid for hosted in self._table.hosted.values() if hosted.child and not hosted.child.exited.done()}
+        for kernel in self._table.kernels:
+            kernel.journal.mark_lost()
         for hosted_id in list(self._table.hosted):
             self._table.remove(hosted_id)
         regent_sessions.end(leaders)

@@ -1,0 +1,226 @@
+"""The latest run of each cell of one kernel. It reads only the Jupyter protocol, so it works for any language, and it does no I/O."""
+
+import json
+import time
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+from .area import FIELDS, Area, output_of
+from .runs import Json, Run, Runs
+
+CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES = 16 << 20, 64 << 20, 256 << 10
+# Above this number, runs that are in their file are forgotten.
+MOST_RUNS = 2_000
+HIDDEN_REPLY = "········"
+DECODER = json.JSONDecoder(parse_constant=lambda _: None)
+
+
+def _dict(value: Any) -> Json:
+    return value if isinstance(value, dict) else {}
+
+
+def _parse(part: bytes) -> Json:
+    """Replaces what a notebook cannot hold: invalid UTF-8, lone surrogates and NaN."""
+    with suppress(ValueError, RecursionError):
+        value = DECODER.decode(part.decode(errors="replace"))
+        if b"\\ud" in part or b"\\uD" in part:
+            value = json.loads(json.dumps(value, ensure_ascii=False).encode(errors="replace"))
+        return _dict(value)
+    return {}
+
+
+def _hint(metadata: Json) -> Json | None:
+    """The page's side is saved-cells.ts."""
+    match hint := metadata.get("regent"):
+        case {
+            "path": str(),
+            "earlier": list(),
+            "saved": None | {"source": str(), "ordinal": int(), "type": str()},
+            "after": None | {"id": str(), "source": str(), "ordinal": int()},
+        }:
+            return _dict(hint)
+    return None
+
+
+@dataclass
+class Recording:
+    run: Run
+    area: Area
+    owner: str
+    count: int | None = None
+    # The reply and the last output arrive on different sockets, in either order.
+    awaited: set[str] = field(default_factory=lambda: {"reply", "idle"})
+    page: Json | None = None
+
+
+class Journal:
+    def __init__(self, on_change: Callable[[], None]) -> None:
+        self.runs = Runs()
+        # The last revision that changed a run without a client.
+        self.unattended_revision = 0
+        self.paths: set[str] = set()
+        self._on_change = on_change
+        self._recordings: dict[str, Recording] = {}
+        self._latest: dict[tuple[str, str], str] = {}
+        self._stored: dict[str, int] = {}
+        # The request whose output each Output widget captures.
+        self._captures: dict[str, str] = {}
+        self._asking: Recording | None = None
+        self._size = 0
+
+    def on_request(self, owner: str, parts: list[bytes], sessions: list[list[Any]]) -> None:
+        """Takes a client's message on the shell channel. A session is its id, path, name and type."""
+        if b'"cellId"' not in parts[2]:
+            return
+        header, metadata, content = _parse(parts[0]), _parse(parts[2]), _parse(parts[3])
+        hint = _hint(metadata)
+        path = hint["path"] if hint else next((session[1] for session in sessions if session[3] == "notebook"), None)
+        match header.get("msg_type"), header.get("msg_id"), path, metadata.get("cellId"), content.get("code"):
+            case "execute_request", str(run_id), str(path), str(cell_id), str(source) if not content.get("silent"):
+                run = Run(run_id, path.strip("/"), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1)
+                self.forget([run_id, self._latest.get((run.path, cell_id), "")])
+                self.runs.by_id[run_id], self._recordings[run_id] = run, Recording(run, Area(run), owner)
+                self._latest[run.path, cell_id] = run_id
+                self.paths.add(run.path)
+                self._touch(run, changes_content=True)
+                self._make_room()
+
+    def on_message(self, kind: str, request: str, parts: list[bytes]) -> None:
+        """Takes a message of the kernel. `request` is the id of its parent."""
+        recording = self._recordings.get(request)
+        if kind == "update_display_data":
+            self._update_displays(_parse(parts[3]), len(parts[3]))
+        elif kind == "comm_msg":
+            if b'"msg_id"' in parts[3]:
+                self._track_capture(_parse(parts[3]))
+        elif recording is None:
+            return
+        elif kind in FIELDS or kind in ("stream", "clear_output"):
+            if request not in self._captures.values():
+                self._add(recording, kind, _parse(parts[3]), len(parts[3]))
+        elif recording.run.state != "ended":
+            self._advance(recording, kind, parts)
+
+    def on_input_reply(self, parts: list[bytes]) -> None:
+        recording, self._asking = self._asking, None
+        if recording and recording.run.id in self._recordings and (prompt := recording.run.prompt):
+            recording.run.prompt = None
+            value = HIDDEN_REPLY if prompt["password"] else _parse(parts[3]).get("value", "")
+            self._add(recording, "stream", {"name": "stdin", "text": f"{prompt['text']} {value}\n"}, 0)
+
+    def set_connected(self, owners: Collection[str]) -> None:
+        for recording in self._recordings.values():
+            if recording.run.is_attended != (recording.owner in owners):
+                recording.run.is_attended = recording.owner in owners
+                self._touch(recording.run)
+
+    def mark_lost(self, held: Collection[str] = ()) -> None:
+        """The user did not ask for the end of the unfinished runs. The `held` ones will go to the next process."""
+        for run in self._unfinished(held):
+            run.lost = run.lost or run.state
+            self._touch(run)
+
+    def on_exit(self, held: Collection[str]) -> None:
+        self._captures.clear()
+        for recording in self._recordings.values():
+            recording.area.displays.clear()
+        for run in self._unfinished(held):
+            run.state, run.prompt = "ended", None
+            self._touch(run)
+
+    def set_stored(self, revisions: dict[str, int]) -> None:
+        """The content revisions that the files have. Such runs are kept only for late output, while there is room."""
+        self._stored = revisions
+
+    def forget(self, run_ids: Collection[str]) -> None:
+        for run_id in run_ids:
+            if recording := self._recordings.pop(run_id, None):
+                del self.runs.by_id[run_id], self._latest[recording.run.path, recording.run.cell_id]
+                self._size -= recording.area.size
+                self.runs.revision += 1
+                self._on_change()
+
+    def _unfinished(self, held: Collection[str]) -> list[Run]:
+        return [run for run in self.runs.by_id.values() if run.state != "ended" and run.id not in held]
+
+    def _advance(self, recording: Recording, kind: str, parts: list[bytes]) -> None:
+        run, content = recording.run, _parse(parts[3])
+        if isinstance(count := content.get("execution_count"), int):
+            recording.count = count
+        match kind, content.get("execution_state"):
+            case "status", "busy":
+                run.state = "running"
+            case "status", "idle":
+                recording.awaited.discard("idle")
+            case "execute_reply", _:
+                recording.awaited.discard("reply")
+                # Some kernels report no status for a request that they skip.
+                if content.get("status") in ("abort", "aborted"):
+                    recording.awaited.clear()
+                elif content.get("status") == "ok":
+                    payload = content["payload"] if isinstance(content.get("payload"), list) else []
+                    recording.page = next((one for one in payload if _dict(one).get("source") == "page"), None)
+                    run.lost = None
+            case "input_request", _:
+                run.prompt = {"text": str(content.get("prompt", "")), "password": bool(content.get("password")), "header": _parse(parts[0])}
+                self._asking = recording
+        if not recording.awaited:
+            if recording.page:
+                self._add(recording, "display_data", recording.page, len(str(recording.page)))
+            run.state, run.prompt, run.count = "ended", None, recording.count
+            run.delivered_at = time.time() if run.is_attended else None
+        self._touch(run, changes_content=not recording.awaited)
+
+    def _add(self, recording: Recording, kind: str, content: Json, size: int) -> None:
+        self._touch(recording.run, changes_content=True)
+        display_id = self._update_displays(content, size) if kind in FIELDS else None
+        area, before = recording.area, recording.area.size
+        if kind == "clear_output":
+            area.clear(waits=bool(content.get("wait")))
+        elif kind == "stream":
+            area.write(str(content.get("name", "stdout")), str(content.get("text", "")))
+        else:
+            area.add(output_of(kind, content), size, display_id)
+        self._limit(area, before)
+
+    def _update_displays(self, content: Json, size: int) -> str | None:
+        if not isinstance(display_id := _dict(content.get("transient")).get("display_id"), str):
+            return None
+        areas = [recording.area for recording in self._recordings.values() if display_id in recording.area.displays.values()]
+        for area in areas:
+            self._touch(area.run, changes_content=True)
+        for area in areas:
+            before = area.size
+            area.update_display(display_id, output_of("display_data", content), size)
+            self._limit(area, before)
+        return display_id
+
+    def _track_capture(self, content: Json) -> None:
+        match content:
+            case {"comm_id": str(widget), "data": {"state": {"msg_id": ""}}}:
+                self._captures.pop(widget, None)
+            case {"comm_id": str(widget), "data": {"state": {"msg_id": str(request)}}}:
+                self._captures[widget] = request
+
+    def _limit(self, area: Area, size_before: int) -> None:
+        self._size += area.size - size_before
+        self._make_room()
+        others = self._size - area.size
+        area.trim(max(LEAST_CELL_BYTES, min(CELL_BYTES, KERNEL_BYTES - others)))
+        self._size = others + area.size
+
+    def _make_room(self) -> None:
+        while self._stored and (self._size > KERNEL_BYTES or len(self._recordings) > MOST_RUNS):
+            revision = self._stored.pop(run_id := next(iter(self._stored)))
+            if (run := self.runs.by_id.get(run_id)) and run.state == "ended" and run.content_revision <= revision:
+                self.forget([run_id])
+
+    def _touch(self, run: Run, changes_content: bool = False) -> None:
+        run.revision = self.runs.revision = self.runs.revision + 1
+        if changes_content:
+            run.content_revision = run.revision
+        if not run.is_attended:
+            self.unattended_revision = run.revision
+        self._on_change()
