@@ -24,6 +24,12 @@ class Record:
     # Written before a merge replaces the file. It counts if the file has the hash of its lineage.
     intent: "Record | None" = None
 
+    def resolve_intent(self, file_hash: str) -> None:
+        intent, self.intent = self.intent, None
+        if intent and intent.lineage and intent.lineage["hash"] == file_hash:
+            self.entries = intent.entries | {run_id: entry for run_id, entry in self.entries.items() if entry.status == "dropped"}
+            self.lineage = intent.lineage
+
 
 def _record(stored: Json) -> Record:
     entries = {run_id: Entry(**entry) for run_id, entry in stored["entries"].items()}

@@ -50,17 +50,19 @@ class Merged:
     entries: dict[str, Entry]
     # The runs that changed the notebook.
     written: list[Run]
+    # The indices of the cells whose outputs came from the user's kernel.
+    own_cells: set[int]
 
 
 def _digest(value: object) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]
 
 
-def outputs_digest(cell: Json) -> str:
+def _outputs_digest(cell: Json) -> str:
     return _digest([cell.get("outputs"), cell.get("execution_count")])
 
 
-def places(cells: list[Json]) -> list[Json]:
+def _places(cells: list[Json]) -> list[Json]:
     """For each cell, the fields of an entry that find it again."""
     seen: Counter[str] = Counter()
     found = []
@@ -73,6 +75,22 @@ def places(cells: list[Json]) -> list[Json]:
 
 def is_behind(entry: Entry, run: Run) -> bool:
     return entry.status == "new" or (entry.status == "placed" and COMPLETE != entry.revision < run.content_revision)
+
+
+def saved_entries(notebook: Json, shown: Json, entries: dict[str, Entry]) -> dict[str, Entry]:
+    """The entries after a page's save. `shown` has the index and revision of each run in the page, or None if its cell is gone."""
+    cells, saved = notebook["cells"], dict(entries)
+    found = _places(cells)
+    for run_id, position in shown.items():
+        entry = entries.get(run_id, Entry())
+        match position:
+            case [int(index), int(revision)] if 0 <= index < len(cells) and entry.status != "dropped":
+                outputs = _outputs_digest(cells[index])
+                is_trusted = entry.is_trusted and entry.outputs == outputs
+                saved[run_id] = replace(entry, **found[index], outputs=outputs, revision=revision, end=None, is_trusted=is_trusted)
+            case _:
+                saved[run_id] = DROPPED
+    return saved
 
 
 def merge(notebook: Json, runs: Iterable[Run], entries: dict[str, Entry], edited_at: float) -> Merged:
@@ -116,11 +134,12 @@ class _Merge:
             waiting = {run.cell_id for run in missing}
             ready = (at for at, run in enumerate(missing) if ((run.hint or {}).get("after") or {}).get("id") not in waiting)
             self._insert(missing.pop(next(ready, 0)))
-        for cell, place in zip(self._cells, places(self._cells), strict=True):
+        for cell, place in zip(self._cells, _places(self._cells), strict=True):
             if run := self._claims.get(id(cell)):
                 self._entries[run.id] = replace(self._entries[run.id], **place)
                 self._write(run, cell)
-        return Merged({**self._notebook, "cells": self._cells}, self._entries, list(self._written.values()))
+        own_cells = {self._entries[run.id].index for run in self._claims.values() if self._entries[run.id].is_trusted}
+        return Merged({**self._notebook, "cells": self._cells}, self._entries, list(self._written.values()), own_cells)
 
     def _find(self, cell_id: str | None, source: str, ordinal: int) -> Json | None:
         twins = self._by_source.get(source, [])
@@ -144,7 +163,7 @@ class _Merge:
         if cell is None or cell["cell_type"] != "code" or _digest(cell["source"]) != entry.source:
             self._entries[run.id] = DROPPED
             return
-        if (outputs := outputs_digest(cell)) != entry.outputs:
+        if (outputs := _outputs_digest(cell)) != entry.outputs:
             if cell.get("execution_count") is not None or (run.state == "ended" and not is_behind(entry, run)):
                 self._entries[run.id] = DROPPED
                 return
@@ -207,4 +226,4 @@ class _Merge:
         if cell | content != cell:
             cell.update(content)
             self._written[run.id] = run
-        self._entries[run.id] = replace(entry, outputs=outputs_digest(cell), revision=run.content_revision, end=run.end, is_trusted=True)
+        self._entries[run.id] = replace(entry, outputs=_outputs_digest(cell), revision=run.content_revision, end=run.end, is_trusted=True)

@@ -22,12 +22,15 @@ class Mirror:
     def __init__(self, journal_id: str) -> None:
         self.id = journal_id
         self.kernel_id = journal_id.rpartition(".")[0]
-        self.is_loaded = False
+        self.is_loaded = self.has_failed = False
         # When this Jupyter found the kernel gone.
         self.ended_at: float | None = None
         self._runs = Runs()
         self._stamp: tuple[float, int] | None = None
         self._lock = asyncio.Lock()
+
+    def __contains__(self, run_id: str) -> bool:
+        return run_id in self._runs.by_id
 
     @property
     def summary(self) -> Json | None:
@@ -70,6 +73,8 @@ class Mirror:
             elif self.has_ended:
                 self._runs = await asyncio.to_thread(self._read, set(dropped))
                 self.is_loaded, self.ended_at = True, self.ended_at or time.time()
+            else:
+                raise ConnectionError("its container has not answered")
 
     async def call(self, method: str, request: Json) -> Json | None:
         async with asyncio.timeout(CALL_TIMEOUT_S):

@@ -1,0 +1,97 @@
+/** A line above a notebook about runs that were lost, that fit no cell, or that another page has started. */
+import { NotebookActions, type NotebookPanel } from '@jupyterlab/notebook';
+import { Widget } from '@lumino/widgets';
+import type { Run } from './api.ts';
+import type { NotebookRuns } from './notebook-runs.ts';
+
+interface Message {
+  readonly text: string;
+  readonly actions: Readonly<Record<string, () => void>>;
+}
+
+const excerptLength = 30;
+
+export class Banner extends Widget {
+  readonly #panel: NotebookPanel;
+  readonly #runs: NotebookRuns;
+  #message: Message | undefined;
+
+  constructor(panel: NotebookPanel, runs: NotebookRuns) {
+    super();
+    this.#panel = panel;
+    this.#runs = runs;
+    this.addClass('regent-OutputsBanner');
+    this.node.setAttribute('role', 'status');
+    this.hide();
+  }
+
+  refresh(): void {
+    const [before, message] = [this.#message, this.#lost() ?? this.#conflicts() ?? this.#progress()];
+    this.#message = message;
+    if (message?.text === before?.text) return;
+    const text = Object.assign(document.createElement('span'), { textContent: message?.text, title: message?.text });
+    const buttons = Object.keys(message?.actions ?? {}).map((label) => {
+      const button = Object.assign(document.createElement('button'), { textContent: label });
+      button.addEventListener('click', () => this.#message?.actions[label]?.());
+      return button;
+    });
+    this.node.replaceChildren(text, ...buttons);
+    this.toggleClass('regent-mod-warning', buttons.length > 0);
+    this.setHidden(message === undefined);
+  }
+
+  #lost(): Message | undefined {
+    const lost = this.#runs.reported.filter((run) => run.lost && this.#index(run) >= 0);
+    if (lost.length === 0) return undefined;
+    const interrupted = lost.filter((run) => run.lost === 'running');
+    const queued = lost.filter((run) => run.lost === 'queued');
+    const sentences = [
+      'The kernel was lost.',
+      ...interrupted.map((run) => `${this.#names([run])} (${excerpt(run)}) was interrupted.`),
+      ...(queued.length > 0 ? [`${this.#names(queued)} never ran.`] : []),
+    ];
+    const run = (): void => {
+      const { content, sessionContext } = this.#panel;
+      const cells = lost.flatMap((one) => content.widgets[this.#index(one)] ?? []);
+      void sessionContext.ready.then(() => NotebookActions.runCells(content, cells, sessionContext));
+    };
+    const label = lost.length > 1 ? 'Run these cells' : 'Run this cell';
+    return { text: sentences.join(' '), actions: { [label]: run, Dismiss: () => this.#runs.settle('dismiss', lost) } };
+  }
+
+  #conflicts(): Message | undefined {
+    const conflicts = this.#runs.reported.filter(({ id, isConflict }) => isConflict && !this.#runs.shownRun(id));
+    if (conflicts.length === 0) return undefined;
+    const discard = (): void => this.#runs.settle('discard', conflicts);
+    const add = (): void => {
+      for (const { source } of conflicts) this.#runs.context.model.sharedModel.addCell({ cell_type: 'code', source });
+      this.#panel.content.activeCellIndex = this.#panel.content.widgets.length - 1;
+      discard();
+    };
+    const text = `The file was changed elsewhere, and lacks code that was run: ${conflicts.map(excerpt).join(', ')}`;
+    return { text, actions: { 'Add it at the end': add, Dismiss: discard } };
+  }
+
+  #progress(): Message | undefined {
+    const followed = this.#runs.reported.filter((run) => this.#index(run) >= 0 && !this.#runs.shownRun(run.id)?.isDirect);
+    const sentences = (['running', 'queued'] as const).flatMap((state) => {
+      const runs = followed.filter((run) => run.state === state);
+      return runs.length > 0 ? [`${this.#names(runs)} ${runs.length > 1 ? 'are' : 'is'} ${state}.`] : [];
+    });
+    return sentences.length > 0 ? { text: sentences.join(' '), actions: {} } : undefined;
+  }
+
+  #index({ id }: Run): number {
+    const cellId = this.#runs.shownRun(id)?.cellId;
+    return this.#panel.content.widgets.findIndex(({ model }) => model.id === cellId);
+  }
+
+  #names(runs: readonly Run[]): string {
+    return `${runs.length > 1 ? 'Cells' : 'Cell'} ${runs.map((run) => this.#index(run) + 1).join(', ')}`;
+  }
+}
+
+function excerpt({ source }: Run): string {
+  const start = source.trim().split('\n', 1).join('').slice(0, excerptLength);
+  return `“${start}${start === source.trim() ? '' : '…'}”`;
+}

@@ -1,0 +1,75 @@
+/** A run that has a cell in this page. */
+import type { ICodeCellModel } from '@jupyterlab/cells';
+import type { IOutput } from '@jupyterlab/nbformat';
+import { partial, type Cursor, type Run } from './api.ts';
+
+export class ShownRun {
+  readonly id: string;
+  readonly cellId: string;
+  /** How much of its output the cell has. */
+  revision: number;
+  /** JupyterLab itself gets its messages, because this page sent it. Otherwise the output comes from the journal. */
+  isDirect = false;
+  isUnfinished = false;
+  #pieces = new Map<number, IOutput>();
+  #heldRevision = partial;
+  #outputs: readonly IOutput[] | null = null;
+
+  constructor(id: string, cellId: string, revision: number = partial) {
+    this.id = id;
+    this.cellId = cellId;
+    this.revision = revision;
+  }
+
+  get cursor(): Cursor {
+    return this.isDirect ? null : [this.revision, this.#heldRevision];
+  }
+
+  onCleared(): void {
+    this.#heldRevision = partial;
+    this.#outputs = null;
+  }
+
+  /** @param run undefined if the server has nothing more to report */
+  update(cell: ICodeCellModel, run: Run | undefined): void {
+    if (run?.pieces) {
+      this.#pieces = new Map(run.pieces.map(([number, , output]) => [number, output ?? (this.#pieces.get(number) as IOutput)]));
+      this.revision = this.#heldRevision = run.revision;
+      const outputs = joinStreams(this.#pieces.values());
+      // The journal of a dead container lacks the last seconds, which this page may have received.
+      const hasMore = run.lost && this.isUnfinished && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
+      if (!hasMore) this.#render(cell, outputs);
+      cell.executionCount = run.count;
+    }
+    this.isUnfinished = run !== undefined && run.state !== 'ended';
+    cell.executionState = this.isUnfinished ? 'running' : 'idle';
+  }
+
+  /** Leaves unchanged outputs alone, so that plots and widgets keep their state. */
+  #render(cell: ICodeCellModel, outputs: readonly IOutput[]): void {
+    let before = this.#outputs;
+    const hasSameKind = (old: IOutput, k: number): boolean => old.output_type === outputs[k]?.output_type && old['name'] === outputs[k]['name'];
+    if (before?.length !== cell.outputs.length || !before.every(hasSameKind)) {
+      cell.outputs.clear();
+      before = [];
+    }
+    cell.trusted = true;
+    for (const [k, output] of outputs.entries()) {
+      const old = before[k];
+      if (old === undefined) cell.outputs.add(output);
+      else if (output.output_type === 'stream' ? old['text'] !== output['text'] : old !== output) cell.outputs.set(k, output);
+    }
+    this.#outputs = outputs;
+  }
+}
+
+function joinStreams(pieces: Iterable<IOutput>): IOutput[] {
+  const outputs: IOutput[] = [];
+  for (const piece of pieces) {
+    const last = outputs.at(-1);
+    if (last?.output_type === 'stream' && last['name'] === piece['name']) {
+      outputs[outputs.length - 1] = { ...last, text: `${last['text'] as string}${piece['text'] as string}` };
+    } else outputs.push(piece);
+  }
+  return outputs;
+}

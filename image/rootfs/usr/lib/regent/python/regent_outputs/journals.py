@@ -1,0 +1,126 @@
+"""All journals that the server knows, and the notebook to which each run belongs."""
+
+import asyncio
+import logging
+import time
+from dataclasses import replace
+
+from regent_kernels.server.host import RefusedError
+from regent_kernels.tasks import spawn
+
+from . import store
+from .ledger import Ledger
+from .merge import COMPLETE, Entry, is_behind
+from .mirror import Mirror, live_journal_ids
+from .runs import Run
+
+# After its kernel has ended, a journal stays this long for the supervisor's last flush and for pages that follow it.
+LINGER_S = 60
+# The limit for one that cannot be merged, or that waits for the user.
+EXPIRY_S = 30 * 24 * 3600
+
+
+def is_below(path: str, top: str) -> bool:
+    return top in ("", path) or path.startswith(f"{top}/")
+
+
+class Journals:
+    def __init__(self, log: logging.Logger) -> None:
+        self.ledger = Ledger()
+        # Notebooks that may lack the output of an unattended run.
+        self.due: set[str] = set()
+        self._log = log
+        self._mirrors: dict[str, Mirror] = {}
+        self._unmatched: set[str] = set()
+
+    async def load(self) -> None:
+        await self.ledger.load()
+        self._add(await asyncio.to_thread(store.journal_ids))
+
+    def discover(self) -> None:
+        self._add(live_journal_ids())
+
+    def runs(self, path: str) -> list[Run]:
+        paths = self.ledger.paths()
+        runs = (run for mirror in self._mirrors.values() for run in mirror.runs() if paths.get(run.id, run.path) == path)
+        return sorted(runs, key=lambda run: run.requested_at)
+
+    def paths_below(self, top: str) -> list[str]:
+        paths = self.ledger.paths()
+        found = {paths.get(run.id, run.path) for mirror in self._mirrors.values() for run in mirror.runs()}
+        return sorted(path for path in found | self.ledger.records.keys() if is_below(path, top))
+
+    def mirror_of(self, run_id: str) -> Mirror | None:
+        return next((mirror for mirror in self._mirrors.values() if run_id in mirror), None)
+
+    def may_have(self, run_id: str) -> bool:
+        return any(not mirror.is_loaded or run_id in mirror for mirror in self._mirrors.values())
+
+    async def refresh(self, top: str, timeout_s: float) -> bool:
+        """Updates the journals of a notebook or folder. Returns whether all have answered in time."""
+        self.discover()
+        paths = self.ledger.paths()
+        tasks = []
+        for mirror in self._mirrors.values():
+            concerned = {*(paths.get(run.id, run.path) for run in mirror.runs()), *(mirror.summary or {}).get("paths", [])}
+            if not mirror.is_loaded or any(is_below(path, top) for path in concerned):
+                tasks.append(spawn(self._refresh(mirror)))
+        if tasks:
+            await asyncio.wait(tasks, timeout=timeout_s)
+        return all(task.done() and task.result() for task in tasks)
+
+    def refresh_due(self) -> None:
+        for mirror in self._mirrors.values():
+            is_flushing = mirror.ended_at is not None and time.time() - mirror.ended_at < LINGER_S / 6
+            if (mirror.is_due or is_flushing) and not mirror.is_refreshing:
+                spawn(self._refresh(mirror))
+
+    async def sweep(self) -> None:
+        """Removes journals that have served their purpose, and then the entries of runs that no journal has."""
+        self._add(await asyncio.to_thread(store.journal_ids))
+        now = time.time()
+        for mirror in list(self._mirrors.values()):
+            if not await self._refresh(mirror) or mirror.ended_at is None or now - mirror.ended_at < LINGER_S:
+                continue
+            entries = self.ledger.entries()
+            if now - mirror.written_at > EXPIRY_S or not any(_is_needed(run, entries.get(run.id, Entry())) for run in mirror.runs()):
+                await asyncio.to_thread(store.remove, mirror.id)
+                del self._mirrors[mirror.id]
+        if all(mirror.is_loaded and not mirror.has_failed for mirror in self._mirrors.values()):
+            self._prune_ledger(now)
+
+    def _prune_ledger(self, now: float) -> None:
+        # A page can name a run before its journal does, so an entry goes only at the second sweep.
+        unmatched = self.ledger.entries().keys() - {run.id for mirror in self._mirrors.values() for run in mirror.runs()}
+        gone, self._unmatched = unmatched & self._unmatched, unmatched
+        for path, record in list(self.ledger.records.items()):
+            for run_id in gone & record.entries.keys():
+                del record.entries[run_id]
+            if not (record.entries or record.intent or (record.lineage and record.stamp and now - record.stamp[0] < EXPIRY_S)):
+                del self.ledger.records[path]
+
+    def _add(self, journal_ids: set[str]) -> None:
+        for journal_id in journal_ids - self._mirrors.keys():
+            self._mirrors[journal_id] = Mirror(journal_id)
+
+    async def _refresh(self, mirror: Mirror) -> bool:
+        try:
+            await mirror.refresh(self.ledger.entries())
+        except (OSError, RefusedError) as error:
+            if not mirror.has_failed:
+                self._log.warning("Cannot read the output journal %s: %r", mirror.id, error)
+            mirror.has_failed = True
+            return False
+        mirror.has_failed = False
+        paths, entries = self.ledger.paths(), self.ledger.entries()
+        for run in mirror.runs():
+            path, entry = paths.get(run.id, run.path), entries.get(run.id, Entry())
+            if entry.revision == COMPLETE and run.state == "ended":
+                self.ledger.of(path).entries[run.id] = replace(entry, revision=run.content_revision)
+            elif not run.is_attended and is_behind(entry, run):
+                self.due.add(path)
+        return True
+
+
+def _is_needed(run: Run, entry: Entry) -> bool:
+    return is_behind(entry, run) or entry.status == "conflict" or bool(run.lost and entry.status == "placed" and not entry.is_dismissed)

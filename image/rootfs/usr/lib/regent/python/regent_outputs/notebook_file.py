@@ -1,0 +1,83 @@
+"""A notebook as it was read for a merge. Everything here blocks, so it belongs in a thread."""
+
+import hashlib
+import json
+import os
+from collections.abc import Collection
+from datetime import UTC, datetime
+from pathlib import Path
+
+from nbformat import from_dict, v4
+from nbformat.sign import NotebookNotary
+
+from regent_atomic import KeepPrevious, replacement_file
+
+from .runs import Json
+
+
+class ChangedError(Exception):
+    """Another program has written the file since it was read."""
+
+
+def stamp_of(modified: datetime, size: int) -> list[float]:
+    return [modified.timestamp(), size]
+
+
+def _stamp(status: os.stat_result) -> list[float]:
+    return stamp_of(datetime.fromtimestamp(status.st_mtime, UTC), status.st_size)
+
+
+def hash_of(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()
+
+
+def normalized(stored: Json) -> Json:
+    """Joins multiline strings. nbformat.reads() would also invent cell ids. Raises ValueError."""
+    try:
+        notebook = v4.to_notebook(stored)
+        if notebook["nbformat"] == 4 and all(isinstance(cell["source"], str) and cell["cell_type"] for cell in notebook["cells"]):
+            return notebook
+    except (AttributeError, LookupError, TypeError):
+        pass
+    raise ValueError("it is not a notebook of format 4")
+
+
+def serialized(notebook: Json) -> bytes:
+    return f"{v4.writes(from_dict(notebook))}\n".encode()
+
+
+class NotebookFile:
+    def __init__(self, os_path: str) -> None:
+        self._path = os_path
+        with open(os_path, "rb") as file:
+            self.status = os.fstat(file.fileno())
+            self._content = file.read()
+        self.stamp = _stamp(self.status)
+        self.hash = hash_of(self._content)
+        self.is_writable = os.access(os_path, os.W_OK)
+        self.notebook = normalized(json.loads(self._content))
+
+    def pass_on_trust(self, notary: NotebookNotary, content: bytes, own_cells: Collection[int]) -> None:
+        """Signs the new content by the rule of a save: every rich output was trusted before, or came from the user's kernel."""
+        notebook = normalized(json.loads(content))
+        others = (output for index, cell in enumerate(notebook["cells"]) if index not in own_cells for output in cell.get("outputs", []))
+        if all(output.get("output_type") in ("stream", "error") for output in others) or notary.check_signature(self.notebook):
+            notary.sign(notebook)
+
+    def replace(self, content: bytes, keep: KeepPrevious | None) -> list[float]:
+        """Returns the new stamp. Raises ChangedError."""
+        with replacement_file(self._path, keep=keep, check=self._check_status) as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+            stamp = _stamp(os.fstat(file.fileno()))
+            if Path(self._path).read_bytes() != self._content:
+                raise ChangedError
+        return stamp
+
+    def _check_status(self) -> None:
+        # A stat by path may be answered from the cache.
+        with open(self._path, "rb") as file:
+            status = os.fstat(file.fileno())
+        if (status.st_ino, _stamp(status)) != (self.status.st_ino, self.stamp):
+            raise ChangedError
