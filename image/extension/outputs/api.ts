@@ -1,4 +1,5 @@
 /** What the page exchanges with regent_outputs. A run is one execution of one cell, named by the id of its request. */
+import { Notification } from '@jupyterlab/apputils';
 import type { IOutput } from '@jupyterlab/nbformat';
 import type { KernelMessage } from '@jupyterlab/services';
 import { request } from '../request.ts';
@@ -47,11 +48,12 @@ export interface Run {
 export type Position = readonly [index: number, revision: number];
 export type Cursor = readonly [shownRevision: number, heldRevision: number] | null;
 
-/** Only merges of `runs` separate a file from the one with the hash `origin`. A run is true if it can be merged again. */
+/** Only merges of `runs` separate a file from the one with the hash `origin`. */
 export interface Lineage {
   readonly origin: string;
   readonly modifiedMs: number;
-  readonly runs: Readonly<Record<string, boolean>>;
+  /** The revision that a save must have. Any will do while the journal can supply the rest. */
+  readonly runs: Readonly<Record<string, number>>;
 }
 
 export interface FileState {
@@ -74,8 +76,8 @@ let changes: Promise<void> = Promise.resolve();
 
 export function change(action: 'clear' | 'discard' | 'dismiss', path: string, runs: readonly string[]): void {
   const attempt = (left: number): Promise<void> =>
-    post<void>(action, { path, runs }).catch(async (error: unknown) => {
-      if (left === 0) return console.warn(`regent: cannot ${action} kept outputs`, error);
+    post<void>(action, { path, runs }).catch(async (error: Error) => {
+      if (left === 0) return void Notification.warning(`Cannot ${action} kept outputs: ${error.message}`);
       await new Promise((resolve) => setTimeout(resolve, retryMs));
       return attempt(left - 1);
     });

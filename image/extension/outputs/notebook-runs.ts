@@ -35,7 +35,9 @@ export class NotebookRuns {
   readonly #skipped = new Set<string>();
   /** Own runs of which the supervisor's buffer has dropped messages. The journal has more. */
   readonly #incomplete = new Set<string>();
-  #cleared: string[] = [];
+  /** The run of each request for input that this page has not answered. Another page may have. */
+  readonly #unanswered = new Map<string, string>();
+  readonly #cleared: string[] = [];
   /** Counts the events that outdate a poll in flight. */
   #generation = 0;
   #isEnabled = false;
@@ -53,7 +55,8 @@ export class NotebookRuns {
   }
 
   shownRun(runId: string): ShownRun | undefined {
-    return Array.from(this.#shown.values()).find(({ id }) => id === runId);
+    for (const run of this.#shown.values()) if (run.id === runId) return run;
+    return undefined;
   }
 
   /** @param state undefined if the server keeps no outputs */
@@ -87,9 +90,9 @@ export class NotebookRuns {
 
   /** Whether a save of this page loses nothing of what these merges wrote. */
   covers({ runs }: Lineage): boolean {
-    return Object.entries(runs).every(([id, canMergeAgain]) => {
+    return Object.entries(runs).every(([id, needed]) => {
       const shown = this.shownRun(id);
-      return shown ? canMergeAgain || !shown.isUnfinished || shown.isDirect : this.#past.has(id);
+      return shown ? shown.revision === complete || shown.revision >= needed : this.#past.has(id);
     });
   }
 
@@ -153,7 +156,9 @@ export class NotebookRuns {
     const lost = this.reported.filter(({ id, lost }) => lost && id === previous?.id);
     if (lost.length > 0) this.settle('dismiss', lost);
     const [{ status }] = await Promise.allSettled([done]);
-    if (status === 'fulfilled' && !this.#incomplete.delete(run.id)) {
+    const wasAsked = Array.from(this.#unanswered.values()).includes(run.id);
+    if (wasAsked) this.context.sessionContext.session?.kernel?.removeInputGuard();
+    if (status === 'fulfilled' && !wasAsked && !this.#incomplete.delete(run.id)) {
       run.revision = complete;
       run.isUnfinished = false;
       return;
@@ -162,10 +167,12 @@ export class NotebookRuns {
     this.#invalidate();
   }
 
-  #onMessage({ channel, header, parent_header: parent }: KernelMessage.IMessage): void {
-    if (channel !== 'iopub' || !('msg_id' in parent)) return;
+  #onMessage({ header, parent_header: parent }: KernelMessage.IMessage): void {
+    if (!('msg_id' in parent)) return;
+    if (header.msg_type === 'input_request') this.#unanswered.set(header.msg_id, parent.msg_id);
+    if (header.msg_type === 'input_reply') this.#unanswered.delete(parent.msg_id);
     if (header.msg_id.startsWith('regent-dropped-')) this.#incomplete.add(parent.msg_id);
-    const isForeign = parent.msg_type === 'execute_request' && !this.#own.has(parent.msg_id);
+    const isForeign = parent.msg_type === 'execute_request' && !this.shownRun(parent.msg_id)?.isDirect;
     const mayUpdateFollowed = header.msg_type === 'update_display_data' && Array.from(this.#shown.values()).some((run) => !run.isDirect);
     if (isForeign || mayUpdateFollowed) this.#poller.wake();
   }

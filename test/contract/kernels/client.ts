@@ -52,14 +52,14 @@ export class KernelClient {
   }
 
   /** Returns the id of the request. */
-  send(channel: string, type: string, content: object): string {
+  send(channel: string, type: string, content: object, metadata: object = {}): string {
     const header = { msg_id: randomUUID(), msg_type: type, session: this.#session, username: 'test', version: '5.3' };
-    this.#socket?.send(JSON.stringify({ channel, header, parent_header: {}, metadata: {}, content }));
+    this.#socket?.send(JSON.stringify({ channel, header, parent_header: {}, metadata, content }));
     return header.msg_id;
   }
 
-  execute(code: string): string {
-    return this.send('shell', 'execute_request', { code, silent: false, allow_stdin: true });
+  execute(code: string, cellId?: string): string {
+    return this.send('shell', 'execute_request', { code, silent: false, allow_stdin: true }, { cellId });
   }
 
   of(request: string, type: string): readonly Message[] {

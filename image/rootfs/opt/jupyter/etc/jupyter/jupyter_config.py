@@ -20,7 +20,7 @@ except OSError:
     pass
 
 c.KernelProvisionerFactory.default_provisioner_name = "regent"
-c.ServerApp.contents_manager_class = "regent_versions.manager.VersionedContentsManager"
+c.ServerApp.contents_manager_class = "regent_outputs.contents.OutputsContentsManager"
 # regent_versions keeps deleted files. A desktop trash would be invisible, and would never expire.
 c.FileContentsManager.delete_to_trash = False
 c.FileContentsManager.always_delete_dir = True

@@ -83,6 +83,7 @@ def main():
     from regent_dashboards import handler as dashboards
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
+    from regent_outputs import handlers as outputs_handlers
     from regent_packages import lab
     from regent_packages.jupyter import find_config
 
@@ -112,6 +113,7 @@ def main():
             regent_status.install(self)
             dashboards.install(self)
             setup.install(self)
+            outputs_handlers.install(self)
             find_config()
             lab.install()
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
@@ -165,6 +167,7 @@ def main():
                 since = regent_lease_proof.now()
                 self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()
+                self.contents_manager.reconciler.start()
             return "serving"
 
     regent_lab_state.install()

@@ -15,7 +15,7 @@ from regent_settings import keeps_outputs
 from regent_versions.manager import VersionedContentsManager
 
 from .ledger import Record
-from .merge import DROPPED, Entry, saved_entries
+from .merge import DROPPED, PARTIAL, Entry, saved_entries
 from .notebook_file import normalized, stamp_of
 from .reconciler import WAIT_S, Reconciler
 
@@ -116,7 +116,7 @@ class OutputsContentsManager(VersionedContentsManager):
         lineages = (record.lineage, record.intent and record.intent.lineage)
         if lineage := next((one for one in lineages if one and one["hash"] == model.get("hash")), None):
             kept = {run_id for run_id, entry in record.entries.items() if entry.status != "dropped"}
-            runs = {run_id: run_id in kept and self._journals.may_have(run_id) for run_id in lineage["runs"].values()}
+            runs = {run_id: PARTIAL if run_id in kept and self._journals.may_have(run_id) else at for run_id, at in lineage["runs"].values()}
             lineage = {"origin": lineage["origin"], "modifiedMs": lineage["modified"] * 1000, "runs": runs}
         is_current = model["content"] is not None and record.stamp == stamp_of(model["last_modified"], model["size"])
         placed = {run.id: record.entries.get(run.id, Entry()) for run in self._journals.runs(path)} if is_current else {}

@@ -107,7 +107,10 @@ class Journal:
         recording, self._asking = self._asking, None
         if recording and recording.run.id in self._recordings and (prompt := recording.run.prompt):
             recording.run.prompt = None
-            value = HIDDEN_REPLY if prompt["password"] else _parse(parts[3]).get("value", "")
+            # A page may still show an earlier request, which could be one for a password.
+            parent = _parse(parts[1])
+            is_stale = parent.get("msg_type") == "input_request" and parent.get("msg_id") != prompt["header"].get("msg_id")
+            value = HIDDEN_REPLY if prompt["password"] or is_stale else _parse(parts[3]).get("value", "")
             self._add(recording, "stream", {"name": "stdin", "text": f"{prompt['text']} {value}\n"}, 0)
 
     def set_connected(self, owners: Collection[str]) -> None:

@@ -19,7 +19,7 @@ class Record:
     # The file's modification time and size after the last merge or save. A difference reveals another writer.
     stamp: list[float] | None = None
     edited_at: float = 0
-    # Only merges lie between the file with the hash `origin` and that with `hash`. They wrote `runs`, by cell id.
+    # Only merges lie between the file with the hash `origin` and that with `hash`. `runs` has the id and revision that each cell got.
     lineage: Json | None = None
     # Written before a merge replaces the file. It counts if the file has the hash of its lineage.
     intent: "Record | None" = None

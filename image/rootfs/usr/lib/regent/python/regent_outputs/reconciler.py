@@ -122,7 +122,7 @@ class Reconciler:
             raise PermissionError("the file is read-only")
         content = await asyncio.to_thread(serialized, merged.notebook)
         before = record.lineage or {"origin": file.hash, "modified": file.stamp[0], "runs": {}, "isFinal": True}
-        runs = before["runs"] | {run.cell_id: run.id for run in merged.written}
+        runs = before["runs"] | {run.cell_id: [run.id, run.content_revision] for run in merged.written}
         lineage = before | {"hash": hash_of(content), "runs": runs, "isFinal": is_final}
         record.intent = Record(merged.entries, lineage=lineage)
         await self.ledger.save()

@@ -224,5 +224,7 @@ class Kernel(Hosted):
             content = {"status": "error", "ename": "BufferError", "evalue": DROPPED["text"].strip(), "traceback": []}
             return dropped._replace(parts=[*dropped.parts[:3], json.dumps(content).encode()])
         if self._last_notice is None or self._last_notice.parts[1] != dropped.parts[1]:
-            self._last_notice = Entry("iopub", message("stream", DROPPED, self._session, parent=dropped.parts[1]))
+            # The page's plugin recognizes this id, and then takes the cell's output from the journal.
+            message_id = f"regent-dropped-{uuid.uuid4().hex}"
+            self._last_notice = Entry("iopub", message("stream", DROPPED, self._session, dropped.parts[1], message_id))
         return self._last_notice

@@ -1,0 +1,45 @@
+/** Kept outputs, in real containers of the node image and a network of their own. */
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { installPythonFixture } from '../fixtures/install.ts';
+import { Fleet } from './kernels/fleet.ts';
+import { isInNamespace, rerunInNamespace } from './namespace.ts';
+import { clientCases } from './outputs/clients.ts';
+import { pageCases } from './outputs/pages.ts';
+import { noNode } from './ports/real-node.ts';
+
+function cases(): void {
+  let fleet: Fleet;
+  before(async () => {
+    fleet = await Fleet.create();
+    fleet.placement = 'spread';
+    const first = await fleet.add();
+    await Promise.all([fleet.add(), fleet.add()]);
+    await fleet.serve(first);
+    cpSync(join(installPythonFixture('tqdm').folder, 'tqdm'), join(fleet.share, 'notebooks/tqdm'), { recursive: true });
+  });
+  after(() => fleet.close());
+
+  for (const [file, title] of [
+    ['journal_cases.py', 'the journal turns messages into the outputs that a page would have'],
+    ['merge_property.py', 'a merge keeps every edit and writes every output once, in seeded sequences of runs and edits'],
+  ] as const) {
+    test(title, () => {
+      cpSync(join(import.meta.dirname, 'outputs', file), join(fleet.share, file));
+      assert.equal(fleet.leader.container.inside(`PYTHONPATH=/usr/lib/regent/python /opt/jupyter/bin/python /shared/${file}`), 'ok\n');
+    });
+  }
+  clientCases(() => fleet);
+  pageCases(() => fleet);
+}
+
+if (isInNamespace) describe('outputs', cases);
+else {
+  test('kept outputs in real containers', { skip: noNode, timeout: 900_000 }, (t) => {
+    // The namespace has no route to the package index.
+    installPythonFixture('tqdm');
+    return rerunInNamespace(t, import.meta.filename);
+  });
+}

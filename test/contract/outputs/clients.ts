@@ -1,0 +1,116 @@
+/** Kept outputs for a client without the plugin, and with other writers of the file. */
+import assert from 'node:assert/strict';
+import { chmodSync, writeFileSync } from 'node:fs';
+import { test, type TestContext } from 'node:test';
+import { slowTest } from '../../extent.ts';
+import { KernelClient } from '../kernels/client.ts';
+import type { Fleet } from '../kernels/fleet.ts';
+import { becomes, gate, isInJournals, Notebook, shutDownKernels, untilIdle } from './notebook.ts';
+
+export function clientCases(current: () => Fleet): void {
+  /** Runs a cell that waits at the gate `name`, queues `more`, and disconnects. */
+  async function leave(t: TestContext, name: string, ...more: readonly string[]): Promise<Notebook> {
+    const sources = [`print("early", flush=True)\n${gate(name)}\nprint("late")`, ...more];
+    const notebook = await Notebook.create(current(), `${name}.ipynb`, sources);
+    const client = await KernelClient.start(current(), notebook.path);
+    t.after(() => shutDownKernels(current()));
+    for (const [k, source] of sources.entries()) client.execute(source, `c${k}`);
+    await notebook.reaches(name);
+    client.disconnect();
+    return notebook;
+  }
+
+  const merges = (notebook: Notebook, ...printed: readonly string[]): Promise<void> =>
+    becomes(() => notebook.read().then(() => notebook.printed), printed);
+
+  test('outputs follow a rename, spare an edited cell, and do not return after a checkout', async (t) => {
+    const notebook = await leave(t, 'moved', 'print("stale")', 'print("last")');
+    await merges(notebook, 'early\n', '', '');
+    await current().api('PATCH', 'contents/moved.ipynb', { path: (notebook.path = 'renamed.ipynb') });
+    const successor = await Notebook.create(current(), 'moved.ipynb', notebook.sources);
+    const committed = successor.text;
+    writeFileSync(notebook.file, notebook.text.replace('stale', 'newer'));
+    notebook.pass('moved');
+    await becomes(() => notebook.read().then(() => notebook.counts), [1, null, 3]);
+    assert.deepEqual([notebook.sources[1], ...notebook.printed], ['print("newer")', 'early\nlate\n', '', 'last\n']);
+    writeFileSync(notebook.file, committed);
+    await Promise.all([notebook.read(), successor.read()]);
+    assert.deepEqual([notebook.text, successor.text], [committed, committed]);
+  });
+
+  test('a read-only or damaged file is left alone, an untrusted one stays so, and a purge erases the journal', async (t) => {
+    const notebook = await leave(t, 'guarded', 'print("confidential".upper())');
+    await merges(notebook, 'early\n', '');
+    const before = notebook.text;
+    chmodSync(notebook.file, 0o444);
+    notebook.pass('guarded');
+    await becomes(() => isInJournals(current(), 'CONFIDENTIAL'), true);
+    await notebook.read();
+    assert.equal(notebook.text, before);
+    writeFileSync(notebook.file, `<<<<<<< HEAD\n${before}`);
+    chmodSync(notebook.file, 0o644);
+    await assert.rejects(notebook.read(), /Unreadable Notebook/);
+    assert.equal(notebook.text, `<<<<<<< HEAD\n${before}`);
+
+    const content = JSON.parse(before) as { cells: object[] };
+    content.cells.push({ ...content.cells[1], id: 'foreign', outputs: [{ output_type: 'display_data', data: { 'text/html': 'x' }, metadata: {} }] });
+    writeFileSync(notebook.file, JSON.stringify(content));
+    await merges(notebook, 'early\nlate\n', 'CONFIDENTIAL\n', '');
+    assert.equal((await notebook.read())[2]?.metadata.trusted, false);
+    await current().api('DELETE', 'regent/versions?path=guarded.ipynb');
+    await becomes(() => isInJournals(current(), 'CONFIDENTIAL'), false);
+    await assert.rejects(current().api('POST', 'regent/outputs/follow', { path: 7 }), / 400 /);
+  });
+
+  slowTest('a deleted notebook does not return, and a new one of that name gets nothing', async (t) => {
+    const notebook = await leave(t, 'deleted');
+    const { sources } = notebook;
+    await current().api('DELETE', 'contents/deleted.ipynb');
+    notebook.pass('deleted');
+    await untilIdle(current());
+    await assert.rejects(notebook.read(), / 404 /);
+    assert.deepEqual((await (await Notebook.create(current(), notebook.path, sources)).read())[0]?.outputs, []);
+  });
+
+  slowTest('output is written once although Jupyter is killed repeatedly, and endless output is capped', async (t) => {
+    const counting = 'for n in range(1500): print(n, flush=True); time.sleep(0.01)';
+    const notebook = await leave(t, 'endless', counting, 'for n in range(400_000): print(n, "x" * 99)');
+    notebook.pass('endless');
+    for (const number of [100, 700]) {
+      await becomes(() => notebook.printed[1]?.includes(`\n${number}\n`), true);
+      await current().move(current().follower, 'kill');
+    }
+    await becomes(() => notebook.counts, [1, 2, 3]);
+    const [, numbers, endless = ''] = notebook.printed;
+    assert.equal(numbers, Array.from({ length: 1500 }, (_, n) => `${n}\n`).join(''));
+    assert.ok(endless.length < 16 << 20 && endless.startsWith('0 x') && endless.includes('\n399999 x'));
+    assert.equal(endless.match(/some output was dropped/g)?.length, 1);
+  });
+
+  slowTest('a drain or a crash of the kernel reports the cells as lost, and a restart by the user does not', async (t) => {
+    const fleet = current();
+    const states = async (path: string): Promise<unknown> =>
+      (await fleet.api<{ runs: { lost: string | null; state: string }[] }>('POST', 'regent/outputs/follow', { path, cursors: {} })).runs.map(
+        ({ lost, state }) => lost ?? state,
+      );
+    await leave(t, 'restarted', '1');
+    await fleet.api('POST', `kernels/${(await fleet.api<{ id: string }[]>('GET', 'kernels'))[0]?.id}/restart`);
+    await becomes(() => states('restarted.ipynb'), ['ended', 'ended']);
+    (await leave(t, 'crashed', 'time.sleep(1); os._exit(1)', '1')).pass('crashed');
+    await becomes(() => states('crashed.ipynb'), ['ended', 'running', 'queued']);
+    await leave(t, 'drained', '1');
+    for (const { container } of fleet.members) container.inside('/usr/lib/regent/kernels save 60');
+    await becomes(() => states('drained.ipynb'), ['running', 'queued']);
+  });
+
+  slowTest('with keep-outputs off, nothing is recorded', async (t) => {
+    const set = (value: string): void => current().members.forEach(({ container }) => container.inside(`echo ${value} > /etc/regent/keep-outputs`));
+    set('off');
+    t.after(() => set('on'));
+    const notebook = await leave(t, 'unrecorded');
+    notebook.pass('unrecorded');
+    await untilIdle(current());
+    assert.deepEqual((await notebook.read())[0]?.outputs, []);
+    assert.equal(isInJournals(current(), 'unrecorded'), false);
+  });
+}

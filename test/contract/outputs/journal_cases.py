@@ -1,0 +1,110 @@
+"""The journal and its file, fed with protocol messages such as a kernel of any language may send."""
+
+import json
+import os
+import random
+import tempfile
+
+import nbformat
+
+from regent_outputs import store
+from regent_outputs.area import NOTICE
+from regent_outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, Journal
+from regent_outputs.runs import stream
+
+
+def parts(content, header=None, metadata=None, parent=None):
+    return [json.dumps(part or {}).encode() for part in (header, parent, metadata, content)]
+
+
+class Cell:
+    def __init__(self, journal=None, name="a", hint=None):
+        self.journal = journal or Journal(lambda: None)
+        request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": name}, {"cellId": name, "regent": hint})
+        self.journal.on_request("page", request, [["s", "n.ipynb", "n", "notebook"]])
+        self.run = self.journal.runs.by_id[name]
+
+    def send(self, kind, **content):
+        self.journal.on_message(kind, self.run.id, parts(content, {"msg_id": kind}))
+
+    def print(self, text):
+        self.send("stream", name="stdout", text=text)
+
+    def end(self):
+        self.send("execute_reply", status="ok", execution_count=1)
+        self.send("status", execution_state="idle")
+
+
+def test_a_long_stream_is_the_same_however_it_is_split_and_flushed():
+    text = "".join(f"waiting\r{n:07}x\b\r\n" for n in range(9000))
+    for seed in range(5):
+        cell, rng, at = Cell(), random.Random(seed), 0
+        store.replace("k.j", update := cell.journal.runs.update_since(0))
+        while at < len(text):
+            cell.print(text[at : (at := at + rng.choice([1, 7, 300, 20_000]))])
+            store.append("k.j", update := cell.journal.runs.update_since(update["revision"]))
+        with open(os.path.join(store.FOLDER, "k.j.jsonl"), "a") as file:
+            file.write('{"revision": 99999, "ids": ["torn')
+        assert store.read("k.j").by_id["a"].outputs() == [stream("stdout", "".join(f"{n:07}\n" for n in range(9000)))], seed
+
+
+def test_a_waiting_clear_needs_another_output():
+    cell = Cell()
+    for text in "ab":
+        cell.print(text)
+        cell.send("clear_output", wait=True)
+    assert cell.run.outputs() == [stream("stdout", "b")]
+
+
+def test_an_output_widget_keeps_what_it_captures():
+    cell = Cell()
+    cell.print("a")
+    cell.send("comm_msg", comm_id="w", data={"state": {"msg_id": "a"}})
+    cell.send("clear_output")
+    cell.print("captured")
+    cell.send("comm_msg", comm_id="w", data={"state": {"msg_id": ""}})
+    cell.print("b")
+    assert cell.run.outputs() == [stream("stdout", "ab")]
+
+
+def test_irregular_messages_give_a_valid_notebook():
+    cell = Cell(hint={"path": 1})
+    cell.print("\ud800")
+    cell.send("display_data", data={"application/json": {"x": float("nan")}}, metadata=[], transient=None, source="old")
+    cell.send("error", ename="E", execution_count=1)
+    cell.journal.on_message("stream", "a", [b"", b"", b"", b"\xff["])
+    cell.send("execute_reply", status="ok", payload=[3, {"source": "page", "data": {"text/plain": "help"}}])
+    cell.send("status", execution_state="idle")
+    outputs = json.loads(json.dumps(cell.run.outputs(), allow_nan=False, ensure_ascii=False).encode())
+    nbformat.validate(nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(outputs=outputs)]))
+    assert [output["output_type"] for output in outputs] == ["stream", "display_data", "error", "display_data"]
+
+
+def test_a_password_is_not_stored_even_if_it_answers_a_later_request():
+    cell = Cell()
+    for is_password, prompt_id in ((True, "input_request"), (False, "earlier")):
+        cell.send("input_request", prompt="?", password=is_password)
+        cell.journal.on_input_reply(parts({"value": "swordfish"}, parent={"msg_type": "input_request", "msg_id": prompt_id}))
+    assert cell.run.outputs() == [stream("stdin", "? ········\n" * 2)]
+
+
+def test_the_limits_keep_start_and_end_and_give_up_stored_runs_first():
+    journal, sizes = Journal(lambda: None), []
+    for name in "abcdefg":
+        if name == "g":
+            journal.set_stored({"a": journal.runs.by_id["a"].content_revision, "b": 0})
+        cell = Cell(journal, name)
+        for text in ("start\n", *["x" * (1 << 20)] * 17, "end\n"):
+            cell.print(text)
+        cell.end()
+        first, notice, last = cell.run.outputs()
+        assert first["text"].startswith("start\n") and notice == NOTICE and last["text"].endswith("end\n")
+        sizes.append(len(first["text"]) + len(last["text"]))
+    assert max(sizes) <= CELL_BYTES and sum(sizes[1:]) <= KERNEL_BYTES + 2 * LEAST_CELL_BYTES and sizes[-1] > CELL_BYTES / 2
+    assert "".join(journal.runs.by_id) == "bcdefg"
+
+
+with tempfile.TemporaryDirectory() as store.FOLDER:
+    for case in [value for name, value in globals().items() if name.startswith("test_")]:
+        case()
+print("ok")
