@@ -15,7 +15,9 @@ const plugin: JupyterFrontEndPlugin<void> = {
     const bridge = new ContentsBridge(serviceManager.contents);
     // Several views can share one model.
     const notebooks = new WeakMap<INotebookModel, NotebookRuns>();
-    NotebookActions.outputCleared.connect((_, { notebook, cell }) => notebook.model && notebooks.get(notebook.model)?.onCleared(cell.model.id));
+    NotebookActions.outputCleared.connect(
+      (_, { notebook, cell }) => notebook.model && notebooks.get(notebook.model)?.onCleared(cell.model.id),
+    );
     docRegistry.addWidgetExtension('Notebook', {
       createNew(panel: NotebookPanel, context: NotebookContext) {
         const runs = notebooks.get(context.model) ?? new NotebookRuns(context);

@@ -39,7 +39,10 @@ function addBox({ contentFactory, layout }: OutputArea, runId: string, { text, p
       return showErrorMessage('Cannot send the input', error);
     });
   const future = { sendInputReply } as unknown as Kernel.IShellFuture;
-  const [margin, input] = [contentFactory.createOutputPrompt(), contentFactory.createStdin({ prompt: text, password, future, parent_header: header })];
+  const [margin, input] = [
+    contentFactory.createOutputPrompt(),
+    contentFactory.createStdin({ prompt: text, password, future, parent_header: header }),
+  ];
   box.node.classList.add('jp-OutputArea-child', 'jp-OutputArea-stdin-item');
   margin.addClass('jp-OutputArea-prompt');
   input.addClass('jp-OutputArea-output');

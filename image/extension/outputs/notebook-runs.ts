@@ -200,7 +200,8 @@ export class NotebookRuns {
     for (const cell of model.cells) {
       const shown = this.#shown.get(cell.id);
       const run = runs.find(({ id }) => id === shown?.id);
-      if (shown && !shown.isDirect && cell.type === 'code' && (run || (isCurrent && shown.isUnfinished))) shown.update(cell as ICodeCellModel, run);
+      if (shown && !shown.isDirect && cell.type === 'code' && (run || (isCurrent && shown.isUnfinished)))
+        shown.update(cell as ICodeCellModel, run);
     }
     model.dirty = needsSave;
   }

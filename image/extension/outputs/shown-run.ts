@@ -48,7 +48,8 @@ export class ShownRun {
   /** Leaves unchanged outputs alone, so that plots and widgets keep their state. */
   #render(cell: ICodeCellModel, outputs: readonly IOutput[]): void {
     let before = this.#outputs;
-    const hasSameKind = (old: IOutput, k: number): boolean => old.output_type === outputs[k]?.output_type && old['name'] === outputs[k]['name'];
+    const hasSameKind = (old: IOutput, k: number): boolean =>
+      old.output_type === outputs[k]?.output_type && old['name'] === outputs[k]['name'];
     if (before?.length !== cell.outputs.length || !before.every(hasSameKind)) {
       cell.outputs.clear();
       before = [];

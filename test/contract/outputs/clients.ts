@@ -53,13 +53,35 @@ export function clientCases(current: () => Fleet): void {
     assert.equal(notebook.text, `<<<<<<< HEAD\n${before}`);
 
     const content = JSON.parse(before) as { cells: object[] };
-    content.cells.push({ ...content.cells[1], id: 'foreign', outputs: [{ output_type: 'display_data', data: { 'text/html': 'x' }, metadata: {} }] });
+    content.cells.push({
+      ...content.cells[1],
+      id: 'foreign',
+      outputs: [{ output_type: 'display_data', data: { 'text/html': 'x' }, metadata: {} }],
+    });
     writeFileSync(notebook.file, JSON.stringify(content));
     await merges(notebook, 'early\nlate\n', 'CONFIDENTIAL\n', '');
     assert.equal((await notebook.read())[2]?.metadata.trusted, false);
     await current().api('DELETE', 'regent/versions?path=guarded.ipynb');
     await becomes(() => isInJournals(current(), 'CONFIDENTIAL'), false);
     await assert.rejects(current().api('POST', 'regent/outputs/follow', { path: 7 }), / 400 /);
+  });
+
+  test('unsaved code of a client without the plugin is written, unless a page has saved since that client connected', async (t) => {
+    const notebook = await Notebook.create(current(), 'stale.ipynb', ['print(1)', 'print(2)']);
+    const client = await KernelClient.start(current(), notebook.path);
+    t.after(() => shutDownKernels(current()));
+    await client.result(client.execute('print(10)', 'c0'));
+    await client.result(client.execute('print(3)', 'added'));
+    client.disconnect();
+    await merges(notebook, '10\n', '', '3\n');
+    const content: unknown = JSON.parse(notebook.text.replace('print(2)', 'newer'));
+    await current().api('PUT', 'contents/stale.ipynb', { type: 'notebook', content, regent_outputs: {} });
+    await client.connect();
+    await client.result(client.execute('print(2)', 'c1'));
+    await client.result(client.execute('print(3)', 'added'));
+    client.disconnect();
+    await becomes(() => notebook.read().then(() => notebook.counts), [1, null, 4]);
+    assert.deepEqual(notebook.sources, ['print(10)', 'newer', 'print(3)']);
   });
 
   slowTest('a deleted notebook does not return, and a new one of that name gets nothing', async (t) => {
@@ -90,9 +112,9 @@ export function clientCases(current: () => Fleet): void {
   slowTest('a drain or a crash of the kernel reports the cells as lost, and a restart by the user does not', async (t) => {
     const fleet = current();
     const states = async (path: string): Promise<unknown> =>
-      (await fleet.api<{ runs: { lost: string | null; state: string }[] }>('POST', 'regent/outputs/follow', { path, cursors: {} })).runs.map(
-        ({ lost, state }) => lost ?? state,
-      );
+      (
+        await fleet.api<{ runs: { lost: string | null; state: string }[] }>('POST', 'regent/outputs/follow', { path, cursors: {} })
+      ).runs.map(({ lost, state }) => lost ?? state);
     await leave(t, 'restarted', '1');
     await fleet.api('POST', `kernels/${(await fleet.api<{ id: string }[]>('GET', 'kernels'))[0]?.id}/restart`);
     await becomes(() => states('restarted.ipynb'), ['ended', 'ended']);
@@ -104,7 +126,8 @@ export function clientCases(current: () => Fleet): void {
   });
 
   slowTest('with keep-outputs off, nothing is recorded', async (t) => {
-    const set = (value: string): void => current().members.forEach(({ container }) => container.inside(`echo ${value} > /etc/regent/keep-outputs`));
+    const set = (value: string): void =>
+      current().members.forEach(({ container }) => container.inside(`echo ${value} > /etc/regent/keep-outputs`));
     set('off');
     t.after(() => set('on'));
     const notebook = await leave(t, 'unrecorded');

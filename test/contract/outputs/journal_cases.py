@@ -21,7 +21,7 @@ class Cell:
     def __init__(self, journal=None, name="a", hint=None):
         self.journal = journal or Journal(lambda: None)
         request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": name}, {"cellId": name, "regent": hint})
-        self.journal.on_request("page", request, [["s", "n.ipynb", "n", "notebook"]])
+        self.journal.on_request("page", 0, request, [["s", "n.ipynb", "n", "notebook"]])
         self.run = self.journal.runs.by_id[name]
 
     def send(self, kind, **content):

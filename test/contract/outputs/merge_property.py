@@ -89,7 +89,7 @@ class Simulation:
         self.entries = saved_entries(self.notebook(), shown, self.entries)
         self.saved = {cell["id"]: {"source": cell["source"], "ordinal": 0, "type": "code"} for cell in self.page}
         self.expected = {cell["id"]: cell["source"] for cell in self.page}
-        self.earlier, self.removed_lines = {}, set()
+        self.earlier, self.removed_lines, self.saved_at = {}, set(), self.now
 
     def write_elsewhere(self):
         if not self.has_other_writer:
@@ -112,7 +112,7 @@ class Simulation:
 
     def merge(self):
         before, entries = copy.deepcopy(self.file), self.entries
-        merged = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at)
+        merged = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at, self.saved_at)
         assert self.file == before, "the input is unchanged"
         self.file, self.entries = merged.notebook["cells"], merged.entries
         assert bool(merged.written) == (self.file != before), "a change is reported"
@@ -125,7 +125,7 @@ class Simulation:
         assert all(("id" in cell) == self.has_ids for cell in self.file), "the format stays"
         assert len(self.lines()) == len(set(self.lines())), "no output is repeated"
         assert self.removed_lines.isdisjoint(self.lines()), "removed output stays removed"
-        again = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at)
+        again = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at, self.saved_at)
         assert again.notebook["cells"] == self.file, "a second merge changes nothing"
         covered.update({"code": len(new_sources), "cells": len(self.file) - len(before), "removed": len(self.removed_lines)})
         covered.update(entry.status for entry in self.entries.values())

@@ -45,10 +45,10 @@ export function pageCases(current: () => Fleet): void {
   }
 
   /** Runs all cells, up to the first gate. */
-  async function startAnalysis(browser: BrowserContext, path: string): Promise<[Notebook, Tab]> {
+  async function startAnalysis(browser: BrowserContext, path: string, host?: string): Promise<[Notebook, Tab]> {
     for (const name of ['first', 'second']) rmSync(join(current().share, 'notebooks', name), { force: true });
     const notebook = await Notebook.create(current(), path, analysis);
-    const tab = await Tab.open(browser, notebook);
+    const tab = await Tab.open(browser, notebook, host);
     await tab.runAll();
     await tab.shows(1, 'before\n');
     return [notebook, tab];
@@ -86,11 +86,13 @@ export function pageCases(current: () => Fleet): void {
     assert.deepEqual(notebook.cells, expected);
   });
 
-  test('a second tab and a page that reloads in mid-cell continue live, and save the file of an undisturbed run', options, async (t) => {
+  test('a second tab and a page that reloads in mid-cell continue live through a failover, with the same file', options, async (t) => {
     const browser = await startBrowser(t);
     const expected = await reference(browser);
-    const [notebook, first] = await startAnalysis(browser, 'tabs.ipynb');
-    const second = await Tab.open(browser, notebook);
+    const proxy = await LossyProxy.to(current().leader.address);
+    t.after(() => proxy.close());
+    const [notebook, first] = await startAnalysis(browser, 'tabs.ipynb', `localhost:${proxy.port}`);
+    const second = await Tab.open(browser, notebook, `localhost:${proxy.port}`);
     await second.shows(1, 'before\n');
     notebook.pass('first');
     await second.shows(1, 'before\nbetween\n');
@@ -100,7 +102,10 @@ export function pageCases(current: () => Fleet): void {
       await tab.showsCounts('1******');
       await tab.banner.getByText('Cell 2 is running. Cells 3, 4, 5, 6, 7 are queued.').waitFor();
     }
+    proxy.target = null;
+    await kill(current().leader);
     notebook.pass('second');
+    proxy.target = current().leader.address;
     await becomes(() => notebook.cells, expected);
     for (const tab of [first, second]) {
       await tab.showsCounts('123456 ');
@@ -113,32 +118,36 @@ export function pageCases(current: () => Fleet): void {
   });
 
   for (const minor of [4, 5]) {
-    slowTest(`unsaved code that was run is kept, and another page answers its requests for input, in format 4.${minor}`, options, async (t) => {
-      const browser = await startBrowser(t);
-      const twin = 'n = globals().get("n", 0) + 1; print(n)';
-      const asking = 'import getpass; print(input("Name?"), len(getpass.getpass("Key?")))';
-      const notebook = await Notebook.create(current(), `typed${minor}.ipynb`, [twin, 'print("saved")', twin], minor);
-      const first = await Tab.open(browser, notebook);
-      await first.edit(1, 'print("typed")');
-      await first.page.locator('.jp-NotebookPanel-toolbar [data-command="notebook:insert-cell-below"]').click();
-      await first.showsCounts('    ');
-      await first.edit(2, asking);
-      await first.runAll();
-      await first.page.locator('.jp-Stdin').waitFor();
-      await first.page.close();
-      await becomes(() => notebook.sources, [twin, 'print("typed")', asking, twin]);
+    slowTest(
+      `unsaved code that was run is kept, and another page answers its requests for input, in format 4.${minor}`,
+      options,
+      async (t) => {
+        const browser = await startBrowser(t);
+        const twin = 'n = globals().get("n", 0) + 1; print(n)';
+        const asking = 'import getpass; print(input("Name?"), len(getpass.getpass("Key?")))';
+        const notebook = await Notebook.create(current(), `typed${minor}.ipynb`, [twin, 'print("saved")', twin], minor);
+        const first = await Tab.open(browser, notebook);
+        await first.edit(1, 'print("typed")');
+        await first.page.locator('.jp-NotebookPanel-toolbar [data-command="notebook:insert-cell-below"]').click();
+        await first.showsCounts('    ');
+        await first.edit(2, asking);
+        await first.runAll();
+        await first.page.locator('.jp-Stdin').waitFor();
+        await first.page.close();
+        await becomes(() => notebook.sources, [twin, 'print("typed")', asking, twin]);
 
-      const second = await Tab.open(browser, notebook);
-      await second.answer('Name?', 'Ada');
-      await second.answer('Key?', 'swordfish');
-      const printed = ['1\n', 'typed\n', 'Name? Ada\nKey? ········\nAda 9\n', '2\n'];
-      await becomes(() => [notebook.printed, notebook.counts], [printed, [1, 2, 3, 4]]);
-      await second.showsCounts('1234');
-      await second.save();
-      assert.deepEqual(notebook.printed, printed);
-      await becomes(() => isInJournals(current(), 'Ada 9'), true);
-      assert.equal(isInJournals(current(), 'swordfish'), false);
-    });
+        const second = await Tab.open(browser, notebook);
+        await second.answer('Name?', 'Ada');
+        await second.answer('Key?', 'swordfish');
+        const printed = ['1\n', 'typed\n', 'Name? Ada\nKey? ········\nAda 9\n', '2\n'];
+        await becomes(() => [notebook.printed, notebook.counts], [printed, [1, 2, 3, 4]]);
+        await second.showsCounts('1234');
+        await second.save();
+        assert.deepEqual(notebook.printed, printed);
+        await becomes(() => isInJournals(current(), 'Ada 9'), true);
+        assert.equal(isInJournals(current(), 'swordfish'), false);
+      },
+    );
   }
 
   slowTest('a second tab gets unsaved code and answers for the first, which can then go on', options, async (t) => {
@@ -202,6 +211,22 @@ export function pageCases(current: () => Fleet): void {
     notebook.pass('clear');
     await becomes(() => notebook.counts, [2, null]);
     assert.deepEqual([...notebook.sources, ...notebook.printed], ['"edited"', 'print("old")', 'late\n', '']);
+  });
+
+  slowTest('a new notebook that is closed with Save while it prints gets the rest', options, async (t) => {
+    const notebook = await Notebook.create(current(), 'new.ipynb', []);
+    const tab = await Tab.open(await startBrowser(t), notebook);
+    await tab.edit(
+      0,
+      'import os, time\nwhile not os.path.exists("saved"): print(end="\\r" + str(time.time())[-3:], flush=True); time.sleep(0.05)\nprint("\\rend")',
+    );
+    await tab.runAll();
+    await tab.cell(0).locator('.jp-OutputArea-output').waitFor();
+    await tab.menu('File', 'application:close');
+    await tab.page.locator('.jp-Dialog').getByRole('button', { name: 'Save' }).click();
+    await tab.cell(0).waitFor({ state: 'detached' });
+    notebook.pass('saved');
+    await becomes(() => [...notebook.printed, ...notebook.counts], ['end\n', 1]);
   });
 
   slowTest('Discard leaves the file as it was saved', options, async (t) => {

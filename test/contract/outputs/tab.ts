@@ -59,7 +59,9 @@ export class Tab {
   /** Fails if a dialog appears instead. */
   async save(): Promise<void> {
     const dialog = this.page.locator('.jp-Dialog');
-    const saved = this.page.waitForResponse((response) => response.request().method() === 'PUT' && /contents.*\.ipynb/.test(response.url()));
+    const saved = this.page.waitForResponse(
+      (response) => response.request().method() === 'PUT' && /contents.*\.ipynb/.test(response.url()),
+    );
     await this.menu('File', 'docmanager:save');
     await Promise.race([saved, dialog.waitFor()]);
     assert.deepEqual(await dialog.allTextContents(), []);

@@ -119,14 +119,16 @@ class OutputsContentsManager(VersionedContentsManager):
             runs = {run_id: PARTIAL if run_id in kept and self._journals.may_have(run_id) else at for run_id, at in lineage["runs"].values()}
             lineage = {"origin": lineage["origin"], "modifiedMs": lineage["modified"] * 1000, "runs": runs}
         is_current = model["content"] is not None and record.stamp == stamp_of(model["last_modified"], model["size"])
-        placed = {run.id: record.entries.get(run.id, Entry()) for run in self._journals.runs(path)} if is_current else {}
-        return {"lineage": lineage, "placed": {run_id: [one.index, one.revision] for run_id, one in placed.items() if one.status == "placed"}}
+        entries = {run.id: record.entries.get(run.id, Entry()) for run in self._journals.runs(path)} if is_current else {}
+        placed = {run_id: [entry.index, entry.revision] for run_id, entry in entries.items() if entry.status == "placed"}
+        return {"lineage": lineage, "placed": placed}
 
     async def _record_save(self, path: str, model: Model, saved: Model) -> None:
         entries = dict(self._ledger.of(path).entries)
         if model[FIELD]:
             entries = await asyncio.to_thread(lambda: saved_entries(normalized(model["content"]), model[FIELD], entries))
-        self._ledger.records[path] = Record(entries, stamp_of(saved["last_modified"], saved["size"]), self._ledger.of(path).edited_at)
+        stamp = stamp_of(saved["last_modified"], saved["size"])
+        self._ledger.records[path] = Record(entries, stamp, self._ledger.of(path).edited_at, saved_at=stamp[0])
         if entries:
             spawn(self._finish_save(path))
 

@@ -70,7 +70,7 @@ class Journal:
         self._asking: Recording | None = None
         self._size = 0
 
-    def on_request(self, owner: str, parts: list[bytes], sessions: list[list[Any]]) -> None:
+    def on_request(self, owner: str, connected_at: float, parts: list[bytes], sessions: list[list[Any]]) -> None:
         """Takes a client's message on the shell channel. A session is its id, path, name and type."""
         if b'"cellId"' not in parts[2]:
             return
@@ -79,7 +79,7 @@ class Journal:
         path = hint["path"] if hint else next((session[1] for session in sessions if session[3] == "notebook"), None)
         match header.get("msg_type"), header.get("msg_id"), path, metadata.get("cellId"), content.get("code"):
             case "execute_request", str(run_id), str(path), str(cell_id), str(source) if not content.get("silent"):
-                run = Run(run_id, path.strip("/"), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1)
+                run = Run(run_id, path.strip("/"), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1, connected_at)
                 self.forget([run_id, self._latest.get((run.path, cell_id), "")])
                 self.runs.by_id[run_id], self._recordings[run_id] = run, Recording(run, Area(run), owner)
                 self._latest[run.path, cell_id] = run_id

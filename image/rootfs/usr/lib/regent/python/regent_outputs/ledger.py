@@ -4,7 +4,7 @@ import asyncio
 import json
 import os
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from . import store
 from .merge import Entry
@@ -19,6 +19,7 @@ class Record:
     # The file's modification time and size after the last merge or save. A difference reveals another writer.
     stamp: list[float] | None = None
     edited_at: float = 0
+    saved_at: float = 0
     # Only merges lie between the file with the hash `origin` and that with `hash`. `runs` has the id and revision that each cell got.
     lineage: Json | None = None
     # Written before a merge replaces the file. It counts if the file has the hash of its lineage.
@@ -33,7 +34,7 @@ class Record:
 
 def _record(stored: Json) -> Record:
     entries = {run_id: Entry(**entry) for run_id, entry in stored["entries"].items()}
-    return Record(entries, stored["stamp"], stored["edited_at"], stored["lineage"], stored["intent"] and _record(stored["intent"]))
+    return replace(Record(**stored), entries=entries, intent=stored["intent"] and _record(stored["intent"]))
 
 
 def _stored(record: Record) -> Json:

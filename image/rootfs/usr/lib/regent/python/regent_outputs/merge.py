@@ -93,19 +93,20 @@ def saved_entries(notebook: Json, shown: Json, entries: dict[str, Entry]) -> dic
     return saved
 
 
-def merge(notebook: Json, runs: Iterable[Run], entries: dict[str, Entry], edited_at: float) -> Merged:
+def merge(notebook: Json, runs: Iterable[Run], entries: dict[str, Entry], edited_at: float, saved_at: float) -> Merged:
     """
-    `runs` are in the order of their requests. Attended ones are checked but not written. `edited_at` is the time of the last write that was
-    neither a merge nor a save that named its runs.
+    `runs` are in the order of their requests. Attended ones are checked but not written. `saved_at` is the time of the last save by a
+    page that named its runs, and `edited_at` that of the last write by anything else but a merge.
     """
-    return _Merge(notebook, entries, edited_at).apply(list(runs))
+    return _Merge(notebook, entries, edited_at, saved_at).apply(list(runs))
 
 
 class _Merge:
-    def __init__(self, notebook: Json, entries: dict[str, Entry], edited_at: float) -> None:
+    def __init__(self, notebook: Json, entries: dict[str, Entry], edited_at: float, saved_at: float) -> None:
         self._notebook = notebook
         self._entries = dict(entries)
         self._edited_at = edited_at
+        self._changed_at = max(edited_at, saved_at)
         self._cells: list[Json] = [dict(cell) for cell in notebook["cells"]]
         self._by_id = {cell["id"]: cell for cell in reversed(self._cells) if "id" in cell}
         # Cells without ids are found by the sources that they had before this merge.
@@ -188,7 +189,7 @@ class _Merge:
 
     def _is_derived(self, run: Run, cell: Json) -> bool:
         if run.hint is None:
-            return cell["cell_type"] == "code" and self._edited_at < run.requested_at
+            return cell["cell_type"] == "code" and self._changed_at < run.connected_at
         if (saved := run.hint["saved"]) and (saved["type"], saved["source"]) == (cell["cell_type"], cell["source"]):
             return "attachments" not in cell
         return cell["cell_type"] == "code" and cell["source"] in run.hint["earlier"]
@@ -196,7 +197,7 @@ class _Merge:
     def _insert(self, run: Run) -> None:
         after = run.hint and run.hint["after"]
         anchor = after and self._find(after["id"], _digest(after["source"]), after["ordinal"])
-        was_deleted = run.hint and run.hint["saved"]
+        was_deleted = run.hint["saved"] if run.hint else self._changed_at > run.connected_at
         if not run.is_in_notebook:
             self._entries[run.id] = DROPPED
         elif was_deleted or self._was_overruled(run) or (self._edited_at > run.requested_at and not anchor):

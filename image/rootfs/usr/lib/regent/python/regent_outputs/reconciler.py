@@ -108,7 +108,7 @@ class Reconciler:
         record = self.ledger.of(path)
         record.resolve_intent(file.hash)
         _note_other_writers(record, file)
-        merged = await asyncio.to_thread(merge, file.notebook, runs, dict(record.entries), record.edited_at)
+        merged = await asyncio.to_thread(merge, file.notebook, runs, dict(record.entries), record.edited_at, record.saved_at)
         self.ledger.records[path] = record
         if merged.written:
             await self._write(os_path, file, record, merged, is_final=all(run.state == "ended" for run in runs))

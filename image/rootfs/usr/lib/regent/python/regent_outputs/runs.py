@@ -28,6 +28,8 @@ class Run:
     hint: Json | None = None
     # If a console shares the kernel, an unknown cell may be one of the console's.
     is_in_notebook: bool = True
+    # When its client first connected. Without a hint, the client is assumed to know the file of that time.
+    connected_at: float = 0
     # queued, running or ended
     state: str = "queued"
     # The state in which the kernel was lost.

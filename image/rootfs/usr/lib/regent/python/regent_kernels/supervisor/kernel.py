@@ -89,7 +89,7 @@ class Kernel(Hosted):
             if header["channel"] == "stdin":
                 self.journal.on_input_reply(parts)
             elif header["channel"] == "shell" and regent_settings.keeps_outputs():
-                self.journal.on_request(client.owner, parts, self.record["sessions"])
+                self.journal.on_request(client.owner, client.first_seen_at, parts, self.record["sessions"])
 
     def answer(self, run_id: str, prompt_id: str, value: str) -> None:
         """Answers a request for input that went to another client, unless it has been answered."""
