@@ -115,8 +115,8 @@ class OutputsContentsManager(VersionedContentsManager):
         record = self._ledger.records.get(path, Record())
         lineages = (record.lineage, record.intent and record.intent.lineage)
         if lineage := next((one for one in lineages if one and one["hash"] == model.get("hash")), None):
-            kept = {run_id for run_id, entry in record.entries.items() if entry.status != "dropped"}
-            runs = {run_id: PARTIAL if run_id in kept and self._journals.may_have(run_id) else at for run_id, at in lineage["runs"].values()}
+            kept = {run_id for run_id, entry in record.entries.items() if entry.status != "dropped" and self._journals.may_have(run_id)}
+            runs = {run_id: PARTIAL if run_id in kept else revision for run_id, revision in lineage["runs"].values()}
             lineage = {"origin": lineage["origin"], "modifiedMs": lineage["modified"] * 1000, "runs": runs}
         is_current = model["content"] is not None and record.stamp == stamp_of(model["last_modified"], model["size"])
         entries = {run.id: record.entries.get(run.id, Entry()) for run in self._journals.runs(path)} if is_current else {}

@@ -62,7 +62,8 @@ class Run:
     def outputs(self, after: Mark | None = None) -> list[Json]:
         outputs: list[Json] = []
         for name, group in groupby((piece.output for piece in self.pieces_after(after).values()), lambda output: output.get("name")):
-            outputs += group if name is None else [stream(name, "".join(output["text"] for output in group))]
+            adjacent = list(group)
+            outputs += adjacent if name is None else [stream(name, "".join(output["text"] for output in adjacent))]
         return outputs
 
     def update_since(self, revision: int, after: Mark | None = None) -> Json:
