@@ -3,15 +3,12 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
-import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
 import { controlSocket } from '../../../src/adapters/ssh/jupyter-config.ts';
-import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { initialCluster } from '../../../src/domain/membership.ts';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
 import { until } from '../../patience.ts';
+import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { NodeRoot, type RealNode } from '../ports/real-node.ts';
 
 export const token = 'token';
@@ -40,18 +37,8 @@ export class Fleet {
   }
 
   static async create(): Promise<Fleet> {
-    const authority = await openAuthority('contract', memorySecrets());
-    const shell = createNodeShell({
-      clusterName: 'contract',
-      names: () => [],
-      authority,
-      etcdAuthority: await openEtcdAuthority('contract', memorySecrets()),
-      jupyterToken: token,
-      cookieSecret: 'cookie',
-      snapshotKey: 'a key',
-      standby: 'warm',
-    });
-    return new Fleet(shell, authority.daemonKeys[0]?.publicKey ?? '');
+    const { shell, daemonKey } = await openNotebookShell({ jupyterToken: token });
+    return new Fleet(shell, daemonKey);
   }
 
   get leader(): Member {

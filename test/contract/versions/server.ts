@@ -2,12 +2,9 @@
 import assert from 'node:assert/strict';
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
-import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
-import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import { grantLogin } from '../../../src/adapters/ssh/operator-login.ts';
 import type { Login } from '../../../src/targets/ssh/login.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
+import { openNotebookShell } from '../ports/notebook-shell.ts';
 import type { NodeRoot, RealNode } from '../ports/real-node.ts';
 
 const address = '127.61.0.1';
@@ -23,20 +20,9 @@ export interface Server {
 
 export async function startServer(root: NodeRoot, share: string): Promise<Server> {
   chmodSync(share, 0o755);
-  const authority = await openAuthority('contract', memorySecrets());
-  const shell = createNodeShell({
-    clusterName: 'contract',
-    names: () => [],
-    authority,
-    etcdAuthority: await openEtcdAuthority('contract', memorySecrets()),
-    jupyterToken: 'token',
-    baseUrl: new URL(baseUrl).pathname,
-    cookieSecret: 'cookie',
-    snapshotKey: 'a key',
-    standby: 'warm',
-  });
+  const { shell, authority, daemonKey } = await openNotebookShell({ jupyterToken: 'token', baseUrl: new URL(baseUrl).pathname });
   const node = { taskId: 'contract-s0-g1-i1', address };
-  const container = root.start(authority.daemonKeys[0]?.publicKey ?? '', node.taskId, share);
+  const container = root.start(daemonKey, node.taskId, share);
   const never = new AbortController().signal;
   await shell.provision(node, { expectedFingerprint: null, keepsJupyter: false }, never);
   await shell.startJupyter(node, never);
