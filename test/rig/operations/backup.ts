@@ -52,6 +52,19 @@ async function contents() {
   };
 }
 
+/** Overwrites `draft.txt` and deletes the folder `gone` through Jupyter. */
+async function createHistory(): Promise<void> {
+  await healthy();
+  await asUser('printf first > draft.txt; mkdir gone; printf deleted > gone/a');
+  const outside = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
+  const headers = { authorization: `token ${await regent('token')}` };
+  const body = JSON.stringify({ type: 'file', format: 'text', content: 'second' });
+  const saved = await outside.ask('/api/contents/draft.txt', { method: 'PUT', headers, body });
+  assert.equal(saved.status, 200, await saved.text());
+  assert.equal((await outside.ask('/api/contents/gone', { method: 'DELETE', headers })).status, 204);
+  await outside.close();
+}
+
 export function backupTests(): void {
   test('the schedule takes the first backup, and a restarted daemon waits for the set time', async () => {
     const first = await lastSuccess();
@@ -83,6 +96,12 @@ export function backupTests(): void {
     await asUser('rm endless');
     assert.deepEqual([backup?.lastSuccess, backup?.lastFailure?.code], [earlier, 'REGENT_BACKUP_INCOMPLETE']);
     assert.deepEqual(await listed(), [earlier.id]);
+  });
+
+  test('`versions` compares an overwritten file and lists a deleted folder', async () => {
+    await createHistory();
+    assert.match(await regent('versions', 'diff', 'draft.txt'), /^-first$.*^\+second$/ms);
+    assert.match(await regent('versions'), /deleted .* gone\//);
   });
 
   test('a restore does not overwrite the cluster', async () => {
@@ -123,5 +142,12 @@ export function backupTests(): void {
     await outside.close();
     const next = JSON.parse(await regent('backup', '--json')) as Backup;
     assert.deepEqual([next.clusterId, (await api.status()).backup?.repository], [saved.clusterId, moved]);
+  });
+
+  test('the restored cluster has the earlier versions and deleted folders', async () => {
+    const { versions } = JSON.parse(await regent('versions', 'list', 'draft.txt', '--json')) as { versions: { id: string }[] };
+    await regent('versions', 'restore', 'draft.txt', versions[0]?.id ?? assert.fail('no version'));
+    await regent('versions', 'restore', 'gone');
+    assert.equal(await asUser('cat draft.txt gone/a'), 'firstdeleted');
   });
 }
