@@ -6,6 +6,7 @@ import { IDefaultFileBrowser } from '@jupyterlab/filebrowser';
 import { IMainMenu } from '@jupyterlab/mainmenu';
 import { historyIcon } from '@jupyterlab/ui-components';
 import { Restorer } from './actions.ts';
+import { listOnlyCheckpoints, sendUploadSizes } from './contents.ts';
 import { VersionsPanel } from './panel.ts';
 import './style.css';
 
@@ -18,6 +19,8 @@ function activate(
   palette: ICommandPalette | null,
   menu: IMainMenu | null,
 ): void {
+  listOnlyCheckpoints(app.serviceManager.contents);
+  sendUploadSizes(app.serviceManager.contents, browser.model);
   const restorer = new Restorer(documents, browser.model);
   const tabs = new Set<MainAreaWidget<VersionsPanel>>();
 

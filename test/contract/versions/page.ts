@@ -1,9 +1,10 @@
 /** The plugin in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBrowser } from '../../browser/visitor.ts';
+import { until } from '../../patience.ts';
 import { skipUnless } from '../../prerequisites.ts';
 import { baseUrl, contents, save, type Server } from './server.ts';
 
@@ -21,7 +22,7 @@ function saveNotebook(source: string, text: string): Promise<unknown> {
 export function pageCases(current: () => Server): void {
   const skip = skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing');
 
-  test('JupyterLab restores an overwritten notebook and a deleted folder, and purges a history', { skip }, async (t) => {
+  test('JupyterLab restores an overwritten notebook and a deleted folder, purges, reverts and uploads', { skip }, async (t) => {
     const server = current();
     await saveNotebook('paid = sales[sales.paid]\nprint(paid.amount.sum())', '48210\n');
     const original = server.read('sales.ipynb');
@@ -29,6 +30,7 @@ export function pageCases(current: () => Server): void {
     await saveNotebook('print(len(sales))', '312\n');
     await contents('PUT', 'data', { type: 'directory' });
     await save('data/sales.csv', 'amount,paid\n');
+    await save('notes.txt', 'draft', 'opened');
     const settings = `${baseUrl}lab/api/settings/@jupyterlab/docmanager-extension:plugin?token=token`;
     assert.ok((await fetch(settings, { method: 'PUT', body: JSON.stringify({ raw: '{"autosave": false}' }) })).ok);
 
@@ -81,5 +83,31 @@ export function pageCases(current: () => Server): void {
     await press('Purge All…');
     await accept();
     await panel.getByText('No earlier versions.').waitFor();
+
+    // Revert to Checkpoint returns a file that had only saves to its content when it was opened.
+    const created = page.waitForResponse((response) => response.url().includes('notes.txt/checkpoints') && response.status() === 201);
+    await file('notes.txt').dblclick();
+    await created;
+    await page.locator('.jp-FileEditor').getByText('opened').click();
+    await save('notes.txt', 'edited', 'edited again');
+    await page.getByRole('menuitem', { name: 'File', exact: true }).click();
+    await page.locator('.lm-Menu [data-command="docmanager:restore-checkpoint"]').click();
+    await accept();
+    await until('the file is reverted', () => server.read('notes.txt') === 'opened', 60_000, 50);
+
+    // The chunks of an upload state the file's size.
+    const [path, size] = [join(server.share, 'large.bin'), 2 ** 20 + 1];
+    writeFileSync(path, Buffer.alloc(size));
+    const chooser = page.waitForEvent('filechooser');
+    const chunks: unknown[] = [];
+    await page.route(/large\.bin/, (route) => {
+      chunks.push(route.request().postDataJSON());
+      return route.continue();
+    });
+    await page.locator('[data-jp-item-name="uploader"]').click();
+    await (await chooser).setFiles(path);
+    await file('large.bin').waitFor();
+    assert.partialDeepStrictEqual(chunks, [{ chunk: 1, size }]);
+    assert.equal(server.read('large.bin').length, size);
   });
 }

@@ -10,13 +10,14 @@ import subprocess
 import time
 import traceback
 from contextlib import ExitStack, contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from unittest.mock import patch
 
 from tornado.web import HTTPError
 
 import regent_settings
-from regent_contents import remove_tree
+from regent_contents import AtomicContentsManager, remove_tree
 from regent_versions import retention
 from regent_versions.compare import compare
 from regent_versions.manager import VersionedContentsManager
@@ -38,6 +39,16 @@ class Server(VersionedContentsManager):
         for content in contents:
             await self.save({"type": "file", "format": "base64", "content": base64.b64encode(content).decode(), **more}, path)
 
+    async def write_notebook(self, path, *titles):
+        for title in titles:
+            content = {"cells": [], "metadata": {"title": title}, "nbformat": 4, "nbformat_minor": 5}
+            await self.save({"type": "notebook", "content": content}, path)
+
+    async def upload(self, path, mib, **more):
+        for chunk in (*range(1, mib), -1):
+            await self.write(path, bytes(MIB), chunk=chunk, **more)
+            self.maintain()
+
     async def contents(self, path):
         return [self.history.read(version) for version in await self.list_versions(path)]
 
@@ -50,6 +61,7 @@ class Server(VersionedContentsManager):
 
     def maintain(self, days_later=0.001):
         with patch("time.time", return_value=time.time() + days_later * 86400):
+            self.history.store.measure_trash()
             self.history.store.expire()
             self.history.store.repair()
 
@@ -121,9 +133,9 @@ async def checkpoints(server):
     ids = [(await server.create_checkpoint("a.txt"))["id"] for _ in range(3)]
     await server.delete_checkpoint(ids.pop(), "a.txt")
     await server.rename("a.txt", "b.txt")
-    same(len(await server.list_checkpoints("b.txt")), 4)
+    same(len(await server.list_checkpoints("b.txt")), 5)
     server.maintain(days_later=400)
-    same([each["id"] for each in await server.list_checkpoints("b.txt")], ["0", *ids])
+    same([each["id"] for each in await server.list_checkpoints("b.txt")], ["checkpoint", "0", *ids])
     for name, content in (("0", b"old"), (ids[0], b"2")):
         same(await server.revert("b.txt", name), content)
 
@@ -145,24 +157,147 @@ async def newest_checkpoint(server):
 @scenario
 async def first_checkpoint(server):
     """a save gives a notebook a checkpoint only if it has none, and succeeds without one"""
-
-    async def save(path, *titles):
-        for title in titles:
-            content = {"cells": [], "metadata": {"title": title}, "nbformat": 4, "nbformat_minor": 5}
-            await server.save({"type": "notebook", "content": content}, path)
-
     set_limit(1)
     sh("mkdir .ipynb_checkpoints; echo first | tee explicit.ipynb > .ipynb_checkpoints/old-checkpoint.ipynb")
     await server.create_checkpoint("explicit.ipynb")
-    await save("new.ipynb", "first")
-    await save("large.ipynb", "first" + " " * MIB)
+    await server.write_notebook("new.ipynb", "first")
+    await server.write_notebook("large.ipynb", "first" + " " * MIB)
     for path in ("new.ipynb", "large.ipynb", "old.ipynb", "explicit.ipynb"):
         server = Server()
-        await save(path, "second", "third")
+        await server.write_notebook(path, "second", "third")
         assert b"first" in await server.revert(path), path
     sh(f"rm -r {FOLDER}; touch {FOLDER}")
-    await save("other.ipynb", "saved")
+    await server.write_notebook("other.ipynb", "saved")
     assert b"saved" in sh("cat other.ipynb")
+
+
+@scenario
+async def single_checkpoint_scripts(server):
+    """scripts for Jupyter's single checkpoint get the same results, also for hidden files"""
+
+    async def write(manager, path, *contents):
+        for content in contents:
+            if path.startswith("."):
+                Path(path).write_bytes(content)
+            else:
+                await Server.write(manager, path, content)
+
+    sh("mkdir .d; touch a .a .d/a b .b .d/b")
+    for manager, name in ((AtomicContentsManager(root_dir=ROOT), "a"), (server, "b")):
+        for path in (name, f".{name}", f".d/{name}"):
+            same(await manager.list_checkpoints(path), [])
+            for content in (b"first", b"last"):
+                await write(manager, path, b"draft", content)
+                created = await manager.create_checkpoint(path)
+                same(created["last_modified"], datetime.fromtimestamp(os.stat(path).st_mtime, UTC))
+            for position in (0, -1):
+                await write(manager, path, b"edit", b"another edit")
+                listed = await manager.list_checkpoints(path)
+                same((listed[0]["id"], listed[-1]), ("checkpoint", created))
+                same(await Server.revert(manager, path, listed[position]["id"]), b"last")
+            for each in await manager.list_checkpoints(path):
+                await manager.delete_checkpoint(each["id"], path)
+            same(await manager.list_checkpoints(path), [])
+            with refused(404):
+                await manager.delete_checkpoint(created["id"], path)
+
+
+@scenario
+async def checkpoint_flood(server):
+    """one file's many checkpoints do not displace another's only one"""
+    set_limit(1)
+    for path in "abbbbbb":
+        Path(path).write_bytes(os.urandom(MIB // 5))
+        await server.create_checkpoint(path)
+    server.maintain()
+    same(await server.contents("a"), [sh("cat a")])
+
+
+@scenario
+async def busy_store(server):
+    """no save waits for the store, and the first checkpoint survives a crash and a write in place"""
+    server.maintain()
+    for each, path in ((server, "loaded.ipynb"), (Server(), "failover.ipynb")):
+        with each.history.store._lock:
+            await asyncio.wait_for(each.write_notebook(path, "first"), 60)
+            sh(f"echo overwritten > {path}")
+            await asyncio.wait_for(each.write_notebook(path, "second", "third"), 60)
+        same([version.kind for version in await Server().list_versions(path)], ["checkpoint", "save", "save"])
+        assert b"first" in await Server().revert(path)
+
+
+@scenario
+async def wrong_clocks(_):
+    """versions keep their order when each leader's clock is behind the last one's, and expire by their own time"""
+    contents = [b"%d" % k for k in range(6)]
+    for k, content in enumerate(contents):
+        with patch("time.time", return_value=time.time() + (5 - k) * 86400):
+            await (server := Server()).write("a", content)
+            if k == 2:
+                await server.create_checkpoint("a")
+                server.maintain()
+    await server.create_checkpoint("a")
+    same((await server.contents("a"), await server.revert("a")), (contents, b"5"))
+    await server.write("b", b"1", b"2")
+    await server.delete("b")
+    server.maintain(days_later=31)
+    same(await server.contents("b"), [])
+
+
+@scenario
+async def growing_trash(server):
+    """the limits hold for what a process writes to a deleted folder or file, and the deleted content goes last"""
+    set_limit(2)
+    sh("mkdir d; head -c 500K /dev/zero > d/work")
+    with open("log", "wb") as log:
+        os.chdir("d")
+        for path in ("d", "log"):
+            await server.delete(path)
+        server.maintain()
+        log.write(bytes(3 * MIB))
+    sh("head -c 5M /dev/zero | split -b 100K; touch -d '1 minute' x*")
+    server.maintain()
+    assert stored_mib() <= 2
+    sh("cat /dev/zero > filler || true")
+    await server.write("a", bytes(5 * MIB))
+    same(await server.contents("d/work"), [bytes(500 << 10)])
+
+
+async def fill_share(server):
+    """Leaves 3 MiB free, beside 8 versions of 1 MiB."""
+    await server.write("a", *(os.urandom(MIB) for _ in range(9)))
+    server.maintain()
+    sh("cat /dev/zero > filler; truncate -s -3M filler")
+
+
+@scenario
+async def oversized_uploads(server):
+    """an upload that cannot fit costs no history and leaves no data, but one that can gets room"""
+    await fill_share(server)
+    for more in ({}, {"size": 20 * MIB}):
+        with refused(500):
+            await server.upload("b", 20, **more)
+        with refused(409):
+            await server.write("b", b"late", chunk=-1)
+        same((len(await server.contents("a")), sh("find /shared/.jupyter/staging -size +1")), (8, b""))
+    await server.upload("b", 6, size=6 * MIB)
+    sh("cat /dev/zero >> filler || true")
+    await server.upload("c", 2)
+    same(sh("cat b c"), bytes(8 * MIB))
+
+
+@scenario
+async def oversized_saves(server):
+    """a save that cannot fit costs no history, whatever its encoding, and one that fails with space left not all of it"""
+    await fill_share(server)
+    with refused(500):
+        await server.save({"type": "file", "format": "text", "content": "笔" * 4 * MIB}, "b")
+    with refused(500):
+        await server.write_notebook("b.ipynb", json.loads("[" * 100 + "0," * 120_000 + "0" + "]" * 100))
+    same(len(await server.contents("a")), 8)
+    with patch("os.replace", side_effect=OSError(errno.EDQUOT, "")), patch("regent_versions.manager.ROOM_TIMEOUT_S", 0), refused(500):
+        await server.write("b", b"1")
+    same(len(await server.contents("a")), 7)
 
 
 @scenario
@@ -312,7 +447,7 @@ async def size_limit(server):
 async def thinning(_):
     """saves are thinned to hours after a day and to days after a week, and expire after 30 days"""
     day, now = retention.DAY_MS, 100 * retention.DAY_MS
-    versions = [Version(at, "a", "save", at, 1, blob=str(at), stored=1) for at in range(60 * day, now, day // 144)]
+    versions = [Version(at, at, "a", "save", at, 1, blob=str(at), stored=1) for at in range(60 * day, now, day // 144)]
     kept = retention.select(versions, now, MIB)
     same([sum(1 for at in kept if at // day == 99 - age) for age in range(32)], [144, *[24] * 6, *[1] * 23, 0, 0])
 

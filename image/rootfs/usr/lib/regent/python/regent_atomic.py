@@ -174,6 +174,16 @@ def _is_glusterfs(device: int) -> bool:
     return False
 
 
+def staged_bytes() -> int:
+    """The space that unfinished saves and uploads take."""
+    total = 0
+    with suppress(FileNotFoundError):
+        for name in os.listdir(STAGING):
+            with suppress(FileNotFoundError):
+                total += os.lstat(os.path.join(STAGING, name)).st_size if name.startswith((UPLOAD_PREFIX, _OWN_PREFIX)) else 0
+    return total
+
+
 def start_sweeping() -> None:
     """Removes replaced files, expired uploads and what earlier servers left in STAGING. Only the Jupyter that serves may call this."""
 

@@ -70,6 +70,15 @@ class Upload:
                 shutil.copyfile(self._data, staged)
             os.unlink(self._data)
 
+    def received_bytes(self) -> int:
+        return os.stat(self._data).st_size if self._is_staged() else 0
+
+    def discard(self) -> None:
+        """Frees the chunks of an incomplete upload. The record stays, so that later chunks are refused."""
+        if (progress := self._progress()) is None or progress.chunk != LAST:
+            with suppress(FileNotFoundError):
+                os.unlink(self._data)
+
     def _is_staged(self) -> bool:
         """os.path.exists() would also be false if the share failed."""
         try:

@@ -19,8 +19,10 @@ from tornado.web import HTTPError, authenticated
 
 from regent_settings import versions_bytes
 
+from . import legacy
+from .checkpoints import modified_at
 from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare
-from .manager import VersionedContentsManager, http_errors, time_of
+from .manager import VersionedContentsManager, http_errors
 from .version import Version
 
 
@@ -118,12 +120,13 @@ def _current_content(file: str) -> bytes | None:
 
 
 def _model(version: Version) -> dict[str, Any]:
+    is_modified = version.kind == "save" or version.id == legacy.ID
     return {
         "id": str(version.id),
         "path": version.path,
         "kind": version.kind,
         "type": version.type,
-        "atMs": round(time_of(version).timestamp() * 1000),
+        "atMs": round(modified_at(version).timestamp() * 1000) if is_modified else version.at_ms,
         "bytes": version.size,
         "omittedFiles": version.omitted,
     }

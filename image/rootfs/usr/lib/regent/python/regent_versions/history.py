@@ -17,7 +17,7 @@ from .files import status_of, stored_bytes, unless_full
 from .index import Index
 from .objects import DamagedError
 from .store import Store, log, renamed, spare_bytes, undelete
-from .version import Version, is_live_checkpoint, is_within, new_id
+from .version import Kind, Version, is_within, now_ms
 
 
 def is_kept(size: int) -> bool:
@@ -41,7 +41,7 @@ class History:
                 return False
             try:
                 if not is_in_place:
-                    entry = self._add_incoming(path, file)
+                    entry = self._add_incoming(path, "save", file)
                 elif entry:
                     incoming.copy_to(entry, file)
             except OSError as error:
@@ -59,7 +59,7 @@ class History:
                 if version.blob and version.path == path:
                     found.append(version)
                 elif not version.blob and is_within(path, version.path) and (copy := self.store.trash.find(version, path)):
-                    found.append(version if version.path == path else _deletion(version.id, path, copy[1]))
+                    found.append(version if version.path == path else _deletion(version.id, version.at_ms, path, copy[1]))
         return sorted(found)
 
     def deletions(self, folder: str) -> list[Version]:
@@ -83,15 +83,17 @@ class History:
         with self.store.open() as index:
             return Path(self._locate(index, version)).read_bytes()
 
-    def has_checkpoint(self, path: str) -> bool:
-        """Every save of a notebook asks this, so it rarely waits for the store."""
-        is_listed = any(each.path == path and is_live_checkpoint(each) for each in self.store.peek())
-        return is_listed or bool(legacy.versions(self._root, path))
+    def offer_checkpoint(self, path: str) -> None:
+        """Makes the current content a checkpoint, unless the file turns out to have one. It takes no lock."""
+        if not legacy.versions(self._root, path):
+            self._add_incoming(path, "checkpoint", os.path.join(self._root, path))
+            self.store.offered.add(path)
+            self._changed.set()
 
     def checkpoint(self, path: str) -> Version:
-        supersedes = next((copy.modified_ms for copy in legacy.versions(self._root, path)), None)
+        supersedes = next((copy.modified_s for copy in legacy.versions(self._root, path)), None)
         with self.store.open() as index:
-            version = self.store.read_version(new_id(), path, "checkpoint", os.path.join(self._root, path))
+            version = self.store.read_version(self.store.ids.new(), path, "checkpoint", os.path.join(self._root, path))
             index.change([version._replace(supersedes=supersedes)])
         self._changed.set()
         return version
@@ -120,7 +122,7 @@ class History:
         status = os.lstat(source)
         try:
             with self.store.open() as index:
-                deletion = _deletion(new_id(), path, status)
+                deletion = _deletion(self.store.ids.new(), now_ms(), path, status)
                 versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
                 versions = [each._replace(deletion=deletion.id) for each in versions]
                 # On a full share, users delete in order to free space.
@@ -186,12 +188,12 @@ class History:
         if only in (None, legacy.ID):
             legacy.purge(os.path.join(self._root, top))
 
-    def _add_incoming(self, path: str, file: str) -> str:
+    def _add_incoming(self, path: str, kind: Kind, file: str) -> str:
         try:
-            return self.store.incoming.add(path, file)
+            return self.store.incoming.add(self.store.ids.new(), path, kind, file)
         except FileNotFoundError:
             self.store.create()
-            return self.store.incoming.add(path, file)
+            return self.store.incoming.add(self.store.ids.new(), path, kind, file)
 
     def _locate(self, index: Index, version: Version) -> str:
         if (deletion := index.versions.get(version.id)) and (found := self.store.trash.find(deletion, version.path)):
@@ -207,8 +209,8 @@ class History:
         self._changed.set()
 
 
-def _deletion(deletion_id: int, path: str, status: os.stat_result) -> Version:
+def _deletion(deletion_id: int, at_ms: int, path: str, status: os.stat_result) -> Version:
     kind = trash.type_of(status)
     size, stored = (0, 0) if kind == "directory" else (status.st_size, stored_bytes(status.st_size))
     mode = stat.S_IMODE(status.st_mode)
-    return Version(deletion_id, path, "deleted", status.st_mtime_ns // 10**6, size, mode, kind, stored=stored, deletion=deletion_id)
+    return Version(deletion_id, at_ms, path, "deleted", status.st_mtime, size, mode, kind, stored=stored, deletion=deletion_id)

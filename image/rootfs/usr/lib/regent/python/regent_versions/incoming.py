@@ -1,6 +1,8 @@
 """
 Replaced files that are not in the index yet. A link's name is ID-PATH, so that one operation records a version, and the next Jupyter finds
 it after a crash. A path that is too long for a name is the target of the symbolic link ID.path.
+
+ID+PATH is a copy of a saved notebook. It becomes the notebook's checkpoint, unless the index has one.
 """
 
 import os
@@ -11,40 +13,49 @@ from urllib.parse import unquote
 
 from regent_atomic import staged_path
 
-from .version import new_id
+from .version import Kind
 
 NAME_MAX = 255
-NAME = re.compile(r"([0-9]+)-(.*)", re.DOTALL)
+NAME = re.compile(r"([0-9]+)[-+]")
 
 
 class Incoming:
     def __init__(self, folder: str) -> None:
         self.folder = folder
 
-    def add(self, path: str, file: str) -> str:
+    def add(self, version_id: int, path: str, kind: Kind, file: str) -> str:
         """Returns the entry's location."""
-        prefix = os.path.join(self.folder, str(new_id()))
-        entry = f"{prefix}-{path.replace('%', '%25').replace('/', '%2F')}"
+        prefix = os.path.join(self.folder, str(version_id))
+        short_entry = prefix + ("-" if kind == "save" else "+")
+        entry = short_entry + path.replace("%", "%25").replace("/", "%2F")
         if len(os.fsencode(os.path.basename(entry))) > NAME_MAX:
-            entry = f"{prefix}-"
+            entry = short_entry
             os.symlink(path, f"{prefix}.path")
-        try:
-            os.link(file, entry)
-        except OSError:
+        # A checkpoint's file is still in use, and may be rewritten in place.
+        if kind == "save":
             # The file may belong to another user or file system.
-            copy_to(entry, file)
+            with suppress(OSError):
+                os.link(file, entry)
+                return entry
+        copy_to(entry, file)
         return entry
 
     def entries(self) -> list[tuple[int, str]]:
         """Ids and locations, oldest first."""
-        matches = map(NAME.fullmatch, os.listdir(self.folder))
-        return sorted((int(match[1]), os.path.join(self.folder, match[0])) for match in matches if match)
+        matches = map(NAME.match, os.listdir(self.folder))
+        return sorted((int(match[1]), os.path.join(self.folder, match.string)) for match in matches if match)
 
 
 def copy_to(entry: str, file: str) -> None:
     with staged_path(entry) as staged:
         shutil.copy2(file, staged)
+        with open(staged, "rb") as copy:
+            os.fsync(copy.fileno())
         os.replace(staged, entry)
+
+
+def kind_of(entry: str) -> Kind:
+    return "save" if _after_id(entry).startswith("-") else "checkpoint"
 
 
 def path_of(entry: str) -> str:
@@ -59,4 +70,8 @@ def remove(entry: str) -> None:
 
 
 def _encoded_path(entry: str) -> str:
-    return os.path.basename(entry).partition("-")[2]
+    return _after_id(entry)[1:]
+
+
+def _after_id(entry: str) -> str:
+    return os.path.basename(entry).lstrip("0123456789")

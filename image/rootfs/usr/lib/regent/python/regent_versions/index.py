@@ -1,11 +1,12 @@
 """
 The list of versions: a log on the share, and its result in memory. Each line is one atomic change:
 
-    {"put": [VERSION, …], "drop": [ID, …], "renaming": [OLD, NEW] or null}
+    {"put": [VERSION, …], "drop": [ID, …], "renaming": [OLD, NEW] or null, "last": HIGHEST ID SO FAR}
 """
 
 import json
 import os
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -15,12 +16,14 @@ from .files import is_full, status_of, unless_full
 from .version import Version
 
 SPARE_RECORDS = 1000
+TAIL_BYTES = 4096
 
 
 class Index:
     def __init__(self, path: str) -> None:
         self._path = path
         self._records = 0
+        self._last_id = 0
         self._is_unsaved = False
         self.versions: dict[int, Version] = {}
         # A rename that was announced, and whose outcome is not recorded yet.
@@ -45,7 +48,7 @@ class Index:
             return
         try:
             with open(self._path, "ab") as file:
-                file.write(_line(put, drop, renaming))
+                file.write(_line(put, drop, renaming, self._last_id_with(put)))
                 file.flush()
                 os.fsync(file.fileno())
                 self._size = file.tell()
@@ -65,12 +68,16 @@ class Index:
         return self._is_unsaved or self._records > 2 * len(self.versions) + SPARE_RECORDS
 
     def compact(self) -> None:
-        lines = b"".join(_line([version], [], None) for version in self.versions.values())
+        lines = b"".join(_line([version], [], None, self._last_id) for version in self.versions.values())
         with replacement_file(self._path) as file:
             file.write(lines)
         self._size, self._records, self._is_unsaved = len(lines), len(self.versions), False
 
+    def _last_id_with(self, put: Sequence[Version]) -> int:
+        return max([self._last_id, *(version.id for version in put)])
+
     def _apply(self, put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None) -> None:
+        self._last_id = self._last_id_with(put)
         self.versions.update((version.id, version) for version in put)
         for dropped in drop:
             self.versions.pop(dropped, None)
@@ -78,7 +85,17 @@ class Index:
         self._records += max(1, len(put))
 
 
-def _line(put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None) -> bytes:
+def read_last_id(path: str) -> int:
+    """Reads only the end of the log, unless a long line is cut short there."""
+    with suppress(FileNotFoundError), open(path, "rb") as file:
+        for start in (max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES), 0):
+            file.seek(start)
+            if found := re.findall(rb',"last":([0-9]+)}', file.read()):
+                return int(found[-1])
+    return 0
+
+
+def _line(put: Sequence[Version], drop: Sequence[int], renaming: tuple[str, str] | None, last_id: int) -> bytes:
     """The separator comes first, so that an interrupted append cannot damage the next line."""
-    change = {"put": [version._asdict() for version in put], "drop": drop, "renaming": renaming}
+    change = {"put": [version._asdict() for version in put], "drop": drop, "renaming": renaming, "last": last_id}
     return b"\n" + json.dumps(change, separators=(",", ":")).encode()

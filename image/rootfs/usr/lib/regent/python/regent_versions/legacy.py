@@ -23,7 +23,7 @@ def location(file: str) -> str:
 def versions(root: str, path: str) -> list[Version]:
     with suppress(PermissionError):
         if (status := status_of(location(os.path.join(root, path)))) and stat.S_ISREG(status.st_mode):
-            return [Version(ID, path, "checkpoint", status.st_mtime_ns // 10**6, status.st_size, stat.S_IMODE(status.st_mode))]
+            return [Version(ID, 0, path, "checkpoint", status.st_mtime, status.st_size, stat.S_IMODE(status.st_mode))]
     return []
 
 
@@ -32,7 +32,7 @@ def newest_checkpoint(oldest_first: list[Version]) -> Version | None:
     if not (checkpoints := list(filter(is_live_checkpoint, oldest_first))):
         return None
     first, last = checkpoints[0], checkpoints[-1]
-    return first if first.id == ID and first.modified_ms != last.supersedes else last
+    return first if first.id == ID and first.modified_s != last.supersedes else last
 
 
 def copy_into(file: str, target: IO[bytes]) -> None:

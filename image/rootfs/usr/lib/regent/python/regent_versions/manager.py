@@ -2,14 +2,12 @@
 
 import asyncio
 import errno
-import json
 import os
 import stat
 import time
 from collections.abc import Awaitable, Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from datetime import UTC, datetime
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
@@ -20,12 +18,13 @@ from regent_atomic import KeepPrevious, replacement_file
 from regent_contents import AtomicContentsManager, Model, move
 from regent_kernels.share import is_outage
 from regent_settings import versions_bytes
+from regent_uploads import LAST, Upload
 
-from . import legacy
+from . import checkpoints, legacy
 from .files import is_full, status_of
 from .history import History, is_kept
 from .objects import DamagedError
-from .store import FOLDER
+from .store import FOLDER, INDEX
 from .version import Version
 
 # A brick of GlusterFS notices free space within 5 s.
@@ -48,18 +47,14 @@ def http_errors(action: str) -> Generator[None]:
         raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error
 
 
-def time_of(version: Version) -> datetime:
-    """When the content was saved, made a checkpoint or deleted."""
-    is_modified = version.kind == "save" or version.id == legacy.ID
-    return datetime.fromtimestamp(min(max(version.modified_ms / 1000, 0), time.time()) if is_modified else version.id / 1000, UTC)
-
-
 class VersionedContentsManager(AtomicContentsManager):
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
         self.history = History(self.root_dir)
         # Requests that wait for the store must not occupy the threads that uploads and listings need.
         self._history_threads = ThreadPoolExecutor(8)
+        # The list has the newest checkpoint under two ids, and a client may delete both. These are the second ids, by path.
+        self._deleted_aliases: dict[str, str] = {}
 
     async def in_history_thread[T](self, work: Callable[..., T], *args: Any) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._history_threads, work, *args)
@@ -67,14 +62,23 @@ class VersionedContentsManager(AtomicContentsManager):
     def history_path(self, path: str) -> str:
         """Normalizes an API path. Raises HTTPError if it is hidden or outside the root."""
         relative = self._relative(self._get_os_path(path))
-        if not self.allow_hidden and "/." in f"/{relative}":
+        if self._is_excluded(path):
             raise HTTPError(404, f"Hidden files have no versions: {relative}")
         return relative
 
     async def save(self, model: Model, path: str = "") -> Model:
         is_notebook = model.get("type") == "notebook" and "content" in model and model.get("chunk") is None
-        save = self._save_notebook_model if is_notebook and versions_bytes() else super().save
-        return await self._with_room(self._get_os_path(path), lambda: save(model, path), lambda: _size_of(model))
+        save = self._save_notebook_model if is_notebook and versions_bytes() and not self._is_excluded(path) else super().save
+        os_path = self._get_os_path(path)
+        try:
+            return await self._with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
+        except HTTPError as error:
+            if is_full(error) and model.get("chunk") is not None:
+                # Its chunks would keep the share full, and later saves would displace the history.
+                async with self._upload_lock:
+                    with suppress(OSError):
+                        await asyncio.to_thread(lambda: Upload(os_path).discard())
+            raise
 
     async def list_versions(self, path: str) -> list[Version]:
         with http_errors(f"list the versions of {path.strip('/')}"):
@@ -111,44 +115,56 @@ class VersionedContentsManager(AtomicContentsManager):
         with http_errors(f"purge the history of {path}"):
             await self.in_history_thread(self.history.purge, self.history_path(path))
 
-    async def purge_version(self, path: str, version_id: str) -> None:
+    async def purge_version(self, path: str, version_id: str) -> Version:
         version = await self.find_version(path, version_id)
         with http_errors(f"purge a version of {path}"):
             await self.in_history_thread(self.history.purge, version.path, version.id)
+        return version
 
     async def list_checkpoints(self, path: str) -> list[Model]:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if versions_bytes():
+        if versions_bytes() and not self._is_excluded(path):
             try:
-                versions = await self.in_history_thread(self.history.versions, self.history_path(path))
-                newest = legacy.newest_checkpoint(versions)
-                return [_checkpoint_model(version, version == newest) for version in versions if not version.deletion]
+                return checkpoints.listing(await self.in_history_thread(self.history.versions, self.history_path(path)))
             except OSError as error:
                 self._fall_back(error)
         return await super().list_checkpoints(path)
 
     async def create_checkpoint(self, path: str) -> Model:  # pyright: ignore[reportIncompatibleMethodOverride]
+        self._deleted_aliases.pop(path.strip("/"), None)
         with http_errors(f"create a checkpoint of {path.strip('/')}"):
             status = await self.in_history_thread(os.stat, self._get_os_path(path))
-            if stat.S_ISREG(status.st_mode) and is_kept(status.st_size):
+            if stat.S_ISREG(status.st_mode) and is_kept(status.st_size) and not self._is_excluded(path):
                 create = partial(self.in_history_thread, self.history.checkpoint, self.history_path(path))
                 try:
-                    return _checkpoint_model(await self._with_room(FOLDER, create, lambda: status.st_size))
+                    return checkpoints.model_of(await self._with_room(FOLDER, create, lambda: status.st_size))
                 except OSError as error:
                     self._fall_back(error)
             return await super().create_checkpoint(path)
 
     async def restore_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if await self._is_local_checkpoint(checkpoint_id, path):
-            return await super().restore_checkpoint(checkpoint_id, path)
+        if await self._is_jupyters_checkpoint(checkpoint_id, path):
+            with http_errors(f"restore {path.strip('/')}"):
+                return await super().restore_checkpoint(checkpoint_id, path)
         await self.restore_version(path.strip("/"), checkpoint_id, path.strip("/"))
 
     async def delete_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if await self._is_local_checkpoint(checkpoint_id, path):
+        if await self._is_jupyters_checkpoint(checkpoint_id, path):
             return await super().delete_checkpoint(checkpoint_id, path)
-        await self.purge_version(path.strip("/"), checkpoint_id)
+        path = self.history_path(path)
+        if self._deleted_aliases.get(path) == checkpoint_id:
+            del self._deleted_aliases[path]
+            return
+        version_id = str((await self.purge_version(path, checkpoint_id)).id)
+        if checkpoint_id == legacy.NAME:
+            self._deleted_aliases[path] = version_id
 
-    async def _is_local_checkpoint(self, checkpoint_id: str, path: str) -> bool:
-        """Jupyter keeps its own checkpoints of a read-only folder in the container."""
+    def _is_excluded(self, path: str) -> bool:
+        return not self.allow_hidden and "/." in f"/{self._relative(self._get_os_path(path))}"
+
+    async def _is_jupyters_checkpoint(self, checkpoint_id: str, path: str) -> bool:
+        """Jupyter keeps its own checkpoints of hidden files, and in the container those of a read-only folder."""
+        if self._is_excluded(path):
+            return True
         folder = os.path.dirname(self._get_os_path(path))
         return checkpoint_id == legacy.NAME and not os.access(folder, os.W_OK) and bool(await super().list_checkpoints(path))
 
@@ -161,10 +177,15 @@ class VersionedContentsManager(AtomicContentsManager):
         return legacy.newest_checkpoint(legacy.versions(self.root_dir, path))
 
     async def _ensure_checkpoint(self, path: str, size: int) -> None:
-        """As in Jupyter, a saved notebook always has a checkpoint. This one neither fails the save nor makes room."""
+        """As in Jupyter, a saved notebook always has a checkpoint. This one never fails the save, makes room or waits for the store."""
+        if has_checkpoint := self.history.store.has_checkpoint(path):
+            return
         try:
-            if not await asyncio.to_thread(self.history.has_checkpoint, path):
-                await (self.in_history_thread(self.history.checkpoint, path) if is_kept(size) else super().create_checkpoint(path))
+            if is_kept(size):
+                await asyncio.to_thread(self.history.offer_checkpoint, path)
+            # Jupyter's own checkpoint would supersede one in an index that is not loaded yet.
+            elif (has_checkpoint is False or not status_of(INDEX)) and not await super().list_checkpoints(path):
+                await super().create_checkpoint(path)
         except (OSError, HTTPError) as error:
             self.log.warning("Cannot create the first checkpoint of %r: %s", path, error)
 
@@ -231,7 +252,7 @@ class VersionedContentsManager(AtomicContentsManager):
         self.emit(data={"action": "save", "path": path})
         return saved
 
-    async def _with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int]) -> T:
+    async def _with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
         """On a full share, gives up as much history as the write should need, and then all of it."""
         attempts, deadline = [False, True], 0.0
         while True:
@@ -244,26 +265,27 @@ class VersionedContentsManager(AtomicContentsManager):
                     await asyncio.sleep(ROOM_RETRY_S)
                     continue
                 while attempts:
-                    if await self._make_room(target, size(), attempts.pop(0)):
+                    if await self._make_room(target, size, attempts.pop(0)):
                         break
                 else:
                     raise
                 deadline = time.monotonic() + ROOM_TIMEOUT_S
 
-    async def _make_room(self, target: str, needed: int, is_last_attempt: bool) -> bool:
+    async def _make_room(self, target: str, size: Callable[[], int | None], is_last_attempt: bool) -> bool:
         try:
-            return await self.in_history_thread(self.history.store.make_room, target, needed, is_last_attempt)
+            return await self.in_history_thread(lambda: self.history.store.make_room(target, size(), is_last_attempt))
         except OSError as error:
             self.log.warning("Cannot free earlier versions: %s", error)
             return False
 
 
-def _size_of(model: Model) -> int:
+def _needed_bytes(model: Model, os_path: str) -> int | None:
+    """For a chunk, what the rest of its upload needs. None if the client does not state the file's `size`."""
     content = model.get("content")
-    size = len(content if isinstance(content, str) else json.dumps(content, ensure_ascii=False))
-    return size * 3 // 4 if model.get("format") == "base64" else size
-
-
-def _checkpoint_model(version: Version, is_newest: bool = True) -> Model:
-    name = legacy.NAME if is_newest and version.id == legacy.ID else str(version.id)
-    return {"id": name, "last_modified": time_of(version), "kind": version.kind}
+    if model.get("chunk") not in (None, LAST):
+        return max(0, size - Upload(os_path).received_bytes()) if isinstance(size := model.get("size"), int) else None
+    if model.get("type") == "notebook":
+        content = nbformat.writes(nbformat.from_dict(content))
+    if not isinstance(content, str):
+        return 0
+    return len(content) * 3 // 4 if model.get("format") == "base64" else len(content.encode(errors="replace"))

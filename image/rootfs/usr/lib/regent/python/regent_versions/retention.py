@@ -27,16 +27,16 @@ def used_bytes(versions: Iterable[Version]) -> int:
 
 def repeats(version: Version, previous: Version | None) -> bool:
     """Whether `previous` can stand for `version`. A much older one would expire too early."""
-    return previous is not None and previous.blob == version.blob and version.id - previous.id <= DAY_MS
+    return previous is not None and previous.blob == version.blob and version.at_ms - previous.at_ms <= DAY_MS
 
 
 def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
     """The ids of the versions to keep within `budget` bytes."""
     oldest_first = sorted(versions)
-    latest_saves = set({version.path: version.id for version in oldest_first if version.kind == "save"}.values())
+    latest = set({(version.path, version.kind): version.id for version in oldest_first if version.blob}.values())
     kept: set[int] = set()
     blobs: set[str] = set()
-    for version in _by_priority(_thin(oldest_first, latest_saves, now_ms), latest_saves):
+    for version in _by_priority(_thin(oldest_first, latest, now_ms), latest):
         cost = 0 if version.blob and version.blob in blobs else version.stored
         if cost <= budget and len(kept) < MAX_VERSIONS:
             budget -= cost
@@ -45,30 +45,31 @@ def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
     return kept
 
 
-def _thin(oldest_first: list[Version], latest_saves: set[int], now_ms: int) -> list[Version]:
+def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Version]:
     """A period keeps its first version, which is the content from before that period's edits."""
+    times = {version.id: version.at_ms for version in oldest_first}
     periods: set[tuple[str, int, int]] = set()
     kept: list[Version] = []
     for version in oldest_first:
-        age_ms = now_ms - version.id
-        if version.deletion and now_ms - version.deletion > EXPIRY_MS:
+        age_ms = now_ms - version.at_ms
+        if version.deletion and now_ms - times.get(version.deletion, version.deletion) > EXPIRY_MS:
             continue
         if version.kind == "save" and age_ms > DAY_MS:
             length_ms = HOUR_MS if age_ms <= 7 * DAY_MS else DAY_MS
-            period = (version.path, length_ms, version.id // length_ms)
-            if age_ms > EXPIRY_MS or (period in periods and version.id not in latest_saves):
+            period = (version.path, length_ms, version.at_ms // length_ms)
+            if age_ms > EXPIRY_MS or (period in periods and version.id not in latest):
                 continue
             periods.add(period)
         kept.append(version)
     return kept
 
 
-def _by_priority(oldest_first: list[Version], latest_saves: set[int]) -> list[Version]:
+def _by_priority(oldest_first: list[Version], latest: set[int]) -> list[Version]:
     """The group that takes the most space loses its oldest version first, so that a flood of one kind cannot displace the others."""
     newer_bytes: Counter[tuple[str, bool]] = Counter()
     ranks: dict[int, tuple[int, int]] = {}
     for version in reversed(oldest_first):
-        group = (version.kind, version.id in latest_saves)
+        group = (version.kind, version.id in latest)
         ranks[version.id] = (newer_bytes[group], -version.id)
         newer_bytes[group] += version.stored
     return sorted(oldest_first, key=lambda version: ranks[version.id])

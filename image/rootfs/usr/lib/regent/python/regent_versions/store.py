@@ -10,20 +10,24 @@ import stat
 import sys
 import threading
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 import regent_settings
-from regent_atomic import RETAIN_S
+from regent_atomic import RETAIN_S, staged_bytes
 
 from . import incoming, retention, trash
 from .files import status_of, unless_full
-from .index import Index
+from .ids import Ids, time_of_id
+from .index import Index, read_last_id
 from .objects import Objects
 from .version import Kind, Version, is_live_checkpoint, is_within, moved, now_ms
 
 FOLDER = "/shared/.jupyter/versions"
+INDEX = f"{FOLDER}/index.jsonl"
 # History gives way to other files when less than this, or a twentieth of the share, is free.
 RESERVE_BYTES = 256 << 20
+# More than the metadata of any save takes.
+SLACK_BYTES = 1 << 20
 
 log = logging.getLogger("ServerApp")
 
@@ -34,10 +38,13 @@ class Store:
         self.incoming = incoming.Incoming(f"{FOLDER}/incoming")
         self.objects = Objects(FOLDER)
         self.trash = trash.Trash(f"{FOLDER}/trash")
+        self.ids = Ids(self._find_last_id)
+        # Notebooks whose first checkpoint is in `incoming`. A missing path only costs another copy.
+        self.offered: set[str] = set()
         self._lock = threading.Lock()
         self._index: Index | None = None
-        # Entries of `incoming` that are in the index. They stay for RETAIN_S, for readers on other agents.
-        self._recorded: dict[int, str] = {}
+        # Entries of `incoming` that are in the index, with their times. They stay for RETAIN_S, for readers on other agents.
+        self._recorded: dict[int, tuple[str, int]] = {}
 
     def create(self) -> None:
         for folder in (FOLDER, self.incoming.folder, self.trash.folder):
@@ -50,18 +57,18 @@ class Store:
             if self._index is None or not self._index.is_current():
                 self.create()
                 self.objects.create()
-                self._index = Index(f"{FOLDER}/index.jsonl")
+                self._index = Index(INDEX)
+            self.offered.clear()
             with unless_full():
                 self._finish_rename(self._index)
                 self._record_incoming(self._index)
             yield self._index
 
-    def peek(self) -> list[Version]:
-        """The versions in memory, which may lack the latest saves. Takes the lock only to load the index."""
-        if self._index:
-            return list(self._index.versions.values())
-        with self.open() as index:
-            return list(index.versions.values())
+    def has_checkpoint(self, path: str) -> bool | None:
+        """Answers from memory, without the lock. None until the index is loaded."""
+        if path in self.offered:
+            return True
+        return self._index and any(each.path == path and is_live_checkpoint(each) for each in list(self._index.versions.values()))
 
     def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
         """Stores a file's content. The caller holds the index, and adds the result to it."""
@@ -69,8 +76,8 @@ class Store:
             status = os.fstat(source.fileno())
             content = source.read(min(status.st_size, retention.MAX_FILE_BYTES))
         blob, stored = self.objects.write(content)
-        modified_ms = status.st_mtime_ns // 10**6
-        return Version(version_id, path, kind, modified_ms, len(content), stat.S_IMODE(status.st_mode), blob=blob, stored=stored)
+        mode = stat.S_IMODE(status.st_mode)
+        return Version(version_id, time_of_id(version_id), path, kind, status.st_mtime, len(content), mode, blob=blob, stored=stored)
 
     def drop(self, index: Index, versions: Sequence[Version]) -> list[str]:
         """Returns the locations in the trash, which the caller removes after it has released the index."""
@@ -92,27 +99,42 @@ class Store:
         self._release(set(self._recorded))
         return bool(entries)
 
-    def expire(self) -> None:
+    def expire(self) -> bool:
+        """Returns whether it freed any space."""
         with self.open() as index:
-            self._release({each for each in self._recorded if abs(now_ms() - each) >= RETAIN_S * 1000})
+            count = len(index.versions)
+            has_freed = self._release({each for each, (_, at_ms) in self._recorded.items() if abs(now_ms() - at_ms) >= RETAIN_S * 1000})
             locations = self._shrink(index, _limit_bytes())
-            if (spare := spare_bytes()) < 0 and not locations:
+            # An unfinished upload may yet fail, so it does not count against the reserve.
+            if not locations and spare_bytes() < 0 and (spare := spare_bytes() + staged_bytes()) < 0:
                 locations = self._shrink(index, retention.used_bytes(index.versions.values()) + spare, _newest_checkpoints(index))
             if index.needs_compaction():
                 with unless_full():
                     index.compact()
+            has_freed |= len(index.versions) < count
         _remove_all(locations)
+        return has_freed
 
-    def make_room(self, target: str, needed: int, is_last_attempt: bool) -> bool:
-        """Frees space for a save of about `needed` bytes, unless even the whole history is too little. Returns whether it freed any."""
+    def make_room(self, target: str, needed: int | None, is_last_attempt: bool) -> bool:
+        """
+        Frees space for a write of `needed` bytes, unless even the whole history is too little. A write of unknown size gets only the
+        reserve. Returns whether it freed any.
+        """
         if os.stat(os.path.dirname(os.path.realpath(target))).st_dev != os.stat(FOLDER).st_dev:
+            return False
+        if needed is None:
+            return self.expire()
+        if needed > self._obtainable_bytes():
+            self.measure_trash()
+            if needed <= _free_bytes():
+                return True
+            if needed > self._obtainable_bytes():
+                return False
+        # Then space is not what the write lacks. One in place needs its size twice.
+        if is_last_attempt and _free_bytes() > 2 * needed + SLACK_BYTES:
             return False
         with self.open() as index:
             count, used = len(index.versions), retention.used_bytes(index.versions.values())
-            waiting = sum(os.lstat(entry).st_size for _, entry in self.incoming.entries())
-            space = os.statvfs(FOLDER)
-            if needed > space.f_bavail * space.f_frsize + used + waiting:
-                return False
             has_freed = self.drop_incoming("") if is_last_attempt else self._release(set(self._recorded))
             budget = used + min(0, spare_bytes()) - needed
             locations = self._shrink(index, 0) if is_last_attempt else self._shrink(index, budget, _newest_checkpoints(index))
@@ -121,7 +143,7 @@ class Store:
         return has_freed
 
     def measure(self, deletion: Version) -> None:
-        """Applies the size limits to a deleted folder."""
+        """Applies the size limits to a deleted file or folder."""
         try:
             trimmed = self.trash.trim(deletion, _limit_bytes())
         except FileNotFoundError:
@@ -131,31 +153,52 @@ class Store:
             if error.errno != errno.ENAMETOOLONG:
                 raise
             # Such a path would make every backup fail.
+            trimmed = None
+        if trimmed is None:
             with self.open() as index:
                 locations = self.drop(index, [deletion])
-            return _remove_all(locations)
+            _remove_all(locations)
+        elif trimmed != deletion:
+            with self.open() as index:
+                if current := index.versions.get(deletion.id):
+                    index.record([trimmed._replace(path=current.path)])
+
+    def measure_trash(self) -> None:
+        """The trash can grow: a process keeps its working folder and its open files when they are deleted."""
         with self.open() as index:
-            if current := index.versions.get(deletion.id):
-                index.record([trimmed._replace(path=current.path)])
+            deletions = {each: index.versions.get(each) for each in self.trash.ids()}
+        for deletion_id, deletion in deletions.items():
+            try:
+                if deletion:
+                    self.measure(deletion)
+                else:
+                    trash.remove(self.trash.location(deletion_id))
+            except OSError as error:
+                log.warning("Cannot limit the size of %s: %s", self.trash.location(deletion_id), error)
 
     def repair(self) -> None:
-        """Removes content without a version and versions without content, and measures deletions that a crash interrupted."""
+        """Removes blobs without a version, and versions without content."""
         with self.open() as index:
             deleted = self.trash.ids()
-            orphans = [self.trash.location(each) for each in deleted - index.versions.keys()]
             for version in [each for each in index.versions.values() if not each.blob and each.id not in deleted]:
                 undelete(index, version.id, version.path, version.path)
-        _remove_all(orphans)
         blobs = self.objects.names()
         with self.open() as index:
             versions = list(index.versions.values())
             for blob in blobs - {version.blob for version in versions}:
                 self.objects.remove(blob)
             self.drop(index, [each for each in versions if each.blob and each.blob not in blobs and not self.objects.has(each.blob)])
-        for version in versions:
-            if not version.stored:
-                with suppress(PermissionError):
-                    self.measure(version)
+
+    def _find_last_id(self) -> int:
+        """Takes no lock. An entry leaves `incoming` only after the index has it, so this order misses none."""
+        return max([*(each for each, _ in self.incoming.entries()), read_last_id(INDEX)])
+
+    def _obtainable_bytes(self) -> int:
+        """The free space if there were no history."""
+        with self.open() as index:
+            waiting = (os.lstat(entry) for _, entry in self.incoming.entries())
+            used = retention.used_bytes(index.versions.values()) + sum(status.st_size for status in waiting if status.st_nlink == 1)
+            return _free_bytes() + used
 
     def _shrink(self, index: Index, budget: int, exempt: Sequence[int] = ()) -> list[str]:
         kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, _limit_bytes()))).union(exempt)
@@ -164,7 +207,7 @@ class Store:
     def _release(self, ids: set[int]) -> bool:
         released = ids & self._recorded.keys()
         for each in released:
-            incoming.remove(self._recorded[each])
+            incoming.remove(self._recorded[each][0])
             del self._recorded[each]
         return bool(released)
 
@@ -173,17 +216,21 @@ class Store:
         if not entries:
             return
         latest = {version.path: version for version in sorted(index.versions.values()) if not version.deletion}
+        with_checkpoint = {version.path for version in index.versions.values() if is_live_checkpoint(version)}
         added: list[Version] = []
-        done: dict[int, str] = {}
+        done: dict[int, tuple[str, int]] = {}
         # A batch that fills the share is recorded up to there, so that its blobs can be freed.
         with unless_full():
             for version_id, entry in entries.items():
                 try:
-                    if version_id not in index.versions:
-                        version = self.read_version(version_id, incoming.path_of(entry), "save", entry)
-                        if not retention.repeats(version, latest.get(version.path)):
+                    path, kind = incoming.path_of(entry), incoming.kind_of(entry)
+                    if version_id not in index.versions and (kind == "save" or path not in with_checkpoint):
+                        version = self.read_version(version_id, path, kind, entry)
+                        if kind == "checkpoint":
+                            with_checkpoint.add(path)
+                        if kind == "checkpoint" or not retention.repeats(version, latest.get(path)):
                             added.append(version)
-                            latest[version.path] = version
+                            latest[path] = version
                 except (FileNotFoundError, PermissionError):
                     pass
                 except OSError as error:
@@ -192,7 +239,7 @@ class Store:
                         raise
                     log.warning("Cannot store %r yet: %s", entry, error)
                     continue
-                done[version_id] = entry
+                done[version_id] = (entry, time_of_id(version_id))
         index.change(added)
         self._recorded.update(done)
 
@@ -227,6 +274,11 @@ def spare_bytes() -> int:
     return space.f_bavail * space.f_frsize - min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
 
 
+def _free_bytes() -> int:
+    space = os.statvfs(FOLDER)
+    return space.f_bavail * space.f_frsize
+
+
 def _limit_bytes() -> int:
     """The daemon of an earlier release installs no setting. The default would then cut down a history that has a larger limit."""
     return regent_settings.versions_bytes() if (regent_settings.FOLDER / "versions-size").exists() else sys.maxsize
@@ -240,5 +292,8 @@ def _remove_all(locations: Sequence[str]) -> None:
     for location in locations:
         try:
             trash.remove(location)
-        except PermissionError as error:
-            log.warning("Cannot free %s, which has files of another user: %s", location, error)
+        except OSError as error:
+            # It has files of another user, or a process still writes there. `measure_trash` tries again.
+            if error.errno not in (errno.EACCES, errno.EPERM, errno.ENOTEMPTY):
+                raise
+            log.warning("Cannot free %s: %s", location, error)

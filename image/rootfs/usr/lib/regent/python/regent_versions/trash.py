@@ -4,6 +4,7 @@ import os
 import stat
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
+from typing import NamedTuple
 
 from regent_contents import remove_tree
 
@@ -24,7 +25,9 @@ class Trash:
         return os.path.join(self.folder, str(deletion_id))
 
     def ids(self) -> set[int]:
-        return {int(name) for name in os.listdir(self.folder) if name.isdecimal()}
+        with suppress(FileNotFoundError):
+            return {int(name) for name in os.listdir(self.folder) if name.isdecimal()}
+        return set()
 
     def find(self, deletion: Version, path: str) -> tuple[str, os.stat_result] | None:
         """Locates a path within a deletion. Follows no link, because it could lead to a file that was not deleted."""
@@ -35,28 +38,48 @@ class Trash:
             status = status_of(location := os.path.join(location, name))
         return (location, status) if status else None
 
-    def trim(self, deletion: Version, limit: int) -> Version:
-        """Frees the largest files of a deleted folder until the rest may be kept. Returns the deletion with its size."""
-        files: list[tuple[int, str]] = []
-        folders = [self.location(deletion.id)]
-        for folder in folders:
+    def trim(self, deletion: Version, limit: int) -> Version | None:
+        """Frees files of a deleted folder until the rest may be kept. Returns the deletion with its size, or None if it is too large."""
+        location, max_file = self.location(deletion.id), retention.max_file_bytes(limit)
+        if deletion.type != "directory":
+            size = os.lstat(location).st_size
+            return deletion._replace(size=size, stored=stored_bytes(size)) if size <= max_file else None
+        folder_count, files = _walk(location)
+        # What was written after the deletion goes before what the user deleted.
+        files.sort(key=lambda file: (file.size > max_file, file.modified_ms > deletion.at_ms, file.size))
+        stored = folder_count * BLOCK_BYTES + sum(stored_bytes(file.size) for file in files)
+        omitted = deletion.omitted
+        while files and (files[-1].size > max_file or stored > retention.max_folder_bytes(limit)):
+            file = files.pop()
+            remove(file.location)
+            stored -= stored_bytes(file.size)
+            omitted += 1
+        return deletion._replace(size=sum(file.size for file in files), stored=stored, omitted=omitted)
+
+
+class _File(NamedTuple):
+    location: str
+    size: int
+    modified_ms: int
+
+
+def _walk(top: str) -> tuple[int, list[_File]]:
+    """The number of folders, and the files. A process that still works there may remove either meanwhile."""
+    files: list[_File] = []
+    folders = [top]
+    for folder in folders:
+        with suppress(FileNotFoundError):
             if not os.access(folder, os.R_OK | os.X_OK):
                 os.chmod(folder, 0o700)
             with os.scandir(folder) as entries:
                 for entry in entries:
                     if entry.is_dir(follow_symlinks=False):
                         folders.append(entry.path)
-                    else:
-                        files.append((entry.stat(follow_symlinks=False).st_size, entry.path))
-        files.sort()
-        stored = len(folders) * BLOCK_BYTES + sum(stored_bytes(size) for size, _ in files)
-        omitted = deletion.omitted
-        while files and (files[-1][0] > retention.max_file_bytes(limit) or stored > retention.max_folder_bytes(limit)):
-            size, file = files.pop()
-            remove(file)
-            stored -= stored_bytes(size)
-            omitted += 1
-        return deletion._replace(size=sum(size for size, _ in files), stored=stored, omitted=omitted)
+                        continue
+                    with suppress(FileNotFoundError):
+                        status = entry.stat(follow_symlinks=False)
+                        files.append(_File(entry.path, status.st_size, status.st_mtime_ns // 10**6))
+    return len(folders), files
 
 
 def remove(location: str) -> None:

@@ -11,6 +11,8 @@ from .store import FOLDER, Store, log
 INTERVAL_S = 30
 MAX_DELAY_S = 10
 REPAIR_INTERVAL_S = 3600
+# The pause between two walks of the trash, as a multiple of a walk's duration.
+WALK_PAUSE_FACTOR = 50
 
 
 def start(store: Store, changed: threading.Event) -> None:
@@ -20,7 +22,7 @@ def start(store: Store, changed: threading.Event) -> None:
 def _run(store: Store, changed: threading.Event) -> None:
     serving.wait()
     # Leaves the share to the requests that waited for a failover.
-    repair_at = time.monotonic() + INTERVAL_S
+    repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:
         changed.wait(INTERVAL_S)
         # A burst of saves becomes one batch, which does not compete with them.
@@ -30,6 +32,9 @@ def _run(store: Store, changed: threading.Event) -> None:
             time.sleep(RETAIN_S)
         try:
             if status_of(FOLDER):
+                if (start := time.monotonic()) >= measure_at:
+                    store.measure_trash()
+                    measure_at = start + min(max(INTERVAL_S, WALK_PAUSE_FACTOR * (time.monotonic() - start)), REPAIR_INTERVAL_S)
                 store.expire()
                 if time.monotonic() >= repair_at:
                     store.repair()

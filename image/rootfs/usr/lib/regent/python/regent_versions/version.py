@@ -1,6 +1,5 @@
 """The record of one version. Paths are relative to Jupyter's root, and normalized."""
 
-import threading
 import time
 from typing import Literal, NamedTuple
 
@@ -9,11 +8,12 @@ FileType = Literal["file", "directory", "other"]
 
 
 class Version(NamedTuple):
-    # The time in ms at which the content was replaced, deleted or made a checkpoint.
     id: int
+    # When the content was replaced, deleted or made a checkpoint.
+    at_ms: int
     path: str
     kind: Kind
-    modified_ms: int
+    modified_s: float
     size: int
     mode: int = 0o600
     type: FileType = "file"
@@ -25,23 +25,12 @@ class Version(NamedTuple):
     deletion: int = 0
     # The number of files in a deleted folder that were too large to keep.
     omitted: int = 0
-    # For a checkpoint, `modified_ms` of the copy that was then in .ipynb_checkpoints. A copy with another time was made later.
-    supersedes: int | None = None
-
-
-_lock = threading.Lock()
-_last_id = 0
+    # For a checkpoint, `modified_s` of the copy that was then in .ipynb_checkpoints. A copy with another time was made later.
+    supersedes: float | None = None
 
 
 def now_ms() -> int:
     return int(time.time() * 1000)
-
-
-def new_id() -> int:
-    global _last_id
-    with _lock:
-        _last_id = max(_last_id + 1, now_ms())
-        return _last_id
 
 
 def is_live_checkpoint(version: Version) -> bool:

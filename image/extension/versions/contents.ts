@@ -1,0 +1,25 @@
+/** Adapts JupyterLab's own use of the contents API to the history. */
+import { PathExt } from '@jupyterlab/coreutils';
+import type { FileBrowserModel } from '@jupyterlab/filebrowser';
+import type { Contents } from '@jupyterlab/services';
+
+/** "Revert to Checkpoint" then offers each checkpoint once, and opening a file that has only saves creates one. */
+export function listOnlyCheckpoints(contents: Contents.IManager): void {
+  const list = contents.listCheckpoints.bind(contents);
+  contents.listCheckpoints = async (path) => (await list(path)).filter((entry) => !('kind' in entry) || entry.kind === 'checkpoint');
+}
+
+/** On a full share, history gives way only to an upload that is known to fit then. */
+export function sendUploadSizes(contents: Contents.IManager, files: FileBrowserModel): void {
+  const sizes = new Map<string, number>();
+  const [upload, save] = [files.upload.bind(files), contents.save.bind(contents)];
+  files.upload = (file, folder) => {
+    const path = PathExt.join(folder ?? files.path, file.name);
+    sizes.set(path, file.size);
+    return upload(file, folder).finally(() => sizes.delete(path));
+  };
+  contents.save = (path, options) => {
+    const size = sizes.get(PathExt.join(path));
+    return save(path, options?.chunk === undefined || size === undefined ? options : { ...options, size });
+  };
+}

@@ -1,0 +1,24 @@
+"""Ids order the versions. An id is the time in ms, unless that would not exceed every earlier id: the leaders' clocks may differ."""
+
+import threading
+from collections.abc import Callable
+
+from .version import now_ms
+
+
+class Ids:
+    def __init__(self, find_last: Callable[[], int]) -> None:
+        """`find_last` reads the highest id of earlier leaders. It runs at the first use, when they have stopped."""
+        self._find_last = find_last
+        self._lock = threading.Lock()
+        self._last = 0
+
+    def new(self) -> int:
+        last = self._last or self._find_last()
+        with self._lock:
+            self._last = max(self._last + 1, last + 1, now_ms())
+            return self._last
+
+
+def time_of_id(recent_id: int) -> int:
+    return min(recent_id, now_ms())
