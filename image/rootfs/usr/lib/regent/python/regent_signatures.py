@@ -70,15 +70,20 @@ def _add(bucket: str, entry: str) -> None:
     if len(entries) >= BUCKET_SIZE:
         _rewrite(bucket, [*entries[-BUCKET_SIZE * 3 // 4 :], entry])
         return
-    if not entries and not os.path.isdir(os.path.dirname(bucket)):
-        os.makedirs(os.path.dirname(bucket), mode=0o700, exist_ok=True)
     try:
-        with open(bucket, "a") as file:
-            # The separator comes first, so that an interrupted append cannot damage the next entry.
-            file.write(f"\n{entry}")
+        _append(bucket, entry)
+    except FileNotFoundError:
+        os.makedirs(os.path.dirname(bucket), mode=0o700, exist_ok=True)
+        _append(bucket, entry)
     except PermissionError:
         # `jupyter trust` was run as root and created this bucket.
         _rewrite(bucket, [*entries, entry])
+
+
+def _append(bucket: str, entry: str) -> None:
+    with open(bucket, "a") as file:
+        # The separator comes first, so that an interrupted append cannot damage the next entry.
+        file.write(f"\n{entry}")
 
 
 def _rewrite(bucket: str, entries: list[str]) -> None:
