@@ -24,6 +24,7 @@ function cases(): void {
 
   for (const [file, title] of [
     ['journal_cases.py', 'the journal turns messages into the outputs that a page would have'],
+    ['file_cases.py', 'a merge yields to other writers, and unmerged journals are limited'],
     ['merge_property.py', 'a merge keeps every edit and writes every output once, in seeded sequences of runs and edits'],
   ] as const) {
     test(title, () => {
@@ -37,7 +38,8 @@ function cases(): void {
 
 if (isInNamespace) describe('outputs', cases);
 else {
-  test('kept outputs in real containers', { skip: noNode, timeout: 900_000 }, (t) => {
+  // rerunInNamespace has its own timeout.
+  test('kept outputs in real containers', { skip: noNode, timeout: Infinity }, (t) => {
     // The namespace has no route to the package index.
     installPythonFixture('tqdm');
     return rerunInNamespace(t, import.meta.filename);

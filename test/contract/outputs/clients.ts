@@ -1,6 +1,7 @@
 /** Kept outputs for a client without the plugin, and with other writers of the file. */
 import assert from 'node:assert/strict';
-import { chmodSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { slowTest } from '../../extent.ts';
 import { KernelClient } from '../kernels/client.ts';
@@ -47,6 +48,9 @@ export function clientCases(current: () => Fleet): void {
     await becomes(() => isInJournals(current(), 'CONFIDENTIAL'), true);
     await notebook.read();
     assert.equal(notebook.text, before);
+    writeFileSync(notebook.file, JSON.stringify({ ...(JSON.parse(before) as object), cells: notebook.cells.toReversed() }));
+    const opened = await current().api<{ regent_outputs: { placed: object } }>('GET', 'contents/guarded.ipynb?hash=1');
+    assert.deepEqual(opened.regent_outputs.placed, {}, 'a page is not told the places that the cells had before');
     writeFileSync(notebook.file, `<<<<<<< HEAD\n${before}`);
     chmodSync(notebook.file, 0o644);
     await assert.rejects(notebook.read(), /Unreadable Notebook/);
@@ -82,6 +86,28 @@ export function clientCases(current: () => Fleet): void {
     client.disconnect();
     await becomes(() => notebook.read().then(() => notebook.counts), [1, null, 4]);
     assert.deepEqual(notebook.sources, ['print(10)', 'newer', 'print(3)']);
+  });
+
+  test('the outputs of a kernel that is not IPython are kept and trusted', async (t) => {
+    const fleet = current();
+    const folder = 'home/.local/share/jupyter/kernels/plain';
+    const argv = ['/opt/jupyter/bin/python', `/shared/${folder}/kernel.py`, '{connection_file}'];
+    fleet.leader.container.inside(`chpst -u regent:regent mkdir -p /shared/${folder}`);
+    cpSync(join(import.meta.dirname, 'plain_kernel.py'), join(fleet.share, folder, 'kernel.py'));
+    writeFileSync(join(fleet.share, folder, 'kernel.json'), JSON.stringify({ argv, display_name: 'Plain', language: 'plain' }));
+    t.after(() => shutDownKernels(fleet).finally(() => fleet.leader.container.inside(`rm -r /shared/${folder}`)));
+    const notebook = await Notebook.create(fleet, 'plain.ipynb', ['say early\nwait plain\nsay late', 'show <hr>']);
+    const client = await KernelClient.start(fleet, notebook.path, 'plain');
+    for (const [k, source] of notebook.sources.entries()) client.execute(source, `c${k}`);
+    await notebook.reaches('plain');
+    client.disconnect();
+    notebook.pass('plain');
+    await becomes(() => notebook.read().then(() => notebook.counts), [1, 2]);
+    const [, rich] = await notebook.read();
+    assert.deepEqual(
+      [notebook.printed[0], rich?.outputs[0]?.data, rich?.metadata.trusted],
+      ['early\nlate\n', { 'text/html': '<hr>' }, true],
+    );
   });
 
   slowTest('a deleted notebook does not return, and a new one of that name gets nothing', async (t) => {

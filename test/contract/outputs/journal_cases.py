@@ -9,7 +9,8 @@ import nbformat
 
 from regent_outputs import store
 from regent_outputs.area import NOTICE
-from regent_outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, Journal
+from regent_outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, MOST_RUNS, Journal
+from regent_outputs.notebook_file import normalized, serialized
 from regent_outputs.runs import stream
 
 
@@ -102,6 +103,46 @@ def test_the_limits_keep_start_and_end_and_give_up_stored_runs_first():
         sizes.append(len(first["text"]) + len(last["text"]))
     assert max(sizes) <= CELL_BYTES and sum(sizes[1:]) <= KERNEL_BYTES + 2 * LEAST_CELL_BYTES and sizes[-1] > CELL_BYTES / 2
     assert "".join(journal.runs.by_id) == "bcdefg"
+
+
+def test_values_of_the_wrong_type_or_range_give_a_valid_notebook():
+    cell = Cell()
+    cell.journal.on_message("display_data", "a", [b"", b"", b"", b'{"data": {"application/json": [1e999, 0.5]}}'])
+    cell.send("execute_result", data={"text/plain": 7, "text/html": ["a", "b"], "image/png": None}, execution_count=-1)
+    cell.send("error", traceback=["line", 2])
+    cell.send("execute_reply", status="aborted", execution_count=-1)
+    outputs = json.loads(json.dumps(cell.run.outputs(), allow_nan=False))
+    nbformat.validate(nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(outputs=outputs, execution_count=cell.run.count)]))
+    assert [output["data"] for output in outputs[:2]] == [{"application/json": [None, 0.5]}, {"text/plain": "7", "text/html": "ab"}]
+
+
+def test_text_in_lines_reads_back_as_it_was_recorded():
+    """Otherwise the next merge would take the difference for an edit, and drop the run."""
+    cell = Cell()
+    cell.send("display_data", data={"text/plain": ["a\n", "b"], "application/x+json": ["a", "b"]})
+    cell.print(["c\n", "d"])
+    stored = serialized(nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(outputs=cell.run.outputs())]))
+    assert normalized(json.loads(stored))["cells"][0]["outputs"] == cell.run.outputs()
+    assert cell.run.outputs()[1] == stream("stdout", "c\nd")
+
+
+def test_a_password_for_an_unrecorded_request_is_not_stored():
+    cell = Cell()
+    cell.send("input_request", prompt="?")
+    cell.journal.on_message("input_request", "console", parts({"password": True}))
+    cell.journal.on_input_reply(parts({"value": "swordfish"}))
+    assert "swordfish" not in str(cell.run)
+
+
+def test_a_path_is_recorded_as_locks_and_purges_spell_it():
+    assert Cell(hint={"path": "./d//e/../a.ipynb", "earlier": [], "saved": None, "after": None}).run.path == "d/a.ipynb"
+
+
+def test_a_client_that_never_saves_does_not_fill_the_memory():
+    journal = Cell(name="unfinished").journal
+    for number in range(3 * MOST_RUNS):
+        Cell(journal, str(number)).end()
+    assert list(journal.runs.by_id) == ["unfinished", *map(str, range(MOST_RUNS + 1, 3 * MOST_RUNS))]
 
 
 with tempfile.TemporaryDirectory() as store.FOLDER:

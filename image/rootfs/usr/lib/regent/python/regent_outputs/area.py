@@ -1,6 +1,8 @@
 """Turns a cell's messages into outputs, with the result that JupyterLab's output area has."""
 
+import json
 import re
+from typing import Any
 
 from .runs import Json, Piece, Run, stream
 
@@ -11,6 +13,7 @@ LONGEST_LINE_CHARS = 256 << 10
 OVERHEAD_BYTES = 1 << 10
 NOTICE = stream("stderr", "\nregent: some output was dropped here, because it exceeded the limit for kept output\n")
 CONTROL = re.compile("([\r\n\b])")
+JSON_TYPE = re.compile(r"application/(.*\+)?json")
 FIELDS: dict[str, Json] = {
     "display_data": {"data": {}, "metadata": {}},
     "execute_result": {"data": {}, "metadata": {}, "execution_count": 0},
@@ -18,9 +21,27 @@ FIELDS: dict[str, Json] = {
 }
 
 
+def text_of(value: Any) -> str:
+    """A notebook that is read has its lists of lines joined, and a merge must recognize its own outputs."""
+    if isinstance(value, list) and all(isinstance(line, str) for line in value):
+        return "".join(value)
+    return value if isinstance(value, str) else json.dumps(value)
+
+
+def count_of(content: Json) -> int | None:
+    return count if type(count := content.get("execution_count")) is int and count >= 0 else None
+
+
 def output_of(kind: str, content: Json) -> Json:
     """Kernels omit and add fields, which would make the notebook invalid."""
     values = {name: content[name] if isinstance(content.get(name), type(empty)) else empty for name, empty in FIELDS[kind].items()}
+    if kind == "error":
+        values["traceback"] = list(map(str, values["traceback"]))
+    else:
+        present = ((mime, value) for mime, value in values["data"].items() if value is not None or JSON_TYPE.fullmatch(mime))
+        values["data"] = {mime: value if JSON_TYPE.fullmatch(mime) else text_of(value) for mime, value in present}
+    if kind == "execute_result":
+        values["execution_count"] = count_of(content)
     return {"output_type": kind, **values}
 
 

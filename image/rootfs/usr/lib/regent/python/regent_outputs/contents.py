@@ -1,7 +1,6 @@
 """Jupyter's contents API with kept outputs. The field `regent_outputs` of a model is for the page's plugin (contents.ts)."""
 
 import asyncio
-import posixpath
 from collections.abc import AsyncGenerator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
@@ -15,16 +14,13 @@ from regent_settings import keeps_outputs
 from regent_versions.manager import VersionedContentsManager
 
 from .ledger import Record
-from .merge import DROPPED, PARTIAL, Entry, saved_entries
+from .merge import DROPPED, PARTIAL, Entry, is_in_place, saved_entries
 from .notebook_file import normalized, stamp_of
 from .reconciler import WAIT_S, Reconciler
+from .runs import key_of
 
 FIELD = "regent_outputs"
 PURGE_TIMEOUT_S = 20
-
-
-def key_of(path: str) -> str:
-    return posixpath.normpath(f"/{path}").strip("/")
 
 
 class OutputsContentsManager(VersionedContentsManager):
@@ -118,9 +114,9 @@ class OutputsContentsManager(VersionedContentsManager):
             kept = {run_id for run_id, entry in record.entries.items() if entry.status != "dropped" and self._journals.may_have(run_id)}
             runs = {run_id: PARTIAL if run_id in kept else revision for run_id, revision in lineage["runs"].values()}
             lineage = {"origin": lineage["origin"], "modifiedMs": lineage["modified"] * 1000, "runs": runs}
-        is_current = model["content"] is not None and record.stamp == stamp_of(model["last_modified"], model["size"])
+        is_current = isinstance(model["content"], dict) and record.stamp == stamp_of(model["last_modified"], model["size"])
         entries = {run.id: record.entries.get(run.id, Entry()) for run in self._journals.runs(path)} if is_current else {}
-        placed = {run_id: [entry.index, entry.revision] for run_id, entry in entries.items() if entry.status == "placed"}
+        placed = {run_id: [entry.index, entry.revision] for run_id, entry in entries.items() if is_in_place(entry, model["content"])}
         return {"lineage": lineage, "placed": placed}
 
     async def _record_save(self, path: str, model: Model, saved: Model) -> None:

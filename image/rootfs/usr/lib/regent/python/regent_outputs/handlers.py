@@ -12,10 +12,9 @@ from tornado.web import HTTPError, authenticated
 
 from regent_kernels.tasks import spawn
 
-from .contents import key_of
 from .merge import DROPPED, Entry
 from .reconciler import WAIT_S, Reconciler
-from .runs import Json, Run
+from .runs import Json, Run, key_of
 
 
 def _view(run: Run, entry: Entry, cursor: Any) -> Json | None:

@@ -1,20 +1,21 @@
 """The latest run of each cell of one kernel. It reads only the Jupyter protocol, so it works for any language, and it does no I/O."""
 
 import json
+import math
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from .area import FIELDS, Area, output_of
-from .runs import Json, Run, Runs
+from .area import FIELDS, Area, count_of, output_of, text_of
+from .runs import Json, Run, Runs, key_of
 
 CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES = 16 << 20, 64 << 20, 256 << 10
 # Above this number, runs that are in their file are forgotten.
 MOST_RUNS = 2_000
 HIDDEN_REPLY = "········"
-DECODER = json.JSONDecoder(parse_constant=lambda _: None)
+DECODER = json.JSONDecoder(parse_constant=lambda _: None, parse_float=lambda text: number if math.isfinite(number := float(text)) else None)
 
 
 def _dict(value: Any) -> Json:
@@ -22,7 +23,7 @@ def _dict(value: Any) -> Json:
 
 
 def _parse(part: bytes) -> Json:
-    """Replaces what a notebook cannot hold: invalid UTF-8, lone surrogates and NaN."""
+    """Replaces what a notebook cannot hold: invalid UTF-8, lone surrogates, NaN and infinity."""
     with suppress(ValueError, RecursionError):
         value = DECODER.decode(part.decode(errors="replace"))
         if b"\\ud" in part or b"\\uD" in part:
@@ -79,17 +80,21 @@ class Journal:
         path = hint["path"] if hint else next((session[1] for session in sessions if session[3] == "notebook"), None)
         match header.get("msg_type"), header.get("msg_id"), path, metadata.get("cellId"), content.get("code"):
             case "execute_request", str(run_id), str(path), str(cell_id), str(source) if not content.get("silent"):
-                run = Run(run_id, path.strip("/"), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1, connected_at)
+                run = Run(run_id, key_of(path), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1, connected_at)
                 self.forget([run_id, self._latest.get((run.path, cell_id), "")])
                 self.runs.by_id[run_id], self._recordings[run_id] = run, Recording(run, Area(run), owner)
                 self._latest[run.path, cell_id] = run_id
                 self.paths.add(run.path)
                 self._touch(run, changes_content=True)
                 self._make_room()
+                self._forget_delivered()
 
     def on_message(self, kind: str, request: str, parts: list[bytes]) -> None:
         """Takes a message of the kernel. `request` is the id of its parent."""
         recording = self._recordings.get(request)
+        if kind == "input_request":
+            # The next reply may be a password for a request that is not recorded.
+            self._asking = None
         if kind == "update_display_data":
             self._update_displays(_parse(parts[3]), len(parts[3]))
         elif kind == "comm_msg":
@@ -150,7 +155,7 @@ class Journal:
 
     def _advance(self, recording: Recording, kind: str, parts: list[bytes]) -> None:
         run, content = recording.run, _parse(parts[3])
-        if isinstance(count := content.get("execution_count"), int):
+        if (count := count_of(content)) is not None:
             recording.count = count
         match kind, content.get("execution_state"):
             case "status", "busy":
@@ -183,7 +188,7 @@ class Journal:
         if kind == "clear_output":
             area.clear(waits=bool(content.get("wait")))
         elif kind == "stream":
-            area.write(str(content.get("name", "stdout")), str(content.get("text", "")))
+            area.write(str(content.get("name", "stdout")), text_of(content.get("text", "")))
         else:
             area.add(output_of(kind, content), size, display_id)
         self._limit(area, before)
@@ -219,6 +224,13 @@ class Journal:
             revision = self._stored.pop(run_id := next(iter(self._stored)))
             if (run := self.runs.by_id.get(run_id)) and run.state == "ended" and run.content_revision <= revision:
                 self.forget([run_id])
+
+    def _forget_delivered(self) -> None:
+        """A console or a script has a new cell for each request, and never saves."""
+        while self._size > 2 * KERNEL_BYTES or len(self._recordings) > 2 * MOST_RUNS:
+            if (oldest := next((run for run in self.runs.by_id.values() if run.delivered_at), None)) is None:
+                return
+            self.forget([oldest.id])
 
     def _touch(self, run: Run, changes_content: bool = False) -> None:
         run.revision = self.runs.revision = self.runs.revision + 1

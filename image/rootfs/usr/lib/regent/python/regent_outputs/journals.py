@@ -18,6 +18,8 @@ from .runs import Run
 LINGER_S = 60
 # The limit for one that cannot be merged, or that waits for the user.
 EXPIRY_S = 30 * 24 * 3600
+# The limit for all of those, which the server holds in memory.
+ENDED_BYTES = 256 << 20
 
 
 def is_below(path: str, top: str) -> bool:
@@ -79,11 +81,16 @@ class Journals:
         """Removes journals that have served their purpose, and then the entries of runs that no journal has."""
         self._add(await asyncio.to_thread(store.journal_ids))
         now = time.time()
-        for mirror in list(self._mirrors.values()):
-            if not await self._refresh(mirror) or mirror.ended_at is None or now - mirror.ended_at < LINGER_S:
+        current = [mirror for mirror in list(self._mirrors.values()) if await self._refresh(mirror)]
+        room_bytes = ENDED_BYTES
+        for mirror in sorted(current, key=lambda one: -one.written_at):
+            if mirror.ended_at is None or now - mirror.ended_at < LINGER_S:
                 continue
             entries = self.ledger.entries()
-            if now - mirror.written_at > EXPIRY_S or not any(_is_needed(run, entries.get(run.id, Entry())) for run in mirror.runs()):
+            is_needed = any(_is_needed(run, entries.get(run.id, Entry())) for run in mirror.runs())
+            if is_needed and now - mirror.written_at <= EXPIRY_S and mirror.stored_bytes <= room_bytes:
+                room_bytes -= mirror.stored_bytes
+            else:
                 await asyncio.to_thread(store.remove, mirror.id)
                 del self._mirrors[mirror.id]
         if all(mirror.is_loaded and not mirror.has_failed for mirror in self._mirrors.values()):

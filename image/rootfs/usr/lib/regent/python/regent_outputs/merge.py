@@ -62,6 +62,10 @@ def _outputs_digest(cell: Json) -> str:
     return _digest([cell.get("outputs"), cell.get("execution_count")])
 
 
+def _stored_id(run: Run) -> str:
+    return run.cell_id if VALID_CELL_ID.fullmatch(run.cell_id) else _digest(run.cell_id)
+
+
 def _places(cells: list[Json]) -> list[Json]:
     """For each cell, the fields of an entry that find it again."""
     seen: Counter[str] = Counter()
@@ -75,6 +79,13 @@ def _places(cells: list[Json]) -> list[Json]:
 
 def is_behind(entry: Entry, run: Run) -> bool:
     return entry.status == "new" or (entry.status == "placed" and COMPLETE != entry.revision < run.content_revision)
+
+
+def is_in_place(entry: Entry, notebook: Json) -> bool:
+    """A merge that could not write leaves the indices as they were before the last edit."""
+    cells = notebook["cells"]
+    cell = cells[entry.index] if entry.status == "placed" and entry.index < len(cells) else {}
+    return _digest(cell.get("source")) == entry.source and entry.cell_id in (None, cell.get("id"))
 
 
 def saved_entries(notebook: Json, shown: Json, entries: dict[str, Entry]) -> dict[str, Entry]:
@@ -148,14 +159,15 @@ class _Merge:
         return self._by_id.get(cell_id) or (twin if twin and (cell_id is None or "id" not in twin) else None)
 
     def _find_new(self, run: Run) -> Json | None:
-        if cell := self._by_id.get(run.cell_id):
+        if cell := self._by_id.get(run.cell_id) or self._by_id.get(_stored_id(run)):
             return cell
         saved = run.hint and run.hint["saved"]
         if saved and (cell := self._find(run.cell_id, _digest(saved["source"]), saved["ordinal"])):
             return cell
         # An earlier merge may have written a source that this page ran before.
         sources = run.hint["earlier"] if run.hint else [run.source] if run.is_in_notebook else []
-        twins = [cell for source in sources for cell in self._by_source.get(_digest(source), []) if "id" not in cell]
+        has_foreign_id = _stored_id(run) != run.cell_id
+        twins = [cell for source in sources for cell in self._by_source.get(_digest(source), []) if has_foreign_id or "id" not in cell]
         return next((cell for cell in twins if id(cell) not in self._claims), twins[0] if twins and not run.hint else None)
 
     def _check(self, run: Run, entry: Entry) -> None:
@@ -205,7 +217,7 @@ class _Merge:
         elif not run.is_attended:
             cell: Json = {"cell_type": "code", "metadata": {}, "source": run.source}
             if self._notebook.get("nbformat_minor", 0) >= 5:
-                cell["id"] = run.cell_id if VALID_CELL_ID.fullmatch(run.cell_id) else _digest(run.id)
+                cell["id"] = _stored_id(run)
             default = 0 if run.hint and not after else len(self._cells)
             self._cells.insert(next((at + 1 for at, other in enumerate(self._cells) if other is anchor), default), cell)
             self._claim(run, cell)

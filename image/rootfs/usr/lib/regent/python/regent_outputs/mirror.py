@@ -57,6 +57,10 @@ class Mirror:
     def written_at(self) -> float:
         return self._stamp[0] if self._stamp else self.ended_at or time.time()
 
+    @property
+    def stored_bytes(self) -> int:
+        return self._stamp[1] if self._stamp else 0
+
     def runs(self) -> list[Run]:
         runs = list(self._runs.by_id.values())
         return runs if self.ended_at is None else list(map(_without_kernel, runs))

@@ -3,20 +3,25 @@
 import hashlib
 import json
 import os
-from collections.abc import Collection
+import time
+from collections.abc import Collection, Generator
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
 from nbformat import from_dict, v4
 from nbformat.sign import NotebookNotary
 
-from regent_atomic import KeepPrevious, replacement_file
+from regent_atomic import KeepPrevious, replacement_file, staged_path, writable_target
 
 from .runs import Json
 
+# An older lock is that of a git that was killed, or that waits for a commit message.
+GIT_LOCK_S = 30
+
 
 class ChangedError(Exception):
-    """Another program has written the file since it was read."""
+    """Another program has written the file since it was read, or may be about to."""
 
 
 def stamp_of(modified: datetime, size: int) -> list[float]:
@@ -46,6 +51,14 @@ def serialized(notebook: Json) -> bytes:
     return f"{v4.writes(from_dict(notebook))}\n".encode()
 
 
+def _is_git_busy(path: str) -> bool:
+    """Git takes this lock before it replaces a file."""
+    for folder in Path(path).parents:
+        with suppress(OSError):
+            return abs(time.time() - (folder / ".git/index.lock").stat().st_mtime) < GIT_LOCK_S
+    return False
+
+
 class NotebookFile:
     def __init__(self, os_path: str) -> None:
         self._path = os_path
@@ -66,7 +79,7 @@ class NotebookFile:
 
     def replace(self, content: bytes, keep: KeepPrevious | None) -> list[float]:
         """Returns the new stamp. Raises ChangedError."""
-        with replacement_file(self._path, keep=keep, check=self._check_status) as file:
+        with self._undoing_if_written(content), replacement_file(self._path, keep=keep, check=self._check_status) as file:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())
@@ -75,7 +88,25 @@ class NotebookFile:
                 raise ChangedError
         return stamp
 
+    @contextmanager
+    def _undoing_if_written(self, content: bytes) -> Generator[None]:
+        """Puts the replaced file back if it was written after the last check. It is the same inode, so its writer can go on."""
+        target = writable_target(self._path)
+        with staged_path(target, self.status.st_dev) as replaced:
+            # Not every file system has hard links.
+            with suppress(OSError):
+                os.link(target, replaced)
+            yield
+            with suppress(FileNotFoundError):
+                # In a read-only folder, the merge itself writes in place.
+                if Path(replaced).read_bytes() not in (self._content, content) and Path(target).read_bytes() == content:
+                    os.replace(replaced, target)
+                    raise ChangedError
+                os.unlink(replaced)
+
     def _check_status(self) -> None:
+        if _is_git_busy(self._path):
+            raise ChangedError
         # A stat by path may be answered from the cache.
         with open(self._path, "rb") as file:
             status = os.fstat(file.fileno())

@@ -55,6 +55,7 @@ class Reconciler:
             await self._merge(path)
             self._errors.pop(path, None)
         except ChangedError:
+            self._not_before[path] = time.monotonic() + PAUSE_S
             self.journals.due.add(path)
         except Exception as error:
             if self._errors.get(path) != repr(error):

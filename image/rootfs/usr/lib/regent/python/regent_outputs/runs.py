@@ -1,5 +1,6 @@
 """One execution of one cell, as supervisor, share, server and page exchange it."""
 
+import posixpath
 from dataclasses import dataclass, field, fields
 from itertools import groupby
 from typing import Any, NamedTuple
@@ -70,6 +71,10 @@ class Run:
         """Omits the outputs that a reader at `revision` has."""
         pieces = [[number, at, output if at > revision else None] for number, (at, output) in self.pieces_after(after).items()]
         return {**vars(self), "pieces": pieces}
+
+
+def key_of(path: str) -> str:
+    return posixpath.normpath(f"/{path}").strip("/")
 
 
 def stream(name: str, text: str) -> Json:

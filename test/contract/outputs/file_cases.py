@@ -1,0 +1,80 @@
+"""The server's side, with real files: other writers at the worst moment, and journals that cannot be merged."""
+
+import asyncio
+import json
+import logging
+import os
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+from unittest.mock import patch
+
+from regent_outputs import journals, store
+from regent_outputs.merge import merge
+from regent_outputs.notebook_file import ChangedError, NotebookFile
+from regent_outputs.runs import Piece, Run, Runs, stream
+
+CELL = {"id": "c", "cell_type": "code", "source": "old", "metadata": {}, "outputs": [], "execution_count": None}
+NOTEBOOK = {"cells": [CELL], "metadata": {}, "nbformat": 4, "nbformat_minor": 5}
+
+
+def create(name):
+    path = Path(store.FOLDER, name)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(json.dumps(NOTEBOOK))
+    return path
+
+
+def is_merged(path):
+    with suppress(ChangedError):
+        return bool(NotebookFile(str(path)).replace(b"merged", None))
+    return False
+
+
+def test_a_write_that_starts_just_before_the_rename_wins():
+    path, rename = create("a.ipynb"), os.replace
+    (link := path.with_name("link.ipynb")).symlink_to(path)
+    with path.open("ab", buffering=0) as editor:
+
+        def truncate_and_rename(source, target):
+            editor.truncate(0)
+            rename(source, target)
+
+        with patch("os.replace", truncate_and_rename):
+            assert not is_merged(link)
+        editor.write(b"newer")
+    assert path.read_text() == "newer" and link.is_symlink()
+    assert is_merged(create("a.ipynb")) and path.read_text() == "merged"
+    assert sorted(os.listdir(path.parent)) == ["a.ipynb", "link.ipynb"]
+
+
+def test_a_merge_waits_for_git_but_not_for_a_stale_lock():
+    path, lock = create("d/a.ipynb"), create(".git/index.lock")
+    assert not is_merged(path) and json.loads(path.read_text()) == NOTEBOOK
+    os.utime(lock, (0, 0))
+    assert is_merged(path)
+
+
+def test_a_client_with_cell_ids_of_its_own_duplicates_no_cell():
+    notebook = NOTEBOOK
+    for count, (cell_id, source) in enumerate([("editor:/a#0", "old"), ("editor:/a#1", "new"), ("editor:/a#1", "newer")]):
+        run = Run(f"r{count}", "a", cell_id, source, 2, connected_at=1, state="ended", count=count, is_attended=False, content_revision=1)
+        notebook = merge(notebook, [run], {}, 0, 0).notebook
+    assert [(cell["source"], cell["execution_count"]) for cell in notebook["cells"]] == [("old", 0), ("newer", 2)]
+
+
+def test_the_oldest_journals_that_cannot_be_merged_give_way():
+    for age, name in enumerate("abcd"):
+        run = Run(name, "missing.ipynb", name, "", 0, revision=1, pieces={1: Piece(1, stream("stdout", "x" * 10_000))})
+        store.replace(f"k.{name}", Runs({name: run}, 1).update_since(0))
+        os.utime(Path(store.FOLDER, f"k.{name}.jsonl"), (0, time.time() - age))
+    with patch.multiple(journals, create=True, LINGER_S=-3600, ENDED_BYTES=25_000):
+        asyncio.run(journals.Journals(logging.getLogger()).sweep())
+    assert store.journal_ids() == {"k.a", "k.b"}
+
+
+for case in [value for name, value in globals().items() if name.startswith("test_")]:
+    with tempfile.TemporaryDirectory() as store.FOLDER, tempfile.TemporaryDirectory() as staging, patch("regent_atomic.STAGING", staging):
+        case()
+print("ok")
