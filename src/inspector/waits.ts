@@ -49,7 +49,7 @@ export function waitsOf(snapshot: Waiting, nameOf: (slot: number) => string): re
 function formatWaits(waits: readonly Wait[]): string {
   const [{ waitsFor, reason, operator } = { waitsFor: '', reason: '', operator: '' }] = waits;
   const subjects = waits.map(({ subject }) => subject).join(', ');
-  return `${subjects} ${waits.length === 1 ? 'waits' : 'wait'} for ${waitsFor}${reason === '' ? '' : ` (${reason})`}. ${operator}`;
+  return `${waits.length === 1 ? '' : 'each of '}${subjects} waits for ${waitsFor}${reason === '' ? '' : ` (${reason})`}. ${operator}`;
 }
 
 function waitLabelsOf(part: Waiting): readonly WaitLabels[] {
