@@ -80,7 +80,8 @@ def install_pandas() -> Times:
 
 
 def use_packages() -> Times:
-    install = pip_ms(f"install --quiet --no-index {wheels('sympy', 'mpmath')}")
+    # Regent's pip compiles nothing by default, so the baseline must not either.
+    install = pip_ms(f"install --quiet --no-compile --no-index {wheels('sympy', 'mpmath')}")
     times = {"install": install, "sympy": import_ms("sympy"), "pandas": import_ms("pandas")}
     pip_ms("uninstall --quiet --yes sympy mpmath")
     return times
