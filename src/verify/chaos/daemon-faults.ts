@@ -20,9 +20,12 @@ async function activeDaemon(cluster: ChaosCluster): Promise<{ readonly pid: numb
   return daemon;
 }
 
-/** Polls for the active daemon's status. Returns `null` if no daemon responds in time. */
+/** Polls until the active daemon has loaded its framework id. Returns `null` if none does so in time. */
 function pollDaemonStatus({ parts }: ChaosCluster): ReturnType<ChaosCluster['parts']['daemon']> {
-  return waitForValue(() => parts.daemon(), statusTimeoutMs);
+  return waitForValue(async () => {
+    const daemon = await parts.daemon();
+    return daemon?.frameworkId === null ? null : daemon;
+  }, statusTimeoutMs);
 }
 
 function takeoverCheck(

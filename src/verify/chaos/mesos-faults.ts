@@ -38,7 +38,10 @@ async function oneOf({ cluster, pick }: FaultContext, kind: PartKind, state: Par
 
 const isSame = (part: Running) => (other: Running) => other.role === part.role && other.pid === part.pid;
 
-/** Checks that the daemon resubscribes to Mesos under its former framework id. Returns the violations. */
+/**
+ * Checks that the daemon resubscribes to Mesos under its former framework id. Returns the violations.
+ * @param former `null` if the daemon was restarting after another fault, which checks the id itself
+ */
 async function checkResubscription(cluster: ChaosCluster, title: string, former: string | null): Promise<readonly string[]> {
   let now: string | null = null;
   const isBack = await waitUntil(
@@ -51,7 +54,7 @@ async function checkResubscription(cluster: ChaosCluster, title: string, former:
     pollIntervalMs,
   );
   if (!isBack) return [`${title}: the daemon did not resubscribe to Mesos within ${reconnectTimeoutMs / 1000} s`];
-  return now === former ? [] : [`${title}: the framework changed from ${former} to ${now}`];
+  return former === null || now === former ? [] : [`${title}: the framework changed from ${former} to ${now}`];
 }
 
 /** Sends SIGKILL to a process. Recovery is complete once a peer or the restarted process has reached the victim's state. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FaultContext, InjectedFault } from '../../../src/verify/chaos/faults.ts';
+import { faults, type FaultContext, type InjectedFault } from '../../../src/verify/chaos/faults.ts';
 import { awaitLoss, canLoseLeadersAgent } from '../../../src/verify/chaos/mix.ts';
 
 /** Healthy voters on these agents. The first is the leader. */
@@ -27,3 +27,27 @@ test('chaos mix takes no further member until the last one is really lost', asyn
   await awaitLoss(fault as unknown as InjectedFault);
   assert.deepEqual(polls, { effect: 3, successor: 2 });
 });
+
+/** Injects a fault while the daemon reports these framework ids in turn; `undefined` is no response. Returns the violations. */
+async function violationsOf(fault: 'kill-agent' | 'kill-daemon', ...ids: (string | null | undefined)[]) {
+  const parts = {
+    states: async () => [{ role: 'agent', state: 'is registered' }],
+    list: () => [{ role: 'agent', pid: 2 }],
+    signal() {},
+    async daemon() {
+      const frameworkId = ids.length > 1 ? ids.shift() : ids[0];
+      return frameworkId === undefined ? null : { pid: 3, frameworkId, state: frameworkId === null ? 'loading' : 'session.subscribed' };
+    },
+  };
+  const context = { cluster: { parts }, pick: ([first]: unknown[]) => first } as unknown as FaultContext;
+  return (await faults[fault].inject(context)).successor?.finish();
+}
+
+for (const fault of ['kill-agent', 'kill-daemon'] as const)
+  test(`${fault} does not take a daemon that is restarting for a changed framework`, async () => {
+    for (const restarting of [undefined, null]) {
+      assert.deepEqual(await violationsOf(fault, restarting, 'F'), []);
+      assert.deepEqual(await violationsOf(fault, 'F', restarting, 'F'), []);
+      assert.match(String(await violationsOf(fault, 'F', restarting, 'G')), /changed from F to G/);
+    }
+  });
