@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { randomUUID } from 'node:crypto';
 import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
-import { etcdEndpoints, execIn, type ObservedContainer } from '../cluster-view.ts';
+import { etcdEndpoints, execIn, exitReason, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { purgeHistory } from './file-clients.ts';
 
@@ -28,6 +28,8 @@ export interface WorkloadContext {
 const etcdClients = 4;
 const pauseMs = { etcd: 20, jupyter: 200, share: 500 } as const;
 const saveTimeoutMs = 10_000;
+/** A brick may still be healing, which makes the first access to each file slow. */
+const finalCheck = { timeoutMs: 120_000 };
 const writeTimeoutMs = 8_000;
 
 /** Four clients read, write and compare-and-swap the same keys through random members. The history must be linearizable. */
@@ -116,16 +118,17 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
     async stop(containers) {
       isStopped = true;
       await saving;
-      const read = await Promise.all(containers.map(({ id }) => execIn(cluster, id, `cat /shared/notebooks/${file}`)));
+      const read = await Promise.all(containers.map(({ id }) => execIn(cluster, id, `cat /shared/notebooks/${file}`, finalCheck)));
       await request('DELETE').catch(() => undefined);
       await purgeHistory(cluster, file);
       return {
         did: `${saves} saves through Jupyter`,
-        violations: read.flatMap(({ stdout }, k) =>
-          Number(stdout) >= acknowledged
-            ? []
-            : [`${containers[k]?.taskId} reads save ${stdout.trim() || 'none'} of a file whose save ${acknowledged} was acknowledged`],
-        ),
+        violations: read.flatMap(({ exitCode, stdout, stderr }, k) => {
+          if (Number(stdout) >= acknowledged) return [];
+          return exitCode === 0
+            ? [`${containers[k]?.taskId} reads save ${stdout.trim() || 'none'} of a file whose save ${acknowledged} was acknowledged`]
+            : [`${containers[k]?.taskId} cannot read ${file}: ${exitReason(exitCode, stderr)}`];
+        }),
       };
     },
   };
@@ -155,19 +158,18 @@ export function shareWorkload({ cluster, containers, random }: WorkloadContext):
     async stop(now) {
       isStopped = true;
       await writing;
-      const listed = await Promise.all(now.map(({ id }) => execIn(cluster, id, `cd ${folder} && cat *`)));
+      const listed = await Promise.all(now.map(({ id }) => execIn(cluster, id, `cd ${folder} && cat *`, finalCheck)));
+      const violations = listed.flatMap(({ exitCode, stdout, stderr }, k) => {
+        const present = new Set(stdout.split('\n').map(Number));
+        const lost = acknowledged.filter((number) => !present.has(number));
+        if (lost.length === 0) return [];
+        return exitCode === 0
+          ? [`${now[k]?.taskId} does not see ${lost.length} files that were written: ${lost.slice(0, 5).join()}`]
+          : [`${now[k]?.taskId} cannot read ${folder}: ${exitReason(exitCode, stderr)}`];
+      });
       const [first] = now;
-      if (first !== undefined) await execIn(cluster, first.id, `rm -rf ${folder}`);
-      return {
-        did: `${acknowledged.length} files written in the shared storage`,
-        violations: listed.flatMap(({ stdout }, k) => {
-          const present = new Set(stdout.split('\n').map(Number));
-          const lost = acknowledged.filter((number) => !present.has(number));
-          return lost.length === 0
-            ? []
-            : [`${now[k]?.taskId} does not see ${lost.length} files that were written: ${lost.slice(0, 5).join()}`];
-        }),
-      };
+      if (first !== undefined && violations.length === 0) await execIn(cluster, first.id, `rm -rf ${folder}`, finalCheck);
+      return { did: `${acknowledged.length} files written in the shared storage`, violations };
     },
   };
 }

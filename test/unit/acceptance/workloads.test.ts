@@ -51,3 +51,16 @@ test('the share workload reports acknowledged files that are missing', async () 
     containers.map(({ taskId }) => `${taskId} does not see 1 files that were written: 1`),
   );
 });
+
+test('the share workload tells a failed read from lost files, and keeps the evidence', async () => {
+  const { world } = new FakeCluster();
+  const scripts: string[] = [];
+  const exec = async (_: string, [, , script = '']: readonly string[]) => {
+    scripts.push(script);
+    if (script.includes('cat ')) throw new Error('timed out');
+    return { exitCode: 0, stdout: '', stderr: '' };
+  };
+  const { violations } = await runWorkload(shareWorkload, { ...world, engine: { ...world.engine, exec } });
+  assert.match(violations[0] ?? '', /^t1 cannot read \/shared\/notebooks\/chaos-\S+: timed out$/);
+  assert.doesNotMatch(scripts.join('\n'), /rm -rf/);
+});
