@@ -4,6 +4,7 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile } from '../../../util/files.ts';
 import { log } from '../http.ts';
 import { readCheckpoints } from './checkpoints.ts';
@@ -46,10 +47,11 @@ export class Removals {
   }
 
   /** Resolves after the first attempt, even if it failed. Retries continue in the background. */
-  async remove(removal: Removal): Promise<void> {
+  async remove(removal: Removal, delayMs = 0): Promise<void> {
     if (this.#pending.has(removal.cniId)) return;
     this.#pending.set(removal.cniId, removal);
     this.#note(removal);
+    if (delayMs > 0) await delay(delayMs);
     await this.#try(removal, backoffMs.shortest, '');
   }
 

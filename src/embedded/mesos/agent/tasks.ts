@@ -34,6 +34,8 @@ const ownerLabel = 'regent.mesos.agent';
 const cniLabels = { id: cniIdLabel, network: 'regent.mesos.network' } as const;
 /** Delay before retrying a failed scan for orphaned containers. */
 const orphanRetryMs = 1_000;
+/** A failed container's removal waits this long, to leave the CPU to the failover. */
+const failoverMs = 400;
 /** Backoff for resending an unacknowledged update. As in Mesos, it doubles from 10 s to 10 min. */
 const retryMs = { shortest: 10_000, longest: 600_000 } as const;
 /** Default time between SIGTERM and SIGKILL, if the scheduler gives no kill policy. */
@@ -225,18 +227,14 @@ export class Tasks {
       message: `${isOutOfMemory ? 'Memory limit exceeded: ' : ''}Container exited with status ${code}`,
       ...(isOutOfMemory && { reason: 'REASON_CONTAINER_LIMITATION_MEMORY' }),
     });
-    void this.#removeContainer(task);
+    void this.#removeContainer(task, state === 'TASK_FAILED' ? failoverMs : 0);
   }
 
-  #removeContainer(task: StoredTask): Promise<void> {
+  #removeContainer(task: StoredTask, delayMs = 0): Promise<void> {
     const isContainer = (task.info['container'] as { type?: string } | undefined)?.type === 'DOCKER';
     if (!isContainer) return Promise.resolve();
-    return this.#removals.remove({
-      taskId: task.taskId,
-      network: cniNetworkOf(task.info),
-      cniId: task.cniId,
-      dockerId: task.dockerId,
-    });
+    const { taskId, cniId, dockerId } = task;
+    return this.#removals.remove({ taskId, network: cniNetworkOf(task.info), cniId, dockerId }, delayMs);
   }
 
   kill(frameworkId: string, taskId: string, requestedGraceMs?: number): void {
