@@ -43,7 +43,7 @@ function clusterSection({ health, size, containers, storage }: Status): Section 
     ...containers.map(({ name, state }) => `${name}: ${containerStates[state]}`).sort(),
     ...(missing > 0 ? [`Missing containers: ${missing} of ${size}`] : []),
     `Shared storage: ${storage}`,
-    ...(health === 'healthy' ? [] : ['Run "regent status" for the cause.']),
+    'This is what Jupyter observes. "regent status" also checks the daemon, the storage replicas and the number of containers.',
   ];
   return { label: `Cluster ${health}`, level: healthLevels[health], details };
 }
