@@ -276,7 +276,8 @@ export class Proxy {
         const { statusCode = 502, statusMessage } = answer;
         const headers = headersToBrowser(answer, original);
         try {
-          if (isLogin(incoming) && statusCode < 400) {
+          // Jupyter sets this header if the token in the URL is a dashboard's own.
+          if (isLogin(incoming) && statusCode < 400 && answer.headers['x-regent-keep-query'] === undefined) {
             outgoing.writeHead(200, loginHeaders(headers)).end(withoutToken(incoming.url ?? '/'));
             answer.destroy();
             return;

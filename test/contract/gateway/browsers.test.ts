@@ -27,6 +27,7 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     etcd = await TestEtcd.start();
     jupyter = await Upstream.start('jupyter', (incoming, outgoing) => {
       outgoing.setHeader('Set-Cookie', ['login=1; HttpOnly; Path=/', '_xsrf=2; Path=/', 'own=3; SameSite=Lax; Secure']);
+      if (incoming.url?.endsWith('?token=own') === true) outgoing.setHeader('X-Regent-Keep-Query', '1');
       outgoing.end(JSON.stringify(incoming.headers));
     });
     made = makeCertificate(folder, 'test', []);
@@ -130,6 +131,12 @@ describe('browser security of the gateway', { skip: noEtcd }, () => {
     }
     const byProgram = await ask(plain.port, '/api/contents?token=secret');
     assert.doesNotMatch(byProgram.body, /refresh/);
+  });
+
+  test("a dashboard's own token stays in its URL, and Jupyter's does not", async () => {
+    const headers = { 'sec-fetch-mode': 'navigate' };
+    assert.match((await ask(plain.port, '/proxy/8000/?token=own', { headers })).body, /"sec-fetch-mode":"navigate"/);
+    assert.ok((await ask(plain.port, '/proxy/8000/?token=secret', { headers })).body.includes('content="0;url=/proxy/8000/"'));
   });
 
   test('with TLS, WebSockets and the probes of `verify` work, plain HTTP fails, and a renewed certificate is loaded', async () => {

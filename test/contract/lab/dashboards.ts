@@ -84,6 +84,13 @@ export function dashboardCases(current: () => World): void {
     assert.equal((await ask('8787/echo', { method: 'POST', headers })).status, 403);
     await assert.rejects(once(new WebSocket(urlOf('8787/socket'), { headers }), 'open'), /403/);
 
+    // Jupyter ignores the Authorization header if the URL has a token.
+    const cookies = (await ask(`8787?token=${token}`)).headers.getSetCookie();
+    const loggedIn = { headers: { cookie: cookies.map((line) => line.split(';')[0]).join('; ') } };
+    for (const path of ['8787', '8787/echo']) {
+      assert.equal((await ask(`${path}?token=own`, loggedIn)).headers.get('x-regent-keep-query'), '1');
+      assert.equal((await ask(`${path}?token=${token}`)).headers.get('x-regent-keep-query'), null);
+    }
     const byToken = await echo(`8787/echo?token=${token}&a=1`);
     assert.deepEqual([byToken.uri, byToken.headers['Authorization']], ['/echo?a=1', undefined]);
     const byCookie = await echo('8787/echo', { headers: { cookie: `${cookie}; own=1`, authorization: 'Bearer own' } });

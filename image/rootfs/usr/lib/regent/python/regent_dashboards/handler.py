@@ -21,6 +21,8 @@ from .tunnel import CHUNK_BYTES
 
 ROUTE = r"proxy/(?P<absolute>absolute/)?(?:(?P<container>[\w.-]+):)?(?P<port>[0-9]{1,5})"
 MAX_HEAD_BYTES = 64 * 1024
+# Without this response header, the gateway removes `token` from the URL that a browser opens.
+KEEP_QUERY = "X-Regent-Keep-Query"
 
 
 class DashboardHandler(JupyterHandler):
@@ -41,6 +43,8 @@ class DashboardHandler(JupyterHandler):
             raise HTTPError(403, "Pages of other origins may not use a dashboard.")
         prefix = "" if absolute else f"{self.base_url}proxy/{f'{container}:' if container else ''}{port}"
         if self.request.path == prefix:
+            if self._has_own_token():
+                self.set_header(KEEP_QUERY, "1")
             self.redirect(f"{prefix}/?{self.request.query}".removesuffix("?"))
             return
         link = self._link = await open_port(container, int(port))
@@ -54,6 +58,11 @@ class DashboardHandler(JupyterHandler):
             link.abort()
 
     get = head = post = put = patch = delete = options = _proxy
+
+    def _has_own_token(self) -> bool:
+        login: Any = self.identity_provider
+        tokens = self.request.query_arguments.get("token", [])
+        return bool(tokens) and login.token.encode() not in tokens
 
     async def _exchange(self, link: Link, prefix: str, port: int) -> None:
         login: Any = self.identity_provider
@@ -71,6 +80,8 @@ class DashboardHandler(JupyterHandler):
         if "Location" in headers:
             headers["Location"] = heads.prefixed_location(headers["Location"], prefix, self.request.host, port)
         headers.add("Content-Security-Policy", "frame-ancestors 'self'")
+        if self._has_own_token():
+            headers[KEEP_QUERY] = "1"
         # A token in the URL logs the browser in.
         for cookie in getattr(self, "_new_cookie", {}).values():
             headers.add("Set-Cookie", cookie.OutputString())
