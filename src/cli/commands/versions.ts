@@ -49,6 +49,11 @@ function notebookPath(given: string): string {
   return path.replace(/\/$/, '');
 }
 
+function formatFileSize(bytes: number): string {
+  if (bytes < 1024) return `${bytes} B`;
+  return bytes < 2 ** 20 ? `${(bytes / 1024).toFixed(1)} KiB` : formatSize(bytes);
+}
+
 async function list(leader: Login, { path }: Request, output: Output): Promise<void> {
   const history = await listVersions(leader, path);
   if (!history.enabled) warn(output, 'history is off, because versions-size is 0');
@@ -56,7 +61,7 @@ async function list(leader: Login, { path }: Request, output: Output): Promise<v
     version.id,
     formatTime(version.atMs),
     version.kind,
-    version.bytes < 2 ** 20 ? `${(version.bytes / 1024).toFixed(1)} KiB` : formatSize(version.bytes),
+    formatFileSize(version.bytes),
     version.path.replace(/[\n\t]/g, '�') + (version.type === 'directory' ? '/' : ''),
   ]);
   const none = path === '.' ? 'No deleted files.' : `"${path}" has no earlier versions.`;
