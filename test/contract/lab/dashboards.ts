@@ -5,9 +5,11 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { until } from '../../patience.ts';
 import { KernelClient } from '../kernels/client.ts';
+import { slowTest } from '../../extent.ts';
 import { token } from '../kernels/fleet.ts';
 import { listening } from '../servers.ts';
 import { assignHostnames, type World } from './world.ts';
@@ -49,7 +51,8 @@ export function dashboardCases(current: () => World): void {
     assert.deepEqual([uri, headers['X-Forwarded-Prefix']], [target, '/proxy/8787']);
     assert.equal((await echo(`absolute/8787${target}`, init)).uri, `/proxy/absolute/8787${target}`);
     const link = await kernel.run('import os; print(os.environ["DASK_DISTRIBUTED__DASHBOARD__LINK"].format(port=8787))');
-    assert.equal(link, '/proxy/8787/status');
+    assert.equal(link, `/proxy/${home}:8787/status`);
+    assert.equal((await echo(`${home}:8787/status`)).container, home);
   });
 
   test("a dashboard's redirects to itself stay under its prefix", async () => {
@@ -93,6 +96,13 @@ export function dashboardCases(current: () => World): void {
     }
     const byToken = await echo(`8787/echo?token=${token}&a=1`);
     assert.deepEqual([byToken.uri, byToken.headers['Authorization']], ['/echo?a=1', undefined]);
+    const referers = [urlOf(`8787/?token=${token}`), urlOf('8787/?a=1')].map((referer) =>
+      echo('8787/echo', { headers: { cookie, referer } }),
+    );
+    assert.deepEqual(
+      (await Promise.all(referers)).map((echoed) => echoed.headers['Referer']),
+      [urlOf('8787/'), urlOf('8787/?a=1')],
+    );
     const byCookie = await echo('8787/echo', { headers: { cookie: `${cookie}; own=1`, authorization: 'Bearer own' } });
     assert.deepEqual([byCookie.headers['Cookie'], byCookie.headers['Authorization']], ['own=1', 'Bearer own']);
   });
@@ -108,6 +118,16 @@ export function dashboardCases(current: () => World): void {
     await kernel.run('app.listen(6006, "127.0.0.1"); await asyncio.start_server(lambda _, writer: writer.write(b"hello"), address, 6007)');
     assert.equal((await echo('6006/echo')).uri, '/echo');
     assert.equal((await ask('6007/')).status, 502);
+  });
+
+  slowTest('a download that the client pauses is complete', async () => {
+    const serve =
+      'lambda _, writer: (writer.write(b"HTTP/1.0 200 OK\\r\\n\\r\\n" + bytes(100 << 20)), writer.write_eof(), open_writers.append(writer))';
+    await kernel.run(`open_writers = []; download = await asyncio.start_server(${serve}, address, 6008)`);
+    const response = await ask('6008/');
+    // Longer than the timeout of the links between containers.
+    await delay(20_000);
+    assert.equal((await response.arrayBuffer()).byteLength, 100 << 20);
   });
 
   test('a dashboard stays reachable when Jupyter moves', async () => {

@@ -34,6 +34,7 @@ async def _open(host: Host, port: int) -> Link | None:
         with suppress(OSError):
             reply, _ = await asyncio.wait_for(link.receive(), 2 * CONNECT_TIMEOUT_S)
             if "connected" in reply:
+                link.allow_pauses()
                 return link
         link.abort()
     return None

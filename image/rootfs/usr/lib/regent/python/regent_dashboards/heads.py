@@ -22,6 +22,8 @@ def request_head(request: HTTPServerRequest, prefix: str, token: str, login_cook
     for name, value in request.headers.get_all():
         if name == "Cookie":
             value = ";".join(pair for pair in value.split(";") if not pair.strip().startswith(f"{login_cookie}=")).strip()
+        elif name == "Referer":
+            value = _without_token(value, token)
         is_credential = (name == "Authorization" and value.split()[1:] == [token]) or (name == "Cookie" and not value)
         if name not in NOT_FORWARDED and not is_credential:
             headers.add(name, value)
@@ -32,9 +34,14 @@ def request_head(request: HTTPServerRequest, prefix: str, token: str, login_cook
         headers["Content-Length"] = str(len(request.body))
     if prefix:
         headers.update(dict.fromkeys(PREFIX_HEADERS, prefix))
-    query = "&".join(pair for pair in request.query.split("&") if unquote_plus(pair) != f"token={token}")
-    target = request.path.removeprefix(prefix) + (f"?{query}" if query else "")
+    target = _without_token(f"{request.path.removeprefix(prefix)}?{request.query}", token)
     return encode(f"{request.method} {target} {request.version}", headers)
+
+
+def _without_token(url: str, token: str) -> str:
+    path, _, query = url.partition("?")
+    query = "&".join(pair for pair in query.split("&") if unquote_plus(pair) != f"token={token}")
+    return f"{path}?{query}" if query else path
 
 
 def prefixed_location(location: str, prefix: str, host: str, port: int) -> str:

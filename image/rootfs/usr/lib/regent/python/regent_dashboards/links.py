@@ -1,5 +1,9 @@
 """Makes libraries show links that a browser can open."""
 
+import socket
+
 
 def link_environment(base_url: str) -> dict[str, str]:
-    return {"DASK_DISTRIBUTED__DASHBOARD__LINK": f"{base_url}proxy/{{port}}/status", "TENSORBOARD_PROXY_URL": f"{base_url}proxy/%PORT%/"}
+    """The links name this container, because a library picks the same port in each."""
+    here = f"{base_url}proxy/{socket.gethostname()}"
+    return {"DASK_DISTRIBUTED__DASHBOARD__LINK": f"{here}:{{port}}/status", "TENSORBOARD_PROXY_URL": f"{here}:%PORT%/"}

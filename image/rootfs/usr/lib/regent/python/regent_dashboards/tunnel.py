@@ -20,6 +20,7 @@ async def serve_port(link: Link, port: int) -> None:
         return
     reader, writer = connection
     with closing(writer):
+        link.allow_pauses()
         link.send({"connected": True})
         upload = spawn(_upload(link, writer))
         try:

@@ -35,6 +35,12 @@ class Link:
             raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, KEEPALIVE_S)
             raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
 
+    def allow_pauses(self) -> None:
+        """Linux applies the timeout also to a live peer that does not read."""
+        raw = self._writer.get_extra_info("socket")
+        if raw is not None and raw.family != socket.AF_UNIX:
+            raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 0)
+
     def send(self, header: Json, parts: Sequence[bytes] = ()) -> None:
         """Does nothing once the link is closed; `receive` reports that."""
         if not self._writer.is_closing():
