@@ -256,8 +256,15 @@ def test_an_install_says_once_that_a_server_extension_is_not_loaded(world):
     first = world.container("first")
     folder = first.venv / "etc/jupyter/jupyter_server_config.d"
     assert first.install(f"mkdir -p {folder}; echo {{}} > {folder}/ours.json") == 0
-    assert "server extensions of ours" in first.log
+    assert "server extensions or exporters of ours" in first.log
     assert (first.install("touch a.py"), first.log) == (0, "")
+
+
+def test_an_install_says_that_an_exporter_is_not_loaded(world):
+    first = world.container("first")
+    entry = "[nbconvert.exporters]\\nours = ours:Exporter\\n"
+    assert first.install(f"mkdir ours-1.dist-info; printf '{entry}' > ours-1.dist-info/entry_points.txt") == 0
+    assert "exporters of ours" in first.log
 
 
 def test_without_the_share_the_local_copy_works_and_an_install_fails(world):

@@ -54,12 +54,18 @@ def run(command: list[str]) -> int:
             finally:
                 _roll_back(local)
             if added := ", ".join(sorted(_server_extensions() - known)):
-                warn(f"the server extensions of {added} are not loaded from here. To use them, add them to the `requirements` setting")
+                warn(f"JupyterLab loads the server extensions or exporters of {added} only if you add them to the `requirements` setting")
     return 0
 
 
 def _server_extensions() -> set[str]:
-    return {path.stem for path in Path(layout.VENV).glob("etc/jupyter/jupyter_server_config.d/*.json")}
+    """The packages with code that Jupyter's server would have to import. It has its own nbconvert."""
+    names = {path.stem for path in Path(layout.VENV).glob("etc/jupyter/jupyter_server_config.d/*.json")}
+    for file in Path(layout.VENV, layout.SITE_PACKAGES).glob("*-info/entry_points.txt"):
+        with suppress(OSError):
+            if b"[nbconvert.exporters]" in file.read_bytes():
+                names.add(file.parent.name.partition("-")[0])
+    return names - {"nbconvert"}
 
 
 def _roll_back(local: replica.Replica) -> None:
