@@ -2,6 +2,7 @@
 
 import os
 import pickle
+import socket
 import sys
 from contextlib import suppress
 from pathlib import Path
@@ -101,7 +102,8 @@ def test_a_kernel_with_an_array_of_1126_MiB_survives_in_2_GiB():
         Path("/tmp/hold").touch()
         kernel.run(f"{LOAD}\n{GATE}\nimport numpy as np; big = np.ones(1126 << 17)")
         until(Path("/tmp/held").exists)
-        kernel.run("big += 1")
+        kernel.client.execute("big += 1\nwhile os.path.exists('/tmp/hold'): time.sleep(0.05)")
+        assert "running cell" in kernel.wait_for_status("failed")["*"]
         Path("/tmp/hold").unlink()
         kernel.wait_for_background_save()
         equal(listed(kernel.fail_over()), set())
@@ -157,6 +159,22 @@ def test_a_kill_during_a_cell_restores_the_state_before_it_and_a_restart_discard
     kernel.kill()
     kernel.start()
     equal((kernel.value("'steps' in globals()"), os.listdir(FOLDER)), (False, []))
+
+
+def test_a_lost_variable_is_in_the_status_at_once_and_can_be_recovered_after_a_reload():
+    kernel = Kernel(LOAD, "data = bytearray(1 << 20)", GATE)
+    kernel.wait_for_background_save()
+    Path("/tmp/hold").touch()
+    kernel.run("data[0] = 1")
+    kernel.kill()
+    Path("/tmp/hold").unlink()
+    socket.sethostname("elsewhere")
+    kernel.start()
+    assert "not restored" in kernel.wait_for_status("partial")["data"]
+    kernel.run("%reload_ext regent")
+    kernel.save()
+    kernel.run("%recover data")
+    equal(kernel.value("len(data), data[0]"), (1 << 20, 0))
 
 
 def test_a_full_share_gives_a_warning_and_no_outdated_value():

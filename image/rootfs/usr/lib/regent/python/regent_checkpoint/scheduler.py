@@ -39,6 +39,11 @@ class Scheduler:
         with self._lock:
             return self._saved_sequence < self._head.sequence
 
+    @property
+    def is_postponed(self) -> bool:
+        with self._lock:
+            return self.is_behind and self._attempt is None
+
     def cell_started(self) -> None:
         with self._lock:
             self._idle[0] = 0

@@ -77,6 +77,12 @@ class Session:
         self._scheduler.stop()
         if not self._refusal:
             self._status.remove()
+            self._discard()
+
+    def _discard(self) -> None:
+        """Keeps what %recover can still load."""
+        self._store.invalidate()
+        if not (self._restore and self._restore.withheld):
             regent.discard(self._store.kernel_id)
 
     def save(self) -> dict[str, str]:
@@ -153,7 +159,11 @@ class Session:
             return failed(reason)
         if not self._is_saving:
             return None
+        if self._scheduler.is_postponed:
+            return failed("the last save was interrupted, as by a lack of memory, and waits for the end of the running cell")
         problems = {name: reason for name, reason in problems.items() if name in self._ids and reason != CLOSED_FILE}
+        if self._restore and self._is_report_due:
+            problems |= {name: f"not restored ({reason})" for name, reason in dict(self._restore.lost).items() if reason != CLOSED_FILE}
         if is_behind:
             return Status(state="saving", cell=None, problems=problems)
         return Status(state="partial" if problems else "saved", cell=cell, problems=problems)
@@ -197,9 +207,7 @@ class Session:
         if restore.withheld:
             print(f"regent: %recover loads the last saved values of {', '.join(restore.withheld)}")
         if not self._is_saving:
-            self._store.invalidate()
-            if not restore.withheld:
-                regent.discard(self._store.kernel_id)
+            self._discard()
 
     def _recover(self, line: str) -> None:
         """%recover [NAME ...]: loads the last saved values of variables that were not restored. They may be outdated."""
