@@ -21,7 +21,12 @@ export interface Section {
   readonly details: readonly string[];
 }
 
-const containerStates = { ready: 'ready', changing: 'joining, recovering or about to be replaced', unreachable: 'unreachable' };
+const containerStates = {
+  ready: 'ready',
+  changing: 'joining, recovering or about to be replaced',
+  unreachable: 'unreachable',
+  noStorage: 'cannot reach the shared storage',
+};
 const healthLevels = { healthy: 'good', changing: 'neutral', degraded: 'warning', unknown: 'neutral' } as const;
 
 export const unanswered: Section = { label: 'Cluster unreachable', level: 'warning', details: ['Jupyter does not answer. Retrying.'] };
@@ -68,6 +73,10 @@ function variablesSection(variables: Variables | null, isPython: boolean): Secti
     case 'partial':
       return { label: 'Variables partly saved', level: 'warning', details: ['These are lost if the container dies:', ...reasons] };
     case 'failed':
-      return { label: 'Saving variables failed', level: 'warning', details: reasons };
+      return {
+        label: 'Saving variables failed',
+        level: 'warning',
+        details: [...reasons, 'Nothing is saved until another cell has ended.'],
+      };
   }
 }

@@ -63,6 +63,14 @@ export function statusCases(current: () => World): void {
     await shows('Variables saved');
   });
 
+  test("the status does not call the variables saved while only the kernel's container has lost the share", async (t) => {
+    const { container } = current().fleet.named(drawn.taskId);
+    container.inside('mv /shared /unmounted');
+    t.after(() => container.inside('mv /unmounted /shared'));
+    await shows('Variables unknown');
+    await explains(`regent-${names.indexOf(drawn.taskId)}: cannot reach the shared storage`);
+  });
+
   test("the status follows the death and replacement of the kernel's container, and the Welcome notebook keeps its number", async () => {
     const { fleet } = current();
     const victim = fleet.named(drawn.taskId);

@@ -2,8 +2,7 @@
 
 import asyncio
 import json
-import os
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 from jupyter_server.base.handlers import APIHandler
 from jupyter_server.serverapp import ServerApp
@@ -12,44 +11,21 @@ from tornado.web import authenticated
 
 from regent_checkpoint.status import read_status
 from regent_hostnames import hostnames
-from regent_kernels.link import Json
 from regent_kernels.server.host import Host, RefusedError
 from regent_kernels.server.registry import registry
-from regent_kernels.share import HOME
+from regent_kernels.share_probe import TIMEOUT_S, read_share, storage_state
 
-TIMEOUT_S = 2
 SMALLEST_CLUSTER = 3
-
-_reads: dict[str, asyncio.Task[Json | None]] = {}
-
-
-async def _read_share(key: str, read: Callable[[], Json]) -> Json | None:
-    """None if the share fails or hangs. Requests with one key share a thread, so that polling cannot exhaust the pool."""
-
-    async def run() -> Json | None:
-        try:
-            return await asyncio.to_thread(read)
-        except OSError:
-            return None
-        finally:
-            del _reads[key]
-
-    task = _reads[key] = _reads.get(key) or asyncio.create_task(run())
-    await asyncio.wait([task], timeout=TIMEOUT_S)
-    return task.result() if task.done() else None
-
-
-async def _storage_state() -> str:
-    space = await _read_share("storage", lambda: {"freeBlocks": os.statvfs(HOME).f_bavail})
-    return "unavailable" if space is None else "available" if space["freeBlocks"] else "full"
 
 
 async def _container_state(host: Host) -> str:
     try:
-        # The connection to a dead container stays open for a while. Supervisors of all releases answer this call.
-        await asyncio.wait_for(host.call("freeBytes", {}), TIMEOUT_S)
+        # The connection to a dead container stays open for a while. A supervisor of 0.3.0 answers without a result.
+        reply = await asyncio.wait_for(host.call("storage", {}), TIMEOUT_S + 1)
     except (OSError, RefusedError):
         return "unreachable"
+    if reply["result"] == "unavailable":
+        return "noStorage"
     return "ready" if host.accepts else "changing"
 
 
@@ -60,7 +36,7 @@ def _cluster_size(names: Iterable[str], present: int) -> int:
 
 
 def _health(states: list[str], size: int, storage: str) -> str:
-    if storage != "available" or "unreachable" in states:
+    if storage != "available" or {"unreachable", "noStorage"} & set(states):
         return "degraded"
     if not registry.has_roster:
         return "unknown"
@@ -74,12 +50,15 @@ class StatusHandler(APIHandler):
     @authenticated
     async def get(self) -> None:
         hosts, names = registry.hosts, hostnames()
-        storage, *states = await asyncio.gather(_storage_state(), *map(_container_state, hosts))
+        storage, *states = await asyncio.gather(storage_state(), *map(_container_state, hosts))
         containers = [{"name": names.get(host.task_id, host.task_id), "state": state} for host, state in zip(hosts, states, strict=True)]
         size = _cluster_size(names.values(), len(hosts))
         kernel = None
         if (record := registry.records.get(self.get_query_argument("kernel", ""))) and record["kind"] == "kernel" and record["host"]:
-            variables = None if storage == "unavailable" else await _read_share(record["id"], lambda: dict(read_status(record["id"])))
+            # A kernel without the share cannot update its status there.
+            is_cut_off = any(host.task_id == record["host"] and state == "noStorage" for host, state in zip(hosts, states, strict=True))
+            is_unknown = is_cut_off or storage == "unavailable"
+            variables = None if is_unknown else await read_share(record["id"], lambda: dict(read_status(record["id"])))
             kernel = {"container": names.get(record["host"], record["host"]), "variables": variables}
         health = _health(states, size, storage)
         self.finish(json.dumps({"health": health, "size": size, "containers": containers, "storage": storage, "kernel": kernel}))

@@ -9,6 +9,7 @@ from regent_checkpoint.memory import available_bytes
 from regent_dashboards.tunnel import serve_port
 
 from ..link import Json, Link
+from ..share_probe import storage_state
 from ..tasks import spawn
 from .kernel import Kernel
 from .saving import FLUSH_TIMEOUT_S, save_all
@@ -88,11 +89,13 @@ class Service:
             log.warning("%s failed: %s", call["method"], error)
             link.send({"call": call["call"], "error": str(error)})
 
-    async def _call(self, call: Json, parts: list[bytes]) -> int | Json | None:
+    async def _call(self, call: Json, parts: list[bytes]) -> int | str | Json | None:
         hosted = self._table.hosted.get(call.get("id", ""))
         match call["method"]:
             case "freeBytes":
                 return available_bytes()
+            case "storage":
+                return await storage_state()
             case "start":
                 await self._table.start(call)
             case "remove":
