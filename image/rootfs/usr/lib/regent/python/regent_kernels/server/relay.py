@@ -48,6 +48,9 @@ class Relay:
 
     async def open(self) -> Json | None:
         """Returns the supervisor's answer, or None after closing the WebSocket for another attempt."""
+        # Otherwise a message waits up to 40 ms for the acknowledgment of the one before it.
+        if self._socket.ws_connection:
+            self._socket.set_nodelay(True)
         stream, _, position = self._position_text.partition(".")
         request = {"client": self._client, "owner": self._owner, "stream": stream or None}
         request["position"] = int(position) if position.isdecimal() else None
