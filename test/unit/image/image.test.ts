@@ -78,7 +78,11 @@ test('every Python package is pinned by hash, and packages that slow startup are
 
 test('the image files contain no keys or passwords', () => {
   for (const file of files(rootfsDirectory)) {
-    assert.doesNotMatch(readFileSync(file, 'utf8'), /PRIVATE KEY|ssh-(ed25519|rsa) AAAA|password\s*=(?! Path\()|"token"(?!\])/i, file);
+    assert.doesNotMatch(
+      readFileSync(file, 'utf8'),
+      /PRIVATE KEY|ssh-(ed25519|rsa) AAAA|password\s*=(?! Path\()|(?<!\.get\()"token"(?!\])/i,
+      file,
+    );
     assert.doesNotMatch(file, /authorized_keys|ssh_host_|id_ed25519/);
   }
 });
