@@ -106,9 +106,8 @@ export class VersionsPanel extends Widget {
   }
 
   #describe({ path, type, kind, atMs, bytes }: Version): string {
-    const size = bytes < 2 ** 20 ? `${(bytes / 1024).toFixed(1)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
     const name = this.#isFolder || path !== this.path ? path + (type === 'directory' ? '/' : '') : kindLabels[kind];
-    return `${new Date(atMs).toLocaleString()} · ${name} · ${size}`;
+    return `${new Date(atMs).toLocaleString()} · ${name} · ${formatSize(bytes)}`;
   }
 
   async #showSelected(): Promise<void> {
@@ -139,3 +138,8 @@ function element<K extends keyof HTMLElementTagNameMap>(tag: K, properties: Part
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+function formatSize(bytes: number): string {
+  if (bytes < 1024) return `${bytes} B`;
+  return bytes < 2 ** 20 ? `${(bytes / 1024).toFixed(1)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}

@@ -58,7 +58,7 @@ async function repeat(name: FaultName, { count, seed }: Omit<ChaosRun, 'cluster'
     unaskedText(unaskedElections),
   ].join('');
   const times = `median downtime ${median.serviceGapMs} ms, healthy after ${median.repairedMs} ms`;
-  const text = `${name}: ${times}${details} (${rounds.length} rounds, seed ${seed})`;
+  const text = `${name}: ${times}${details} (${rounds.length} ${rounds.length === 1 ? 'round' : 'rounds'}, seed ${seed})`;
   printResult(output, { fault: name, seed, ok, median, unaskedElections, rounds }, text);
   return ok ? 0 : 1;
 }
@@ -88,7 +88,7 @@ function describeRound(round: RoundSummary): string {
 const lastText = ([last]: readonly string[]): string => (last === undefined ? '' : ` (last: ${last})`);
 
 const closedText = (closedAfterElectionMs: number | null): string =>
-  closedAfterElectionMs === null ? '' : `, closed ${closedAfterElectionMs} ms after the election`;
+  closedAfterElectionMs === null ? '' : `, route closed ${closedAfterElectionMs} ms after the election`;
 
 const successorText = (what: string | undefined, afterMs: number | null | undefined): string =>
   what === undefined || afterMs == null ? '' : `, ${what} after ${afterMs} ms`;
