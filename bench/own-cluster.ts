@@ -33,5 +33,5 @@ export async function withCluster<T>(work: (cluster: OwnCluster) => Promise<T>, 
 export function spread(ms: readonly number[]): { readonly medianMs: number; readonly text: string } {
   const sorted = ms.toSorted((a, b) => a - b).map(Math.round);
   const medianMs = Math.round(median(ms));
-  return { medianMs, text: `${medianMs} ms (${sorted[0]}–${sorted.at(-1)})` };
+  return { medianMs, text: `${medianMs} ms${sorted[0] === sorted.at(-1) ? '' : ` (${sorted[0]}–${sorted.at(-1)})`}` };
 }

@@ -60,8 +60,8 @@ test('the performance page shows no thresholds, commit hashes or logs in place o
 });
 
 test("the README's figures match the performance page", () => {
-  const seconds = (name: string, row: RegExp): string => {
-    const [, measured = ''] = tables.get(name)?.find(([what = '']) => row.test(what)) ?? assert.fail(`${name} has no row ${row.source}`);
+  const seconds = (name: string, row: RegExp, column = 1): string => {
+    const measured = tables.get(name)?.find(([what = '']) => row.test(what))?.[column] ?? assert.fail(`${name} has no row ${row.source}`);
     return `${(Number.parseFloat(measured) / (measured.includes(' ms') ? 1_000 : 1)).toFixed(1)} s`;
   };
   const [, section = ''] = /^## Performance\n([\s\S]*?)^## /m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
@@ -72,6 +72,8 @@ test("the README's figures match the performance page", () => {
     seconds('servers', /of a local cluster/),
     seconds('failover', /new kernel/),
     seconds('failover', /Swarm/),
-    seconds('environment', /Regent's/),
+    seconds('everyday', /commit/, 3),
+    seconds('everyday', /commit/),
+    seconds('everyday-servers', /commit/, 3),
   ]);
 });
