@@ -8,16 +8,13 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
-import { openAuthority } from '../../src/adapters/ssh/authority.ts';
-import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
 import { script } from '../../src/adapters/ssh/scripts.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { runCell } from '../../src/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
-import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until } from '../patience.ts';
 import { environmentCases, timezone } from './environment-cases.ts';
+import { openNotebookShell } from './ports/notebook-shell.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { saveCases } from './saves.ts';
@@ -53,19 +50,7 @@ function cases(): void {
   }
 
   before(async () => {
-    const authority = await openAuthority('contract', memorySecrets());
-    daemonKey = authority.daemonKeys[0]?.publicKey ?? '';
-    shell = createNodeShell({
-      clusterName: 'contract',
-      names: () => [],
-      authority,
-      etcdAuthority: await openEtcdAuthority('contract', memorySecrets()),
-      jupyterToken: 'token',
-      cookieSecret: 'cookie',
-      snapshotKey: 'a key',
-      standby: 'warm',
-      timezone,
-    });
+    ({ shell, daemonKey } = await openNotebookShell({ jupyterToken: 'token', timezone }));
     await serveFrom('contract-s0-g1-i1');
   });
   after(async () => {

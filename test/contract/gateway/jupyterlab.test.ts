@@ -10,14 +10,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
-import { openEtcdAuthority } from '../../../src/adapters/etcd/authority.ts';
-import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
-import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import { openBrowser } from '../../browser/visitor.ts';
 import { until } from '../../patience.ts';
-import { memorySecrets } from '../../memory-secrets.ts';
 import { listening, TestEtcd } from '../servers.ts';
+import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { noNode, NodeRoot, type RealNode } from '../ports/real-node.ts';
 import { Gateway } from './fixtures.ts';
 import { rerunInNamespace, isInNamespace } from '../namespace.ts';
@@ -53,18 +50,7 @@ function cases(): void {
   }
 
   before(async () => {
-    const authority = await openAuthority('contract', memorySecrets());
-    shell = createNodeShell({
-      clusterName: 'contract',
-      names: () => [],
-      authority,
-      etcdAuthority: await openEtcdAuthority('contract', memorySecrets()),
-      jupyterToken: 'secret',
-      cookieSecret: 'cookie',
-      snapshotKey: 'a key',
-      standby: 'cold',
-    });
-    daemonKey = authority.daemonKeys[0]?.publicKey ?? '';
+    ({ shell, daemonKey } = await openNotebookShell({ jupyterToken: 'secret', standby: 'cold' }));
     etcd = await TestEtcd.start();
     // After a failed request, JupyterLab shows a modal dialog about the lost server, so the gateway must queue requests long enough.
     gateway = await Gateway.start(etcd, { waitMs: timeoutMs });

@@ -4,7 +4,7 @@ import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
 
 /** The daemon's shell with new keys, for containers that serve Jupyter. */
-export async function openNotebookShell(jupyter: { readonly jupyterToken: string; readonly baseUrl?: string }) {
+export async function openNotebookShell(jupyter: Partial<Parameters<typeof createNodeShell>[0]> & { readonly jupyterToken: string }) {
   const authority = await openAuthority('contract', memorySecrets());
   const shell = createNodeShell({
     clusterName: 'contract',
