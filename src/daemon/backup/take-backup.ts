@@ -68,10 +68,10 @@ async function readState(daemon: DaemonContext, warn: (message: string) => void)
   };
 }
 
-type LiveSettings = Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'egress'>>;
+type LiveSettings = Partial<Pick<Settings, 'nodes' | 'cpus' | 'mem' | 'image' | 'logLevel' | 'kernels' | 'egress'>>;
 
 /** `scale` and `apply` override the settings that the daemon started with. */
-function changedAtRunTime({ size, applied }: ClusterStatus): LiveSettings {
+export function changedAtRunTime({ size, applied }: Pick<ClusterStatus, 'size' | 'applied'>): LiveSettings {
   if (applied === undefined) return { nodes: size };
   return {
     nodes: size,
@@ -79,6 +79,7 @@ function changedAtRunTime({ size, applied }: ClusterStatus): LiveSettings {
     mem: applied.memMib,
     image: applied.image,
     logLevel: applied.logLevel as Settings['logLevel'],
+    ...(applied.kernels !== undefined && { kernels: applied.kernels }),
     ...(applied.egress !== undefined && { egress: applied.egress.split(',') }),
   };
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { command } from '../../../src/util/process.ts';
@@ -13,6 +13,7 @@ export async function restoresAfterLoss(): Promise<void> {
   const read = () => Promise.all([shell('sha256sum /shared/notebooks/kept; etcdctl get kept'), regent('token', '--config', config)]);
   await shell('head -c 100000 /dev/urandom > /shared/notebooks/kept && etcdctl put kept yes');
   const expected = await read();
+  await regent('apply', '--name', name, '--kernels', 'spread');
   const passwordFile = join(scratch, 'backup-password');
   writeFileSync(passwordFile, 'secret', { mode: 0o600 });
   const repository = ['--repository', join(scratch, 'backups'), '--password-file', passwordFile];
@@ -34,6 +35,7 @@ export async function restoresAfterLoss(): Promise<void> {
 
   await regent('restore', ...repository, '--share', share, '--config-dir', join(scratch, 'restored'));
   copyFileSync(join(scratch, 'restored/regent.yaml'), config);
+  assert.match(readFileSync(config, 'utf8'), /^kernels: spread$/m);
   await startDaemon();
   assert.deepEqual(await read(), expected);
 }
