@@ -19,7 +19,10 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('./verify/feature.ts');
   const { savedSize } = await import('./local/saved-size.ts');
-  return { settings, features: [reportsLocal(true), verification, egressProxy(), savedSize] };
+  const features = [reportsLocal(true), verification, egressProxy(), savedSize];
+  // The upkeep service's guard sees only Docker's containers.
+  if (settings.containerizer === 'mesos') features.push((await import('../daemon/features/disk-guard.ts')).diskGuard);
+  return { settings, features };
 }
 
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {

@@ -1,6 +1,6 @@
 /** Attacks on the host: through the share, through the programs that enter containers, and by exhausting resources. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -9,6 +9,7 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createMesosContainers } from '../../src/adapters/mesos-containerizer/engine.ts';
 import type { RegentEvent } from '../../src/domain/events/catalog.ts';
+import { configPath } from '../../src/targets/local/access/cluster-files.ts';
 import { agentFolders } from '../../src/targets/local/agent-mounts.ts';
 import { hierarchies } from '../../src/targets/local/cgroups.ts';
 import { servicesFolder } from '../../src/targets/local/description.ts';
@@ -28,13 +29,25 @@ import {
   status,
   usesMesosContainerizer,
 } from './shells.ts';
-import { name, regent } from '../rig/test-cluster.ts';
+import { healthy, name, regent } from '../rig/test-cluster.ts';
 
 const firstAgent = () => {
   const [agent] = attackedCluster().agents;
   assert.ok(agent !== undefined);
   return agent;
 };
+
+async function isReplaced(id: string): Promise<boolean> {
+  const { whole, containers } = await status();
+  return whole && !containers.some(({ containerId }) => containerId === id);
+}
+
+async function restartDaemon(config: string): Promise<void> {
+  const { pid } = await status();
+  writeFileSync(configPath(name), config);
+  process.kill(pid, 'SIGKILL');
+  await until('the next daemon is active', async () => (await healthy()).pid !== pid, 60_000, 200);
+}
 
 export function containerAttacks(): void {
   describe('from a container', () => {
@@ -220,11 +233,18 @@ print(len(made))`;
       }
       await until('every voter is healthy', async () => (await status()).management === 'redundant', 60_000, 200);
       assert.deepEqual(await check(Number.MAX_SAFE_INTEGER), ['disk.container_killed', short]);
-      const isReplaced = async (): Promise<boolean> => {
-        const { whole, containers } = await status();
-        return whole && !containers.some(({ containerId }) => containerId === id);
-      };
-      await until('it is replaced', isReplaced, 60_000, 500);
+      await until('it is replaced', () => isReplaced(id), 60_000, 500);
+    });
+
+    test('under the Mesos containerizer, the daemon replaces that container', async (t) => {
+      if (!usesMesosContainerizer()) return t.skip('upkeep guards Docker containers');
+      const config = readFileSync(configPath(name), 'utf8');
+      t.after(() => restartDaemon(config));
+      await restartDaemon(`${config}min-free-disk: ${2 ** 30}\n`);
+      const id = await follower();
+      await inside(id, 'fallocate --length 300M /tmp/big');
+      await until('it is replaced', () => isReplaced(id), 120_000, 500);
+      assert.equal((await status()).decisions.filter(({ code }) => code === 'disk.container_killed').length, 1);
     });
   });
 

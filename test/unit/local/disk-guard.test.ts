@@ -1,6 +1,9 @@
-/** What a local cluster's disk guard holds against each container. */
+/** Which process guards a local cluster's disk, and what it holds against each container. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { diskGuard } from '../../../src/daemon/features/disk-guard.ts';
+import { prepareDaemon } from '../../../src/targets/daemon-mode.ts';
+import { configPath } from '../../../src/targets/local/access/cluster-files.ts';
 import { measureWithoutPackages } from '../../../src/targets/local/disk-guard.ts';
 
 test("the user's packages do not count, and the caches are freed before the measurement", async () => {
@@ -22,4 +25,11 @@ test("the user's packages do not count, and the caches are freed before the meas
     odd: 1_000,
     frozen: 1_000,
   });
+});
+
+test('the daemon guards the containers that Docker does not see, and no others', async () => {
+  for (const containerizer of ['mesos', 'docker']) {
+    const { features } = await prepareDaemon({ name: 'guarded', containerizer } as never, configPath('guarded'), false);
+    assert.equal(features.includes(diskGuard), containerizer === 'mesos', containerizer);
+  }
 });
