@@ -17,7 +17,7 @@ agents: 3
 # (a number from 0.1 to 64, at most three decimals)
 cpus: 0.5
 
-# MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on your own Mesos)
+# MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on servers or your own Mesos)
 # (256 to 1048576 MiB, such as 512 or 2G)
 #mem: MIB
 

@@ -36,7 +36,7 @@ export const clusterSettings = topic('Cluster and image:', [
   setting('agents', wholeNumber(1, 9), { help: 'number of local Mesos agents', fallback: 3, commands: ['up', 'rig'] }),
   setting('cpus', decimal(0.1, 64), { help: 'CPUs per container', fallback: 0.5, commands: ['up', 'run', 'apply'] }),
   setting('mem', mebibytes(256, 1_048_576), {
-    help: 'MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on your own Mesos)',
+    help: 'MiB of memory per container (default: half of the RAM divided by nodes, within 512 to 2048; 1024 on servers or your own Mesos)',
     commands: ['up', 'run', 'apply'],
   }),
   setting('image', anyText, {
