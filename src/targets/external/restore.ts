@@ -28,7 +28,8 @@ export async function restoreForRun(request: RestoreRequest, output: Output): Pr
   requireEmptyShare(share, backup.id);
   if (`${folder}/`.startsWith(`${share}/`)) throw new UsageError('--config-dir is inside the share, which belongs to the notebook user');
   const { values, files } = relocateSettings(job, folder, output);
-  const document = override({ ...values, name, 'key-file': join(folder, 'key') }, options);
+  // A backup omits `egress: none`, which is the default everywhere but with `run`.
+  const document = override({ egress: 'none', ...values, name, 'key-file': join(folder, 'key') }, options);
   const settings = readSettings([{ place: (flag) => `the restored setting ${flag}`, values: document }]);
   const { infraEtcd, keyFile } = settings;
   if (infraEtcd === undefined || keyFile === undefined)

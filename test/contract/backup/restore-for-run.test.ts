@@ -46,6 +46,7 @@ test('a restore for run writes the share, the secrets and a configuration, under
   assert.equal(exitCode, 0, stderr);
   const restored = gatherSettings({ config: JSON.parse(stdout).config }, {});
   assert.deepEqual([restored.name, restored.nodes, restored.mem], ['copy', 5, 700]);
+  assert.match(readFileSync(join(configDir, 'regent.yaml'), 'utf8'), /^egress: none$/m, '`run` would default to direct');
   assert.equal(readFileSync(restored.mesosSecretFile ?? '', 'utf8'), 'mesos secret');
   assert.equal(statSync(restored.mesosSecretFile ?? '').mode & 0o777, 0o600);
   assert.equal(readFileSync(restored.keyFile ?? '', 'base64'), state.keyFile);
