@@ -239,12 +239,17 @@ print(len(made))`;
     test('under the Mesos containerizer, the daemon replaces that container', async (t) => {
       if (!usesMesosContainerizer()) return t.skip('upkeep guards Docker containers');
       const config = readFileSync(configPath(name), 'utf8');
-      t.after(() => restartDaemon(config));
+      t.after(async () => {
+        await restartDaemon(config);
+        const isReset = async (): Promise<boolean> => Number((await inside(await leader(), 'cat /run/regent/min-free-disk')).out) < 2 ** 50;
+        await until('containers have the usual threshold', isReset, 60_000, 500);
+      });
       await restartDaemon(`${config}min-free-disk: ${2 ** 30}\n`);
       const id = await follower();
+      const taskId = (await status()).containers.find(({ containerId }) => containerId === id)?.taskId;
       await inside(id, 'fallocate --length 300M /tmp/big');
       await until('it is replaced', () => isReplaced(id), 120_000, 500);
-      assert.equal((await status()).decisions.filter(({ code }) => code === 'disk.container_killed').length, 1);
+      assert.partialDeepStrictEqual((await status()).decisions, [{ code: 'disk.container_killed', fields: { containerId: taskId } }]);
     });
   });
 
