@@ -50,7 +50,7 @@ const reportsLocal =
   (daemon) =>
     daemon.extendStatus(() => ({ isLocal }));
 
-/** A local cluster's upkeep service does these jobs instead, since it can inspect its agents directly. */
+/** The counterpart of a local cluster's upkeep service, which can inspect its agents directly. */
 async function upkeepFeatures(): Promise<readonly Feature[]> {
   const { networkPolicy } = await import('../daemon/features/network-policy.ts');
   const { addressCollection } = await import('../daemon/features/address-collection.ts');

@@ -1,6 +1,4 @@
-/**
- * Runs the disk guard on a local cluster. It measures and kills through Docker, so that it protects the host even while the daemon is down.
- */
+/** Guards a local cluster's Docker containers. It measures and kills through Docker, so it works even while the daemon is down. */
 import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createDockerEngine, type DockerEngine } from '../../adapters/docker/engine.ts';
