@@ -197,7 +197,8 @@ print(ask("/v3/kv/put", {"key": "cmVnZW50LWF0dGFjaw==", "value": "eA=="}, header
         const ask = () => world.outside.ask('/api/me', { headers, signal: AbortSignal.timeout(10_000) });
         while (!isOver) {
           // Browsers also retry if the server has closed a persistent connection (RFC 9112, 9.3.1).
-          const answer = await ask().catch(ask);
+          // The flood shares this client's address, so a new connection is evicted too if the client stalls before it sends.
+          const answer = await ask().catch(ask).catch(ask).catch(ask);
           statuses.push(answer.status);
           await answer.body?.cancel();
         }
