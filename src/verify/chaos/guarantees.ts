@@ -21,10 +21,12 @@ export interface Recovery {
   readonly leaders: readonly string[];
   /** One error message per failed request to the cluster's URL. */
   readonly failures: readonly string[];
+  /** Task ids of the containers that the daemon stopped for a planned change, such as rebalancing onto an agent that has returned. */
+  readonly moved?: readonly string[];
 }
 
 /** Returns one message per violated guarantee. */
-export function violatedGuarantees({ clusterName, effect, before, after, leaders, failures }: Recovery): readonly string[] {
+export function violatedGuarantees({ clusterName, effect, before, after, leaders, failures, moved = [] }: Recovery): readonly string[] {
   const violations: string[] = [];
   const title =
     effect.kind === 'partFailed'
@@ -45,16 +47,17 @@ export function violatedGuarantees({ clusterName, effect, before, after, leaders
       ...(leader === undefined || leader === first ? [] : [`${title}: ${nameAt(clusterName, 0)} is ${first}, while ${leader} leads`]),
     ];
   }
+  // A move may have begun after the hostnames were read.
+  const replaced = [...('taskId' in effect ? [effect.taskId] : []), ...moved.filter((taskId) => !Object.values(after).includes(taskId))];
   const expected = expectedNames(clusterName, effect, before, leaders);
   if (expected === null)
     return [...violations, `${title}: etcd elected ${leaders.join(', then ')}, and the first of them had no name before`];
   for (const [name, expectedHolder] of Object.entries(expected)) {
     const holder = after[name] ?? 'no container';
     // The replacement's task id is unknown, so accept any task that did not exist before.
-    const isExpected = expectedHolder === replacement ? !Object.values(before).includes(holder) : holder === expectedHolder;
-    if (isExpected) continue;
-    const description = expectedHolder === replacement ? `the replacement of ${'taskId' in effect ? effect.taskId : ''}` : expectedHolder;
-    violations.push(`${title}: ${name} is ${holder}, not ${description}`);
+    const isReplaced = replaced.includes(expectedHolder);
+    if (isReplaced ? !Object.values(before).includes(holder) : holder === expectedHolder) continue;
+    violations.push(`${title}: ${name} is ${holder}, not ${isReplaced ? 'the replacement of ' : ''}${expectedHolder}`);
   }
   return violations;
 }
@@ -66,18 +69,16 @@ export function unexpectedElections(effect: FaultEffect, leaders: readonly strin
   return Math.max(0, lasting.length - required);
 }
 
-const replacement = Symbol('the replacement of the dead container');
-
 /**
- * Computes the expected hostnames: each new leader swaps names with the previous one, and a replacement takes the dead container's name at
- * any point. Returns `null` if the observed elections are impossible, as when a dead leader's first successor did not exist before.
+ * Computes the expected hostnames: each new leader swaps names with the previous one, and a dead container stands for its
+ * replacement. Returns `null` if the observed elections are impossible, as when a dead leader's first successor did not exist before.
  */
 function expectedNames(
   clusterName: string,
   effect: Exclude<FaultEffect, { kind: 'majorityDied' }>,
   before: Hostnames,
   leaders: readonly string[],
-): Readonly<Record<string, string | typeof replacement>> | null {
+): Hostnames | null {
   const dead = 'taskId' in effect ? effect.taskId : null;
   const first = nameAt(clusterName, 0);
   // A re-elected leader keeps its hostname.
@@ -94,5 +95,5 @@ function expectedNames(
     if (place === undefined) return null;
     names = { ...names, [place]: names[first] ?? '', [first]: names[place] ?? '' };
   }
-  return Object.fromEntries(Object.entries(names).map(([name, taskId]) => [name, taskId === dead ? replacement : taskId]));
+  return names;
 }

@@ -9,7 +9,7 @@ import type { ChaosCluster } from './cluster.ts';
 export type Hostnames = Readonly<Record<string, string>>;
 
 /** Returns `null` if the hosts files differ, or if a hostname is missing or points to no container. */
-export async function readHostnames(cluster: ChaosCluster): Promise<Hostnames | null> {
+async function readHostnames(cluster: ChaosCluster): Promise<Hostnames | null> {
   const { containers } = await takeSnapshot(cluster);
   const tables = await Promise.all(containers.map(({ id }) => execIn(cluster, id, 'cat /etc/hosts', { timeoutMs: 4_000 })));
   const [first, ...others] = tables.map(({ stdout }) => stdout);

@@ -8,7 +8,7 @@ import type { GatewayClient } from '../../adapters/gateway-client.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { watchRoute } from './route-watch.ts';
 import { endpointOf, observeRoles, type Fault } from './faults.ts';
-import { readHostnames, awaitHostnames } from './hostnames.ts';
+import { awaitHostnames } from './hostnames.ts';
 import { watchLeaders } from './leaders-watch.ts';
 import { violatedGuarantees, unexpectedElections } from './guarantees.ts';
 import { hint } from '../../domain/hint.ts';
@@ -122,10 +122,12 @@ export async function runRound(
     const recoveryViolations = (await successor?.finish()) ?? [];
     const { conditions, gapMs, repairedMs, heldLast, failed } = await awaitRepair(cluster, watch, options, baseline, startMs);
     const { failures } = watch.stop();
-    const after = await readHostnames(cluster);
+    const after = await awaitHostnames(cluster, options.effectTimeoutMs);
     await elected.pollAgain();
     const leaders = elected.leaders().map(({ taskId }) => taskId);
-    const reason = 'taskId' in effect ? await reasonOf(cluster, effect.taskId) : null;
+    const losses = await readLosses(cluster);
+    const reason = losses.find(({ taskId }) => 'taskId' in effect && taskId === effect.taskId)?.reason ?? null;
+    const moved = losses.filter(({ cause }) => cause !== 'failure').map(({ taskId }) => taskId);
     const violations = [
       ...('taskId' in effect && tookEffect && reason === null ? [`the daemon did not report why ${effect.taskId} was lost`] : []),
       ...(reason !== null && expected?.test(reason) === false ? [`the reported reason does not match ${expected.source}: ${reason}`] : []),
@@ -135,7 +137,7 @@ export async function runRound(
         : []),
       ...recoveryViolations,
       ...failed,
-      ...(tookEffect ? violatedGuarantees({ clusterName: cluster.name, effect, before, after, leaders, failures }) : []),
+      ...(tookEffect ? violatedGuarantees({ clusterName: cluster.name, effect, before, after, leaders, failures, moved }) : []),
     ];
     const ok = violations.length === 0;
     if (ok) last.conditions = conditions;
@@ -160,10 +162,9 @@ export async function runRound(
   }
 }
 
-async function reasonOf({ parts }: ChaosCluster, taskId: string): Promise<string | null> {
+async function readLosses({ parts }: ChaosCluster): Promise<readonly Record<'taskId' | 'cause' | 'reason', string>[]> {
   const { decisions = [] } = (await parts.daemon()) ?? {};
-  for (const { code, fields } of decisions) if (code === 'container.lost' && fields.taskId === taskId) return fields.reason;
-  return null;
+  return decisions.flatMap(({ code, fields }) => (code === 'container.lost' ? [fields] : []));
 }
 
 /** @throws {RegentError} `REGENT_CHAOS` if a condition fails, because a fault on an unhealthy cluster proves nothing */

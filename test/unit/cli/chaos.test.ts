@@ -116,6 +116,25 @@ describe('a chaos round', () => {
     assert.deepEqual(failed, ['F1: c-0 is t3, not t1', 'F1: c-2 is t1, not t3']);
   });
 
+  for (const [cause, names, expected] of [
+    ['rebalance', ['t2', 't4', 't5'], []],
+    ['maintenance', ['t2', 't4', 't5'], []],
+    ['failure', ['t2', 't4', 't5'], ['F2: c-2 is t5, not t3']],
+    ['rebalance', ['t5', 't4', 't2'], ['F2: c-0 is t5, not t2', 'F2: c-2 is t2, not the replacement of t3']],
+  ] as const) {
+    test(`${expected.length === 0 ? 'passes' : 'fails'} with the names ${names.join()} if a ${cause} replaces the survivor t3`, async () => {
+      const cluster = recoveringCluster();
+      const kill = cluster.onKill;
+      cluster.onKill = (id) => {
+        kill(id);
+        cluster.events.push(createEvent('container.lost', { taskId: 't3', cause, reason: '' }));
+        cluster.containers = [2, 4, 5].map((k) => fakeContainer(k));
+        cluster.names = [...names];
+      };
+      assert.deepEqual((await round(cluster, 'kill-leader')).failed, expected);
+    });
+  }
+
   test('fails if requests failed although only a follower died', async () => {
     const { ok, failed } = await round(recoveringCluster(), 'kill-follower', {
       watch: () =>
