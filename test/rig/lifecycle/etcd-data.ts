@@ -1,6 +1,7 @@
 /** Keys in the cluster's etcd across restores, restarts, a power loss and a full quota. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { slowTest } from '../../extent.ts';
 import { losePower, rebootHost } from '../losses.ts';
 import { name, regent, startCluster } from '../test-cluster.ts';
@@ -70,11 +71,15 @@ export function etcdDataTests(): void {
     }
   });
 
-  test('with the quota full Jupyter fails over, and deleting keys makes etcd writable again', async () => {
-    const fill = 'head -c 1400000 /dev/zero > /tmp/value; for k in $(seq 120); do etcdctl put fill/$k < /tmp/value; done';
+  test('with the quota full Jupyter fails over, and deleting keys makes etcd writable again', async (t) => {
+    const valueBytes = 1_400_000;
+    const fill = `head -c ${valueBytes} /dev/zero > /tmp/value; for k in $(seq 120); do etcdctl put fill/$k < /tmp/value; done`;
     assert.match((await exec('regent', fill)).stderr, /database space exceeded/);
-    // The members' sizes differ by some pages, so the next leader could be just within the quota.
-    await asRoot('for k in 1 2 3 4; do until etcdctl put fill/over-$k < /tmp/value; do etcdctl alarm disarm; done; done');
+    // etcd counts freed pages for a while, so the alarm can come early and end by itself. It lasts if the values alone exceed the quota.
+    const stored = (await asRoot('etcdctl get --prefix --keys-only fill/')).split(/\s+/).length;
+    const needed = Math.ceil((etcdLimits(memMib).quotaMib * 2 ** 20) / valueBytes);
+    t.diagnostic(`the first refusal came after ${stored} values, and ${needed} exceed the quota`);
+    await asRoot(`for k in $(seq ${stored + 1} ${needed}); do until etcdctl put fill/$k < /tmp/value; do etcdctl alarm disarm; done; done`);
     await eventually('status reports the quota', async () => /quota/.test(await regent('status')));
     assert.match(await regent('up'), /lab\?token=/);
     await asUser('echo saved > /shared/notebooks/quota.txt');
