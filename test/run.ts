@@ -23,6 +23,8 @@ interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly borrowed?: readonly string[];
   /** The number of files that run in parallel. */
   readonly concurrency: number;
+  /** Files that tolerate each other. They run first and in parallel, whatever `concurrency` is. */
+  readonly parallel?: RegExp;
   /** The timeout of one test. */
   readonly timeoutMs: number;
   /** A program that runs after the test files, and gets the options of `sim`. */
@@ -54,10 +56,11 @@ const suites = new Map<string, Suite>([
   ['model', { ...cpuBound, folders: ['models'] }],
   ['lab', { ...cpuBound, folders: ['labs'] }],
   ['sim', { ...cpuBound, folders: ['sim'], program: 'sim/run-histories.ts' }],
-  ['rig', { ...withClusters, folders: ['rig'] }],
+  // Of the parallel files, only `routes` changes the host's network.
+  ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
   ['attacks', { ...withClusters, folders: ['attacks'] }],
-  ['hosts', { ...withClusters, folders: ['hosts'] }],
-  ['browser', { ...withClusters, folders: ['browser'], mode: 'alone' }],
+  ['hosts', { ...withClusters, folders: ['hosts'], parallel: /\/(coexistence|containerd-root|debian-13|packages|site-mount)\.test/ }],
+  ['browser', { ...withClusters, folders: ['browser'], parallel: /(?<!\/cluster)\.test/, mode: 'alone' }],
   ['soak', { ...withClusters, folders: ['soak'], mode: 'alone' }],
   ['engines', { ...withClusters, folders: ['engines'], borrowed: ['test/hosts/deploy.test.ts'], mode: 'alone' }],
   // Each guest occupies one CPU.
@@ -133,14 +136,18 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
   const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : [...all, ...(suite.borrowed ?? [])];
   const steps: ScheduledStep[] = [];
   // `--seed` replays one simulation run, and skips the test files.
-  if (options.seed === undefined && files.length > 0) steps.push(testStep(name, suite, files));
+  if (options.seed === undefined) {
+    const { parallel, other } = Object.groupBy(files, (file) => (suite.parallel?.test(file) === true ? 'parallel' : 'other'));
+    if (parallel !== undefined) steps.push(testStep(`${name} (parallel)`, { ...suite, concurrency: availableParallelism() + 1 }, parallel));
+    if (other !== undefined) steps.push(testStep(name, suite, other));
+  }
   if (suite.program !== undefined)
     steps.push({ name: 'simulation runs', args: [join('test', suite.program), ...simArguments()], mode: suite.mode });
   return steps;
 }
 
 function testStep(name: string, suite: Suite, files: readonly string[]): ScheduledStep {
-  const report = join(reports, `${name.replace(/\W+/g, '-')}.jsonl`);
+  const report = join(reports, `${name.match(/\w+/g)?.join('-')}.jsonl`);
   const args = [
     // XState's development build reports errors that its production build ignores.
     '--conditions=development',
