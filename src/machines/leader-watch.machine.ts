@@ -1,6 +1,6 @@
 /**
  * Finds the leader of the cluster etcd. A leader counts only if a majority of the voters reports it in the same term, which rules out a
- * partitioned one. Polling is more frequent while there is no leader.
+ * partitioned one. Polling is more frequent while there is no leader, or a member is starting.
  */
 import { assign, enqueueActions, sendParent, setup } from 'xstate';
 import {
@@ -89,6 +89,10 @@ function leaderIn({ voters, latest }: LeaderWatchContext, statuses: readonly Mem
   return settledLeader(statuses, voters, latest);
 }
 
+function settledPollMs({ endpoints, eldest }: LeaderWatchContext): number {
+  return endpoints.every(({ taskId }) => eldest.includes(taskId)) ? limits.settledPollMs : limits.joiningPollMs;
+}
+
 /** Deadline of `polls` polls. Each may take two timeouts: one for the leader and a follower, and one for all members. */
 const readDeadlineMs = (pauseMs: number, polls: number): number => polls * (2 * limits.statusTimeoutMs + pauseMs);
 
@@ -148,7 +152,8 @@ const machineSetup = setup({
     hasLeader: ({ context }, { output }: PollResult) => leaderIn(context, output) !== null,
   },
   delays: {
-    ...delaysOf('electingPollMs', 'settledPollMs', 'silentLeaderMs', 'statusTimeoutMs'),
+    ...delaysOf('electingPollMs', 'silentLeaderMs', 'statusTimeoutMs'),
+    settledPollMs: ({ context }) => settledPollMs(context),
     electingReadMs: readDeadlineMs(limits.electingPollMs, 1),
     settledReadMs: readDeadlineMs(limits.settledPollMs, limits.unchangedPolls),
   },
@@ -174,7 +179,7 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
             // A poll that returned early with a new leader left `healthy` stale. Passing no statuses makes the next poll report.
             known: healthyIn(context.statuses).join() === context.healthy.join() ? context.statuses : [],
             looks,
-            pauseMs: limits[`${state}PollMs`],
+            pauseMs: state === 'settled' ? settledPollMs(context) : limits.electingPollMs,
           }),
           onDone: [
             {

@@ -45,6 +45,8 @@ export const limits = {
    */
   electingPollMs: 20,
   settledPollMs: 500,
+  /** Replaces `settledPollMs` until a new member is healthy, because its promotion waits for that. */
+  joiningPollMs: 50,
   /** The number of unchanged polls that are batched into one statechart event. */
   unchangedPolls: 4,
   /** Timeout of one status poll of the members. */

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberStatus } from '../../src/domain/leadership.ts';
-import { leaderWatchMachine } from '../../src/machines/leader-watch.machine.ts';
+import { leaderWatchMachine, type StatusPoll } from '../../src/machines/leader-watch.machine.ts';
+import { limits } from '../../src/machines/limits.ts';
 import { Run } from '#model-tests';
 
 const nodes = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}` }));
@@ -28,4 +29,21 @@ test('a leader that was wrongly believed dead is settled again, and its real dea
   poll();
   assert.ok(run.snapshot.matches('settled'), JSON.stringify(run.snapshot.value));
   assert.deepEqual(setMembers(nodes.slice(1)), ['callElection']);
+});
+
+test('polling is faster until a new member is healthy, but not for a member that fails later', () => {
+  const run = new Run(leaderWatchMachine, undefined);
+  /** A changed number of voters restarts the poll. */
+  const pauseMs = (voters: number): number => {
+    const [poll] = run.make({ kind: 'event', event: { type: 'members.changed', endpoints: nodes, voters } }).started;
+    return ((poll ?? assert.fail()).input as StatusPoll).pauseMs;
+  };
+  const answer = (members: number): void => void run.make({ kind: 'answer', id: 'readStatuses', output: ledByA.slice(0, members) });
+  pauseMs(3);
+  answer(2);
+  assert.equal(pauseMs(2), limits.joiningPollMs);
+  answer(3);
+  assert.equal(pauseMs(3), limits.settledPollMs);
+  answer(2);
+  assert.equal(pauseMs(2), limits.settledPollMs);
 });

@@ -41,7 +41,13 @@ interface Context {
   healthy: readonly string[];
   voters: number;
   statuses: readonly MemberStatus[];
-  endpoints: readonly unknown[];
+  endpoints: typeof nodes;
+  eldest: readonly string[];
+}
+
+function intervalMs(hasLeader: boolean, { endpoints, eldest }: Context): number {
+  if (!hasLeader) return limits.electingPollMs;
+  return endpoints.some(({ taskId }) => !eldest.includes(taskId)) ? limits.joiningPollMs : limits.settledPollMs;
 }
 
 describeStatechart(leaderWatchMachine, {
@@ -51,7 +57,7 @@ describeStatechart(leaderWatchMachine, {
     { type: 'members.changed', endpoints: nodes, voters: 3 },
   ],
   answers: { readStatuses: () => looks, callElection: () => [undefined] },
-  shape: ({ leader, latest, hasCalled, healthy, voters, statuses, endpoints }: Context) => [
+  shape: ({ leader, latest, hasCalled, healthy, voters, statuses, endpoints, eldest }: Context) => [
     leader,
     latest,
     hasCalled,
@@ -59,9 +65,9 @@ describeStatechart(leaderWatchMachine, {
     voters,
     statuses,
     endpoints,
+    eldest.toSorted(),
   ],
   maxTimings: fewTimings,
-  alike: { eldest: 'it decides which member is asked to elect, not whether one is' },
   silent: {
     ...Object.fromEntries(
       [
@@ -143,7 +149,7 @@ describeStatechart(leaderWatchMachine, {
             assert.deepEqual(known, isTold ? statuses : []);
             // Polls are not batched while there is no leader.
             assert.equal(looks, to.matches('settled') ? limits.unchangedPolls : 1);
-            assert.ok(pauseMs <= limits.settledPollMs);
+            assert.equal(pauseMs, intervalMs(to.matches('settled'), to.context as Context));
           }
       };
     },
@@ -178,13 +184,13 @@ describeStatechart(leaderWatchMachine, {
         if (!isOther) assert.deepEqual(stopped, []);
       };
     },
-    'polls at a shorter interval while there is no leader': () => {
+    'polls at a shorter interval while there is no leader, or a member is starting': () => {
       let pausedAtMs: number | null = null;
       return ({ started, atMs, to, move, taken }) => {
         if (taken.some(isLongWait)) pausedAtMs = null;
         if (started.length > 0) {
           if (pausedAtMs !== null && move?.kind === 'wait') {
-            assert.equal(atMs - pausedAtMs, to.matches('settled') ? limits.settledPollMs : limits.electingPollMs);
+            assert.equal(atMs - pausedAtMs, intervalMs(to.matches('settled'), to.context as Context));
           }
           pausedAtMs = null;
         } else if (pausedAtMs === null && (to.matches({ settled: 'pausing' }) || to.matches({ electing: 'pausing' }))) pausedAtMs = atMs;
