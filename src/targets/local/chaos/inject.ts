@@ -43,7 +43,8 @@ export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultNam
     const rounds: Round[] = [];
     while (rounds.length < count && rounds.at(-1)?.ok !== false) {
       // Rebalance first: if a majority of the containers shares an agent, a fault on that agent would cost etcd its quorum.
-      if ((await readStatusOf(cluster)).whole) await spread(localApi(cluster), reporter.onProgress);
+      // After a round, the daemon may have begun to do so.
+      if (rounds.length > 0 || (await readStatusOf(cluster)).whole) await spread(localApi(cluster), reporter.onProgress);
       if (last.conditions !== null) await waitForIdleCpus();
       const round = await runRound(opened, faults[fault], random, last);
       rounds.push(round);
