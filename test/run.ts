@@ -23,7 +23,7 @@ interface Suite extends Pick<ScheduledStep, 'mode'> {
   readonly borrowed?: readonly string[];
   /** The number of files that run in parallel. */
   readonly concurrency: number;
-  /** Files that tolerate each other. They run first and in parallel, whatever `concurrency` is. */
+  /** Files that start no cluster. They run first, three at a time. */
   readonly parallel?: RegExp;
   /** The timeout of one test. */
   readonly timeoutMs: number;
@@ -59,7 +59,7 @@ const suites = new Map<string, Suite>([
   // Of the parallel files, only `routes` changes the host's network.
   ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
   ['attacks', { ...withClusters, folders: ['attacks'] }],
-  ['hosts', { ...withClusters, folders: ['hosts'], parallel: /\/(coexistence|containerd-root|debian-13|packages|site-mount)\.test/ }],
+  ['hosts', { ...withClusters, folders: ['hosts'] }],
   ['browser', { ...withClusters, folders: ['browser'], parallel: /(?<!\/cluster)\.test/, mode: 'alone' }],
   ['soak', { ...withClusters, folders: ['soak'], mode: 'alone' }],
   ['engines', { ...withClusters, folders: ['engines'], borrowed: ['test/hosts/deploy.test.ts'], mode: 'alone' }],
@@ -138,7 +138,7 @@ function stepsOf(name: string, suite: Suite): ScheduledStep[] {
   // `--seed` replays one simulation run, and skips the test files.
   if (options.seed === undefined) {
     const { parallel, other } = Object.groupBy(files, (file) => (suite.parallel?.test(file) === true ? 'parallel' : 'other'));
-    if (parallel !== undefined) steps.push(testStep(`${name} (parallel)`, { ...suite, concurrency: availableParallelism() + 1 }, parallel));
+    if (parallel !== undefined) steps.push(testStep(`${name} (parallel)`, { ...suite, concurrency: 3 }, parallel));
     if (other !== undefined) steps.push(testStep(name, suite, other));
   }
   if (suite.program !== undefined)
