@@ -31,6 +31,8 @@ export function withFaultLock<T>(name: string, work: (cluster: ChaosCluster) => 
 export const injectMix = ({ cluster, count, seed }: ChaosRun, onFault: (description: string) => void): ReturnType<typeof runMix> =>
   withFaultLock(cluster, (opened) => runMix(opened, count, generator(seed), onFault));
 
+const moveTimeoutMs = 90_000;
+
 /**
  * Stops after the first failed round, because further rounds on a broken cluster would be meaningless.
  *
@@ -42,9 +44,10 @@ export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultNam
     const last: LastCheck = { conditions: null };
     const rounds: Round[] = [];
     while (rounds.length < count && rounds.at(-1)?.ok !== false) {
+      // The daemon may have begun to move a container since the last round's check.
+      if (rounds.length > 0) await localApi(cluster).until(({ whole }) => whole, { timeoutMs: moveTimeoutMs });
       // Rebalance first: if a majority of the containers shares an agent, a fault on that agent would cost etcd its quorum.
-      // After a round, the daemon may have begun to do so.
-      if (rounds.length > 0 || (await readStatusOf(cluster)).whole) await spread(localApi(cluster), reporter.onProgress);
+      if ((await readStatusOf(cluster)).whole) await spread(localApi(cluster), reporter.onProgress);
       if (last.conditions !== null) await waitForIdleCpus();
       const round = await runRound(opened, faults[fault], random, last);
       rounds.push(round);
