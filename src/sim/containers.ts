@@ -44,6 +44,8 @@ export interface SimContainer {
   kernels: readonly SimKernel[];
   /** Whether its etcd was ever started. */
   isMember: boolean;
+  /** The last forced recovery of its etcd, with the revision before it. */
+  recovery?: { readonly revision: string };
   /** Runs the watchdog once: renews the serving lease if possible, and stops Jupyter if the lease has expired. */
   lookAtRight: () => void;
   /** Its Jupyter's response to a request for a proof of the serving lease. */
@@ -273,6 +275,7 @@ export class SimContainers {
       signal: AbortSignal,
       [minMs, maxMs]: readonly [number, number],
       act: (container: SimContainer) => T | Promise<T>,
+      onStart?: (container: SimContainer) => void,
     ): Promise<T> => {
       const target = this.#byAddress.get(node.address);
       if (target === undefined) return Promise.reject(unreachable(node));
@@ -285,6 +288,7 @@ export class SimContainers {
           const expected = pinned.get(keyOf(node));
           if (expected === undefined ? isOtherTask(target.taskId, node.taskId) : expected !== target.hostKey)
             throw new RegentError('REGENT_HOST_KEY_CHANGED', `another host answers at ${node.address}`);
+          onStart?.(target);
           await this.#wait(this.#random.int(minMs, maxMs));
           if (!target.alive) await new Promise<never>(() => undefined);
           if (this.flaky > 0 && this.#random.chance(this.flaky)) throw new RegentError('REGENT_NODE_FAILED', 'it failed as it happens');
@@ -346,7 +350,16 @@ export class SimContainers {
           }
           return isInitial ? { snapshot, skipped: [] } : null;
         }),
-      rebuildEtcd: (node, signal) => run(node, signal, [100, 900], ({ taskId }) => this.#etcd.rebuild(taskId, from)),
+      rebuildEtcd: (node, signal) => {
+        let atStart: SimContainer['recovery'];
+        // As in the real script, which takes a lock, calls that overlap share one recovery.
+        const recover = (container: SimContainer): string => {
+          if (container.recovery === undefined || container.recovery === atStart || !this.#etcd.runs(container.taskId))
+            container.recovery = { revision: this.#etcd.rebuild(container.taskId, from) };
+          return container.recovery.revision;
+        };
+        return run(node, signal, [100, 900], recover, ({ recovery }) => (atStart = recovery));
+      },
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>

@@ -134,6 +134,15 @@ const regressions: readonly Regression[] = [
     world: { seed: 5, size: 3, agents: 5, gateways: 1, standbys: 0 },
     strikes: [{ atMs: 21029, fault: 'power-cut-survivor', seed: 604630078 }],
   },
+  {
+    what: "an operator's confirmation during an automatic recovery forces no second cluster",
+    world: { seed: 798426481, size: 3, agents: 3, gateways: 1, standbys: 2 },
+    strikes: [
+      { atMs: 28784, fault: 'partition-host', seed: 576422946 },
+      { atMs: 31441, fault: 'power-cut-hosts', seed: 1776908308 },
+      { atMs: 34240, fault: 'kill-majority', seed: 1677227962 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {

@@ -161,6 +161,14 @@ function cases(makeWorld: () => Promise<World>): void {
     assert.deepEqual(events, []);
   });
 
+  test('overlapping requests force one new cluster, and a later request forces another', async () => {
+    const force = (): Promise<string> => shell.rebuildEtcd(node(), never);
+    // Each recovery raises the revision.
+    const [first, second] = await world.until(Promise.all([force(), force()]));
+    assert.equal(second, first);
+    assert.ok(BigInt(await world.until(force())) > BigInt(first));
+  });
+
   test('a container survives a failure to force a new cluster, and the next attempt succeeds', async () => {
     world.breakEtcd(true);
     await world.until(
