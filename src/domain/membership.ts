@@ -160,6 +160,11 @@ export function nextMembershipStep(
     return quorumLost ?? { kind: 'remove', memberId: gone.id, why };
   }
 
+  // Initial members are listed by name from the start. Only the daemon that bootstrapped them could give this one the same initial data.
+  const leftOut = wanted.find(({ taskId, started }) => !started && voters.some(({ name }) => name === taskId));
+  if (leftOut !== undefined)
+    return quorumLost ?? { kind: 'replace', taskId: leftOut.taskId, why: 'the bootstrap was interrupted before its etcd started' };
+
   // A member without a name has never started, even if its start was requested. A voter without a name was added manually.
   const unstarted = listed.find((member) => member.name === '' && holds(member));
   const learner = unstarted ?? listed.find((member) => member.isLearner);

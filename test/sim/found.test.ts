@@ -143,6 +143,19 @@ const regressions: readonly Regression[] = [
       { atMs: 34240, fault: 'kill-majority', seed: 1677227962 },
     ],
   },
+  {
+    what: 'initial members that a daemon did not start before it exited are replaced',
+    world: { seed: 798426466, size: 7, agents: 5, gateways: 1, standbys: 2 },
+    strikes: [
+      { atMs: 20618, fault: 'refuse-reports', seed: 1063708040 },
+      { atMs: 21618, fault: 'maintain-agent', seed: 421491878 },
+      { atMs: 22265, fault: 'power-loss', seed: 100692147 },
+      { atMs: 32441, fault: 'bad-rollout', seed: 1482020008 },
+      { atMs: 32483, fault: 'refuse-reports', seed: 326985658 },
+      { atMs: 33363, fault: 'power-loss', seed: 2061538165 },
+      { atMs: 39458, fault: 'loss', seed: 927748104 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {

@@ -395,3 +395,11 @@ test('the majority is dead if fewer voters than a quorum, but at least one, may 
   assert.equal(isMajorityDead(listed, ['c3']), false);
   assert.equal(isMajorityDead([], ['c0']), false);
 });
+
+test('an initial member that was never started is replaced, but only while the others form a quorum', () => {
+  const wanted = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k + 1}`, started: k < 2, healthy: k < 2 }));
+  const listed = wanted.map(({ taskId, address }) => ({ id: taskId, name: taskId, peerUrls: [peerUrlOf(address)], isLearner: false }));
+  assert.partialDeepStrictEqual(nextMembershipStep(listed, wanted), { kind: 'replace', taskId: 'c' });
+  const degraded = wanted.map((each) => ({ ...each, healthy: each.taskId === 'a' }));
+  assert.equal(nextMembershipStep(listed, degraded).kind, 'wait');
+});
