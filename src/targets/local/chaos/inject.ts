@@ -44,8 +44,11 @@ export function injectRounds({ cluster, count, seed }: ChaosRun, fault: FaultNam
     const last: LastCheck = { conditions: null };
     const rounds: Round[] = [];
     while (rounds.length < count && rounds.at(-1)?.ok !== false) {
-      // The daemon may have begun to move a container since the last round's check.
-      if (rounds.length > 0) await localApi(cluster).until(({ whole }) => whole, { timeoutMs: moveTimeoutMs });
+      // The daemon may have begun to move a container since the last round's check. `runRound` reports a cluster that stays unhealthy.
+      if (rounds.length > 0)
+        await localApi(cluster)
+          .until(({ whole }) => whole, { timeoutMs: moveTimeoutMs })
+          .catch(() => undefined);
       // Rebalance first: if a majority of the containers shares an agent, a fault on that agent would cost etcd its quorum.
       if ((await readStatusOf(cluster)).whole) await spread(localApi(cluster), reporter.onProgress);
       if (last.conditions !== null) await waitForIdleCpus();
