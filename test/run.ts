@@ -57,7 +57,7 @@ const suites = new Map<string, Suite>([
   ['lab', { ...cpuBound, folders: ['labs'] }],
   ['sim', { ...cpuBound, folders: ['sim'], program: 'sim/run-histories.ts' }],
   // Of the parallel files, only `routes` changes the host's network.
-  ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
+  ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(brick-crash|felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
   ['attacks', { ...withClusters, folders: ['attacks'] }],
   ['hosts', { ...withClusters, folders: ['hosts'] }],
   ['browser', { ...withClusters, folders: ['browser'], parallel: /(?<!\/cluster)\.test/, mode: 'alone' }],

@@ -8,7 +8,7 @@ run=$1 volume=$2 enter=$3
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0
+glusterd=0 cleaned_pid=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
@@ -34,6 +34,16 @@ record() {
   [ "${recorded_pid[$kind]}" != "$pid" ] || return
   cat "/proc/$pid/cmdline" >"$state/regent-$kind.new" && [ -s "$state/regent-$kind.new" ] && sync "$state/regent-$kind.new" &&
     mv "$state/regent-$kind.new" "$state/regent-$kind" && recorded_pid[$kind]=$pid
+}
+
+# Once for each brick process, and in the background, because it reads every directory.
+clean_brick() {
+  local pid=$1 pid_file=$2 brick
+  [ "$cleaned_pid" != "$pid" ] || return
+  cleaned_pid=$pid
+  brick=$(sed -zn '/^--brick-name$/{n;p}' "/proc/$pid/cmdline" | tr -d '\0')
+  [ -n "$brick" ] || return
+  setpriv --pdeathsig TERM nice python3 -IBS "${0%/*}/clean_brick.py" "$brick" "$pid_file" &
 }
 
 # The process must stop with glusterd's systemd unit, and must survive a restart of this script's unit.
@@ -87,6 +97,7 @@ check() {
     is_running "$pid" glusterfs || continue
     missed[$kind]=
     record "$kind" "$pid"
+    [ "$kind" != vols ] || clean_brick "$pid" "$file"
     return
   done
   # Only the second miss in a row counts, because glusterd may be starting the process.

@@ -1,7 +1,9 @@
 /** Faults of a server's storage processes and disk. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
 import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
+import { succeeds } from '../../src/util/attempt.ts';
 import { until } from '../patience.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 
@@ -27,8 +29,11 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
       await cluster.systemctl(peer, 'kill --kill-who=main --signal=STOP', 'glusterd');
     }
     const killed = await successorsOf([]);
-    await own.host.sh(`kill -KILL ${killed.join(' ')}`);
+    // A brick leaves this behind if it dies while it creates a file.
+    const incomplete = `${glusterLayout(hostPaths(name)).brick}/home/incomplete`;
+    await own.host.sh(`kill -KILL ${killed.join(' ')}; touch ${incomplete}`);
     const restarted = await successorsOf(killed);
+    await until('the incomplete file is removed', () => succeeds(own.host.sh(`test ! -e ${incomplete}`)), 30_000, 200);
     for (const pid of restarted) assert.equal((await own.host.sh(`ps -o unit= -p ${pid}`)).trim(), glusterd);
 
     // An upgrade restarts the supervisor.

@@ -1,6 +1,6 @@
 /** No storage process needs a peer's glusterd to restart. */
 import assert from 'node:assert/strict';
-import { existsSync, globSync } from 'node:fs';
+import { existsSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { countOnlineBricks } from '../../../src/provision/bricks.ts';
@@ -30,6 +30,9 @@ export async function restartWithoutPeers(t: TestContext): Promise<void> {
   const crash = async (service: string, writer: LocalAgent): Promise<void> => {
     const old = await until('brick and self-heal daemon run', () => (brickAndHealer().length === 2 ? brickAndHealer() : null), 30_000, 100);
     const startMs = performance.now();
+    // A brick leaves this behind if it dies while it creates a file.
+    const incomplete = join(brickOf(cluster, own), 'home/incomplete');
+    writeFileSync(incomplete, '');
     for (const pid of [pidOf(service), ...old]) process.kill(pid, 'SIGKILL');
     await until('both run again', () => brickAndHealer().filter((pid) => !old.includes(pid)).length === 2, 30_000, 100);
     const file = `home/after-${service}`;
@@ -39,6 +42,7 @@ export async function restartWithoutPeers(t: TestContext): Promise<void> {
     };
     await until('a write reaches the brick', isReplicated, 60_000, 200);
     t.diagnostic(`with ${service}: back after ${Math.round(performance.now() - startMs)} ms`);
+    await until('the incomplete file is removed', () => !existsSync(incomplete), 30_000, 100);
   };
 
   {

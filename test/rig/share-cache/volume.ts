@@ -21,6 +21,8 @@ export interface Volume {
   readonly shares: readonly string[];
   /** A script that kills the client. */
   readonly killClient: string;
+  /** The folder of a brick. */
+  brick(brick: number): string;
   run(...argv: readonly string[]): Promise<string>;
   sh(script: string): Promise<string>;
   /** Runs the service as runit would. */
@@ -80,6 +82,7 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
   };
   return {
     shares,
+    brick: (brick) => `${root}/brick${brick}`,
     run,
     sh,
     async mount(): Promise<void> {
