@@ -19,11 +19,12 @@ await_exit() {
   false
 }
 
-# Everything else that starts etcd takes this lock shared. A concurrent call waits, and changes nothing if etcd leads by then.
+# Everything else that starts etcd takes this lock shared. A concurrent or late call changes nothing if an earlier recovery still has
+# its quorum, because new members may have joined. A first call skips this check, which takes a second without a quorum.
 exec 9> /run/regent/rebuilding
-if ! flock -n 9; then
+if ! flock -n 9 || [ -e /run/regent/survivor-revision ]; then
   flock 9
-  leads && exit
+  if leads; then exec sv up etcd; fi
 fi
 touch $request
 trap 'rm -f $request' EXIT

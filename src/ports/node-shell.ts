@@ -78,7 +78,10 @@ export interface NodeShell {
   startEtcd(node: Node, start: EtcdStart, signal: AbortSignal): Promise<EtcdSeed | null>;
   /** Whether users have written to etcd through any member. Needs no quorum. */
   readEtcdUsage(node: Node, signal: AbortSignal): Promise<EtcdUsage>;
-  /** Makes the container's etcd the only member of a new cluster with higher revisions; resolves to the last revision that it held. */
+  /**
+   * Makes the container's etcd the only member of a new cluster with higher revisions; resolves to the last revision that it held.
+   * A repeated call changes nothing while that cluster has a quorum.
+   */
   rebuildEtcd(node: Node, signal: AbortSignal): Promise<string>;
   /** Lists the etcd snapshots in the share, newest first. */
   listSnapshots(node: Node, signal: AbortSignal): Promise<readonly Snapshot[]>;

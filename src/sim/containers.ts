@@ -44,8 +44,8 @@ export interface SimContainer {
   kernels: readonly SimKernel[];
   /** Whether its etcd was ever started. */
   isMember: boolean;
-  /** The last forced recovery of its etcd, with the revision before it. */
-  recovery?: { readonly revision: string };
+  /** Its etcd's revision before the last forced recovery. */
+  survivorRevision?: string;
   /** Runs the watchdog once: renews the serving lease if possible, and stops Jupyter if the lease has expired. */
   lookAtRight: () => void;
   /** Its Jupyter's response to a request for a proof of the serving lease. */
@@ -275,7 +275,6 @@ export class SimContainers {
       signal: AbortSignal,
       [minMs, maxMs]: readonly [number, number],
       act: (container: SimContainer) => T | Promise<T>,
-      onStart?: (container: SimContainer) => void,
     ): Promise<T> => {
       const target = this.#byAddress.get(node.address);
       if (target === undefined) return Promise.reject(unreachable(node));
@@ -288,7 +287,6 @@ export class SimContainers {
           const expected = pinned.get(keyOf(node));
           if (expected === undefined ? isOtherTask(target.taskId, node.taskId) : expected !== target.hostKey)
             throw new RegentError('REGENT_HOST_KEY_CHANGED', `another host answers at ${node.address}`);
-          onStart?.(target);
           await this.#wait(this.#random.int(minMs, maxMs));
           if (!target.alive) await new Promise<never>(() => undefined);
           if (this.flaky > 0 && this.#random.chance(this.flaky)) throw new RegentError('REGENT_NODE_FAILED', 'it failed as it happens');
@@ -350,16 +348,13 @@ export class SimContainers {
           }
           return isInitial ? { snapshot, skipped: [] } : null;
         }),
-      rebuildEtcd: (node, signal) => {
-        let atStart: SimContainer['recovery'];
-        // As in the real script, which takes a lock, calls that overlap share one recovery.
-        const recover = (container: SimContainer): string => {
-          if (container.recovery === undefined || container.recovery === atStart || !this.#etcd.runs(container.taskId))
-            container.recovery = { revision: this.#etcd.rebuild(container.taskId, from) };
-          return container.recovery.revision;
-        };
-        return run(node, signal, [100, 900], recover, ({ recovery }) => (atStart = recovery));
-      },
+      rebuildEtcd: (node, signal) =>
+        run(node, signal, [100, 900], (container) => {
+          const hasQuorum = this.#etcd.rightToldBy(container.taskId) !== undefined;
+          if (container.survivorRevision === undefined || !hasQuorum)
+            container.survivorRevision = this.#etcd.rebuild(container.taskId, from);
+          return container.survivorRevision;
+        }),
       listSnapshots: (node, signal) => run(node, signal, [20, 100], (container) => this.#snapshotsSeenBy(container)),
       saveSnapshot: (node, { isUndo }, signal) => run(node, signal, [20, 400], (container) => this.#saveSnapshot(container, isUndo)),
       restoreSnapshot: (node, wanted, signal) =>

@@ -156,6 +156,15 @@ const regressions: readonly Regression[] = [
       { atMs: 39458, fault: 'loss', seed: 927748104 },
     ],
   },
+  {
+    what: "an operator's confirmation just after an automatic recovery forces no second cluster",
+    world: { seed: 910000802, size: 7, agents: 4, gateways: 3, standbys: 2 },
+    strikes: [
+      { atMs: 1944, fault: 'partition-host', seed: 1560382454 },
+      { atMs: 3675, fault: 'kill-majority', seed: 298559531 },
+      { atMs: 19087, fault: 'kill-majority', seed: 2129230519 },
+    ],
+  },
 ];
 
 for (const { what, world, strikes } of regressions) {

@@ -34,6 +34,8 @@ interface World {
   etcdRuns(): boolean;
   /** Freezes etcd, so that it ignores a request to stop. */
   freezeEtcd(): void;
+  /** Adds a voter that never starts, which only the real etcd allows. */
+  loseQuorum?(): void;
   putIntoEtcd(key: string, value: string): void;
   readEtcd(key: string): string;
   /** While broken, etcd exits as soon as it is started. */
@@ -154,22 +156,30 @@ function cases(makeWorld: () => Promise<World>): void {
   test('a new cluster can be forced while another process keeps restarting etcd', async () => {
     world.keepEtcdUp(true);
     try {
-      for (let time = 1; time <= 3; time += 1) await world.until(shell.rebuildEtcd(node(), AbortSignal.timeout(20_000)));
+      for (let time = 1; time <= 3; time += 1) {
+        world.loseQuorum?.();
+        await world.until(shell.rebuildEtcd(node(), AbortSignal.timeout(20_000)));
+      }
     } finally {
       world.keepEtcdUp(false);
     }
     assert.deepEqual(events, []);
   });
 
-  test('overlapping requests force one new cluster, and a later request forces another', async () => {
+  test('overlapping and late requests force one new cluster, until that loses its quorum too', async () => {
     const force = (): Promise<string> => shell.rebuildEtcd(node(), never);
+    world.loseQuorum?.();
     // Each recovery raises the revision.
     const [first, second] = await world.until(Promise.all([force(), force()]));
     assert.equal(second, first);
+    assert.equal(await world.until(force()), first);
+    if (world.loseQuorum === undefined) return;
+    world.loseQuorum();
     assert.ok(BigInt(await world.until(force())) > BigInt(first));
   });
 
   test('a container survives a failure to force a new cluster, and the next attempt succeeds', async () => {
+    world.loseQuorum?.();
     world.breakEtcd(true);
     await world.until(
       shell.rebuildEtcd(node(), never).then(
@@ -422,6 +432,7 @@ async function real(): Promise<World> {
     kill: async () => running?.end(),
     hosts: () => inside('cat /etc/hosts'),
     freezeEtcd: () => void inside('sv pause etcd'),
+    loseQuorum: () => void inside('etcdctl member add absent --peer-urls=https://127.0.0.1:1'),
     putIntoEtcd: (key, value) => void inside(`etcdctl put ${key} ${value}`),
     readEtcd: (key) => inside(`etcdctl get ${key} --print-value-only`),
     breakEtcd: (isBroken) => void inside(`chmod ${isBroken ? '644' : '755'} /usr/bin/etcd`),
