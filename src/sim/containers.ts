@@ -380,6 +380,7 @@ export class SimContainers {
               askedMs = clock.now();
             }
             if (container.jupyter === 'warm') this.#serve(container);
+            else if (container.jupyter === 'up' && container.isStray) this.#adopt(container);
             if (container.jupyter === 'up' && roster !== undefined) this.#takeRoster(container, roster);
             return container.jupyter === 'up';
           });
@@ -520,8 +521,13 @@ export class SimContainers {
 
   #serve(container: SimContainer): void {
     if (this.#isJupyterBroken(container) || defectOf(container.image) === 'serving') return this.#breakDown(container);
-    container.isStray = false;
     this.#comeUp(container);
+    this.#adopt(container);
+  }
+
+  /** From now on, the running Jupyter is the daemon's, even if a user started it. */
+  #adopt(container: SimContainer): void {
+    container.isStray = false;
     this.#rules.jupyterStarted(container);
   }
 

@@ -196,3 +196,22 @@ test('a container that died before its first contact is not confused with the su
   const history = await executeSchedule({ seed: 798264997, size: 3, agents: 3, gateways: 1, standbys: 2, rounds, last: [] });
   assert.equal(history.why, null, formatLog(history));
 });
+
+test('a gateway in failsafe mode may reach a manually started Jupyter that the daemon has adopted', async () => {
+  const strikes = [
+    { atMs: 319289, fault: 'partition', seed: 1665891186 },
+    { atMs: 319425, fault: 'cut-gateway', seed: 1312489289 },
+    { atMs: 327439, fault: 'remove-framework', seed: 1206296652 },
+    { atMs: 331911, fault: 'split', seed: 870866604 },
+    { atMs: 334606, fault: 'stray-jupyter', seed: 1076469083 },
+    { atMs: 344407, fault: 'lose-brick', seed: 1400315100 },
+    { atMs: 346690, fault: 'rollout', seed: 883181427 },
+    { atMs: 360914, fault: 'cut-gateway', seed: 2128497208 },
+  ];
+  const rounds = [
+    { strikes: [], overMs: 115_000, endMs: 300_000 },
+    { strikes, overMs: 415_000, endMs: 600_000 },
+  ];
+  const history = await executeSchedule({ seed: 910002162, size: 3, agents: 3, gateways: 3, standbys: 0, rounds, last: [] });
+  assert.equal(history.why, null, formatLog(history));
+});
