@@ -13,6 +13,8 @@ from contextlib import suppress
 from typing import NamedTuple
 
 GFID = "trusted.gfid"
+# A crash leaves at most one entry per I/O thread. Each holds a descriptor here.
+MAX_INCOMPLETE = 256
 
 
 class Entry(NamedTuple):
@@ -43,11 +45,15 @@ def entries_without_id(folder: int, label: str = "") -> Iterator[Entry]:
             entry = Entry(folder, found.name, f"{label}/{found.name}")
             if entry.label == "/.glusterfs":
                 continue
-            with suppress(FileNotFoundError, NotADirectoryError):
+            try:
                 if not has_id(entry):
                     yield entry._replace(parent=os.dup(folder))
                 elif found.is_dir(follow_symlinks=False):
                     yield from entries_without_id(os.open(entry.path, os.O_DIRECTORY | os.O_NOFOLLOW), entry.label)
+            except (FileNotFoundError, NotADirectoryError):
+                continue
+            except (OSError, RecursionError) as error:
+                print(f"skipped {entry.label!a}: {error}")
     finally:
         os.close(folder)
 
@@ -58,6 +64,7 @@ def remove(entry: Entry) -> None:
         os.setxattr(entry.path, GFID, b"", os.XATTR_CREATE, follow_symlinks=False)
     if has_id(entry):
         return
+    # A file that is renamed onto this name right now loses this replica, until its next lookup heals it.
     try:
         os.unlink(entry.path)
     except IsADirectoryError:
@@ -71,15 +78,14 @@ def clean(brick: str, pid_file: str) -> None:
     for entry in entries_without_id(os.open(brick, os.O_DIRECTORY)):
         with suppress(FileNotFoundError):
             status = os.lstat(entry.path)
-            # The running process may still be creating it.
-            if status.st_mtime >= started:
-                continue
             has_content = os.listdir(entry.path) if stat.S_ISDIR(status.st_mode) else stat.S_ISREG(status.st_mode) and status.st_size
             # The brick was copied without its attributes, so its empty files may be the user's too.
-            if has_content and not has_id(entry):
+            if (has_content and not has_id(entry)) or len(incomplete) == MAX_INCOMPLETE:
                 print(f"not cleaning {brick}: {entry.label!a} was not written by GlusterFS")
                 return
-            incomplete.append(entry)
+            # The running process may still be creating a newer one.
+            if status.st_mtime < started:
+                incomplete.append(entry)
     for entry in incomplete:
         with suppress(FileNotFoundError):
             remove(entry)

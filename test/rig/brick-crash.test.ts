@@ -48,8 +48,18 @@ describe('cleaning a brick', { skip: process.getuid?.() === 0 ? false : 'needs r
     assert.deepEqual([await contents(brick), await contents(outside)], expected);
   });
 
+  test('passes over a tree that is too deep, and finishes an interrupted removal', async () => {
+    const brick = `${volume.brick(0)}-deep`;
+    await volume.sh(`
+      mkdir -p ${brick}/${'d/'.repeat(100)}; cd ${brick}
+      find d -exec setfattr -n trusted.gfid -v 0123456789abcdef {} +
+      touch pid; touch -d 2020-01-01 claimed; setfattr -n trusted.gfid claimed
+      ulimit -n 100; python3 -IBS ${script} . pid`);
+    assert.equal(await volume.sh(`ls ${brick}`), 'd\npid\n');
+  });
+
   test('removes nothing if files were copied onto it', async () => {
-    await volume.sh(`cd ${volume.brick(0)}; echo pass >copied.py; touch -d 2020-01-01 copied.py __init__.py`);
+    await volume.sh(`cd ${volume.brick(0)}; echo pass >copied.py; touch -d 2020-01-01 __init__.py`);
     assert.match(await clean(), /copied\.py' was not written by GlusterFS/);
     assert.equal(await volume.sh(`cd ${volume.brick(0)}; cat __init__.py copied.py`), 'pass\n');
   });
