@@ -15,7 +15,8 @@ import { Tab } from './tab.ts';
 const analysis = [
   'import sys\nfrom IPython.display import HTML, clear_output\nfrom tqdm import tqdm\nstate = display(HTML("<b>started</b>"), display_id=True)',
   `print("before", flush=True)\n${gate('first')}\nprint("between", flush=True)\n${gate('second')}\nprint("after")`,
-  'for n in tqdm(range(30), mininterval=0, bar_format="{l_bar}{bar:10}| {n}"): time.sleep(0.01)\nprint("ab\\bc\\rX 数据")',
+  // tqdm does not flush its last newline, so the kernel's timer would decide the order of the two streams.
+  'for n in tqdm(range(30), mininterval=0, bar_format="{l_bar}{bar:10}| {n}"): time.sleep(0.01)\nsys.stderr.flush(); print("ab\\bc\\rX 数据")',
   'for n in range(5): clear_output(wait=True); print("epoch", n)\nstate.update(HTML("<b>done</b>")); 6 * 7',
   'import logging; logging.disable(); import matplotlib.pyplot as plt\nplt.figure(figsize=(2, 1)); plt.plot([1, 4, 9]);',
   '1 / 0',
