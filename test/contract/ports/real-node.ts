@@ -43,6 +43,12 @@ export class NodeRoot {
     return new RealNode(this.image, mkdtempSync(join(this.folder, 'node-')), [authorizedKey, hostname, share, addresses]);
   }
 
+  /** PID 1 is a shell that outlives tini, and writes its exit status to /run/status. */
+  startUnderExecutor(): RealNode {
+    const executor = ['sh', '-c', 'TINI_SUBREAPER=1 "$@"; echo $? >/run/status; sleep infinity', 'executor'];
+    return new RealNode(this.image, mkdtempSync(join(this.folder, 'node-')), ['', 'node', '', '', ...executor]);
+  }
+
   remove(): Promise<void> {
     return removeLargeFolder(this.folder);
   }
@@ -64,8 +70,10 @@ hostname "$4"
 echo '127.0.0.1 localhost' > hosts
 touch root/etc/hosts
 mount --bind hosts root/etc/hosts
-exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 "REGENT_AUTHORIZED_KEY=$3" \\
-  chroot root /usr/bin/tini -- /usr/lib/regent/confine /usr/lib/regent/init`;
+key=$3
+shift 6
+exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 "REGENT_AUTHORIZED_KEY=$key" \\
+  chroot root "$@" /usr/bin/tini -- /usr/lib/regent/confine /usr/lib/regent/init`;
 
 export class RealNode {
   readonly #child: ChildProcess;
