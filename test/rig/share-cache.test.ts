@@ -71,7 +71,12 @@ describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs 
 
   test('control: the model finds stale reads if a change does not invalidate the cache', async () => {
     const hunt = await hunter('control', [volume.shares[0] ?? '', await volume.mountAgain()]);
-    assert.match((await hunt(everyChange.slice(0, 2))).join('\n'), /^stale: .* read a as "v1" instead of "v2"/m);
+    // The cached name still leads to the replaced file. An overwrite would be stale only until a read refreshes the attributes.
+    const violations = await hunt([
+      { kind: 'overwrite', file: 'a', data: 'v1' },
+      { kind: 'replace', file: 'a', data: 'v2', keep: 'linked' },
+    ]);
+    assert.match(violations.join('\n'), /^stale: .* read a as "v1" instead of "v2"/m);
   });
 
   test('no increment under a POSIX lock is lost, although each agent keeps the file open', async () => {
