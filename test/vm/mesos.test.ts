@@ -4,7 +4,7 @@ import { shellLine } from '../../src/targets/local/mesos.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { mesosCommands, type Infrastructure } from '../engines/mesos-commands.ts';
 import { until } from '../patience.ts';
-import { guestFacts, leaderOf, regent, tasksOf, untilHealthy, up, withJupyter } from './cluster.ts';
+import { guestFacts, regent, tasksOf, untilHealthy, up, withJupyter } from './cluster.ts';
 import { guestMesos } from './disks.ts';
 import { slowdown } from './guest.ts';
 import { runStages, type Stages } from './stages.ts';
@@ -43,8 +43,9 @@ const stages: Stages = {
 
   async 'a cell that exceeds mem kills only its own kernel, and nothing swaps'(guest) {
     const before = await untilHealthy(guest);
-    const leaf = `${cgroup}/mesos-*/${leaderOf(before).containerId}/leaf`;
-    assert.equal(await guest.sh(`cat ${leaf}/memory.max ${leaf}/memory.swap.max`), `${memMib * 1024 ** 2}\n0\n`);
+    // Covers every container, because the leader can change before the kernels start.
+    const leaves = `${cgroup}/mesos-*/{${before.containers.map(({ containerId }) => containerId).join()}}/leaf`;
+    assert.equal(await guest.sh(`cat ${leaves}/memory.{max,swap.max}`), `${memMib * 1024 ** 2}\n0\n`.repeat(3));
     await withJupyter(guest, async (jupyter) => {
       const [bystander, greedy] = [await jupyter.startKernel(), await jupyter.startKernel()];
       assert.equal(await jupyter.runInKernel(bystander, 'answer = 42'), '');
@@ -55,8 +56,8 @@ const stages: Stages = {
       assert.equal(await jupyter.runInKernel(bystander, 'print(answer)'), '42\n');
       for (const kernel of [bystander, greedy]) await jupyter.stopKernel(kernel);
     });
-    const counters = `grep '^oom_kill ' ${leaf}/memory.events; cat ${cgroup}/memory.swap.{max,current}`;
-    assert.equal(await guest.sh(counters), 'oom_kill 1\n0\n0\n');
+    const counters = `grep -h '^oom_kill ' ${leaves}/memory.events | sort; cat ${cgroup}/memory.swap.{max,current}`;
+    assert.equal(await guest.sh(counters), 'oom_kill 0\noom_kill 0\noom_kill 1\n0\n0\n');
     assert.deepEqual(tasksOf(await untilHealthy(guest)), tasksOf(before));
   },
 
