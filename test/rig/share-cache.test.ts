@@ -71,7 +71,7 @@ describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs 
 
   test('control: the model finds stale reads if a change does not invalidate the cache', async () => {
     const hunt = await hunter('control', [volume.shares[0] ?? '', await volume.mountAgain()]);
-    // The cached name still leads to the replaced file. An overwrite would be stale only until a read refreshes the attributes.
+    // The cached name leads to the old file, which the link keeps alive. Writing v2 in place would race with reads that refresh the cache.
     const violations = await hunt([
       { kind: 'overwrite', file: 'a', data: 'v1' },
       { kind: 'replace', file: 'a', data: 'v2', keep: 'linked' },
