@@ -7,15 +7,19 @@ import { join } from 'node:path';
 import { cacheDirectory, nodeImage, type NodeImage } from '../../src/provision/image/image.ts';
 import { command } from '../../src/util/process.ts';
 import { programEnvironment } from '../../src/util/program-environment.ts';
+import { isFullRun } from '../extent.ts';
 import { thisCheckout } from './test-host.ts';
 
-/** The first two both have the version 0.1.0. The third is 0.3.0. */
-export const releaseCommits = ['8e28db5', 'ebfde5d', '27ab5502'] as const;
+/** Early 0.1.0, late 0.1.0, 0.3.0 and 0.4.0. */
+export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3';
+
+/** The releases that this run upgrades. Of those that allow a rolling upgrade, the default run takes only the newest. */
+export const releaseCommits: readonly ReleaseCommit[] = ['8e28db5', 'ebfde5d', ...(isFullRun ? ['27ab5502' as const] : []), '48c385b3'];
 
 let history: Promise<unknown> | undefined;
 
 /** Returns the path of the checkout, which stays in the cache. Needs this checkout's node image. */
-export async function prepareRelease(commit: (typeof releaseCommits)[number]): Promise<string> {
+export async function prepareRelease(commit: ReleaseCommit): Promise<string> {
   const checkout = join(cacheDirectory(), 'releases', commit);
   const cache = join(checkout, '.cache');
   const stamp = join(cache, 'image/stamp');

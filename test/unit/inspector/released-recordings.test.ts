@@ -21,6 +21,7 @@ for (const [release, format] of [
   ['8e28db5', 1],
   ['ebfde5d', 2],
   ['27ab5502', 2],
+  ['48c385b3', 2],
 ] as const) {
   test(`a recording of ${release} opens with every definition, event and fact`, async () => {
     const path = join(import.meta.dirname, `../../fixtures/interfaces/${release}.recording.jsonl.gz`);
