@@ -20,6 +20,7 @@ import regent_settings
 from regent_contents import AtomicContentsManager, remove_tree
 from regent_versions import retention
 from regent_versions.compare import compare
+from regent_versions.interim import without_versions
 from regent_versions.manager import VersionedContentsManager
 from regent_versions.store import FOLDER
 from regent_versions.version import Version
@@ -169,6 +170,20 @@ async def first_checkpoint(server):
     sh(f"rm -r {FOLDER}; touch {FOLDER}")
     await server.write_notebook("other.ipynb", "saved")
     assert b"saved" in sh("cat other.ipynb")
+
+
+@scenario
+async def interim_saves(server):
+    """what is saved in the middle of a run is neither a version nor a checkpoint, but what it replaces is kept"""
+    sh("echo outside > a.ipynb")
+    with without_versions():
+        await server.write_notebook("a.ipynb", "run 1", "run 2")
+    same([version.kind for version in await server.list_versions("a.ipynb")], ["save"])
+    await server.write_notebook("a.ipynb", "first", "second")
+    with without_versions():
+        await server.write_notebook("a.ipynb", "run 3", "run 4")
+    outside, *saved = await server.contents("a.ipynb")
+    same((outside, [json.loads(each)["metadata"]["title"] for each in saved]), (b"outside\n", ["first", "second"]))
 
 
 @scenario

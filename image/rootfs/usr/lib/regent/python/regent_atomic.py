@@ -31,9 +31,9 @@ _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
 # Set once this Jupyter serves. A standby must not write to the share.
 serving = threading.Event()
 
-# Called with a file and its size just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps a
-# link to the file for at least RETAIN_S.
-KeepPrevious = Callable[[str, int, bool], bool]
+# Called with a file and its status just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps
+# a link to the file for at least RETAIN_S.
+KeepPrevious = Callable[[str, os.stat_result, bool], bool]
 # Called immediately before the rename. If it raises, nothing is replaced.
 Check = Callable[[], None]
 
@@ -147,7 +147,7 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
     if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(written.st_mode):
         os.fchmod(descriptor, stat.S_IMODE(mode))
     os.fsync(descriptor)
-    if status and not (keep and keep(target, status.st_size, False)):
+    if status and not (keep and keep(target, status, False)):
         _retain(target)
     if check:
         check()
@@ -156,7 +156,7 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
     except PermissionError:
         # The file is writable but its folder is not, so an atomic replacement is impossible.
         if status and keep:
-            keep(target, status.st_size, True)
+            keep(target, status, True)
         _overwrite(staged, target)
         _sync(target)
     else:

@@ -15,6 +15,7 @@ from regent_settings import versions_bytes
 from . import incoming, legacy, retention, trash, upkeep
 from .files import status_of, stored_bytes, unless_full
 from .index import Index
+from .interim import InterimFiles
 from .objects import DamagedError
 from .store import Store, log, renamed, spare_bytes, undelete
 from .version import Kind, Version, is_within, now_ms
@@ -27,6 +28,7 @@ def is_kept(size: int) -> bool:
 class History:
     def __init__(self, root: str) -> None:
         self.store = Store(root)
+        self.interim = InterimFiles()
         self._root = root
         self._changed = threading.Event()
         upkeep.start(self.store, self._changed)
@@ -35,9 +37,9 @@ class History:
         """The hook for one save. It takes no lock, and never fails the save."""
         entry = ""
 
-        def keep(file: str, size: int, is_in_place: bool) -> bool:
+        def keep(file: str, status: os.stat_result, is_in_place: bool) -> bool:
             nonlocal entry
-            if not is_kept(size):
+            if not is_kept(status.st_size) or self.interim.includes(path, status):
                 return False
             try:
                 if not is_in_place:

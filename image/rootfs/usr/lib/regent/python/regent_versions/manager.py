@@ -23,6 +23,7 @@ from regent_uploads import LAST, Upload
 from . import checkpoints, legacy
 from .files import is_full, status_of
 from .history import History, is_kept
+from .interim import is_interim
 from .objects import DamagedError
 from .store import FOLDER, INDEX
 from .version import Version
@@ -68,10 +69,10 @@ class VersionedContentsManager(AtomicContentsManager):
 
     async def save(self, model: Model, path: str = "") -> Model:
         is_notebook = model.get("type") == "notebook" and "content" in model and model.get("chunk") is None
-        save = self._save_notebook_model if is_notebook and versions_bytes() and not self._is_excluded(path) else super().save
+        save = self._save_notebook_model if is_notebook else super().save
         os_path = self._get_os_path(path)
         try:
-            return await self._with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
+            saved = await self._with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
         except HTTPError as error:
             if is_full(error) and model.get("chunk") is not None:
                 # Its chunks would keep the share full, and later saves would displace the history.
@@ -79,6 +80,8 @@ class VersionedContentsManager(AtomicContentsManager):
                     with suppress(OSError):
                         await asyncio.to_thread(lambda: Upload(os_path).discard())
             raise
+        self.history.interim.note_save(self._relative(os_path), saved["last_modified"], saved["size"])
+        return saved
 
     async def list_versions(self, path: str) -> list[Version]:
         with http_errors(f"list the versions of {path.strip('/')}"):
@@ -178,6 +181,10 @@ class VersionedContentsManager(AtomicContentsManager):
 
     async def _ensure_checkpoint(self, path: str, size: int) -> None:
         """As in Jupyter, a saved notebook always has a checkpoint. This one never fails the save, makes room or waits for the store."""
+        if self._is_excluded(path) or not versions_bytes():
+            if not await super().list_checkpoints(path):
+                await super().create_checkpoint(path)
+            return
         if has_checkpoint := self.history.store.has_checkpoint(path):
             return
         try:
@@ -245,7 +252,8 @@ class VersionedContentsManager(AtomicContentsManager):
         except Exception as error:
             raise HTTPError(500, f"Cannot save {path}: {error}") from error
         saved = await self.get(path, content=False)
-        await self._ensure_checkpoint(self._relative(os_path), saved["size"])
+        if not is_interim():
+            await self._ensure_checkpoint(self._relative(os_path), saved["size"])
         if message := self.validate_notebook_model(model, invalid).get("message"):
             saved["message"] = message
         self.run_post_save_hooks(model=saved, os_path=os_path)
