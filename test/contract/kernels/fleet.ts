@@ -23,22 +23,24 @@ export class Fleet {
   readonly share: string = mkdtempSync(join(tmpdir(), 'regent-share-'));
   members: Member[] = [];
   placement: 'leader' | 'spread' = 'leader';
-  readonly #root = new NodeRoot();
+  readonly #root: NodeRoot;
   readonly #started: RealNode[] = [];
   readonly #shell: NodeShell;
   readonly #daemonKey: string;
   #leader: Member | undefined;
   #version = 0;
 
-  private constructor(shell: NodeShell, daemonKey: string) {
+  private constructor(shell: NodeShell, daemonKey: string, root: NodeRoot) {
+    this.#root = root;
     this.#shell = shell;
     this.#daemonKey = daemonKey;
     chmodSync(this.share, 0o755);
   }
 
-  static async create(): Promise<Fleet> {
+  /** @param archive another image than the default one */
+  static async create(archive?: string): Promise<Fleet> {
     const { shell, daemonKey } = await openNotebookShell({ jupyterToken: token });
-    return new Fleet(shell, daemonKey);
+    return new Fleet(shell, daemonKey, new NodeRoot(archive));
   }
 
   get leader(): Member {

@@ -5,7 +5,7 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { removeLargeFolder } from '../../../src/targets/local/mounts.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
 import { skipUnless } from '../../prerequisites.ts';
@@ -26,10 +26,12 @@ export class NodeRoot {
   /** A temporary folder, which `remove` deletes. */
   readonly folder = mkdtempSync(join(tmpdir(), 'regent-node-'));
   /** The image's files. Do not change them: under `regent test`, all test files share one copy. */
-  readonly image = join(process.env['REGENT_CONTRACT_SCRATCH'] ?? this.folder, 'image');
+  readonly image: string;
 
-  constructor() {
-    const { path } = nodeImage();
+  /** @param archive another image than the default one */
+  constructor(archive?: string) {
+    const path = archive ?? nodeImage().path;
+    this.image = join(process.env['REGENT_CONTRACT_SCRATCH'] ?? this.folder, archive === undefined ? 'image' : basename(archive, '.tar'));
     const manifest = execFileSync('tar', ['-xOf', path, 'manifest.json'], { encoding: 'utf8' });
     const [{ Layers }] = JSON.parse(manifest) as [{ readonly Layers: readonly string[] }];
     execFileSync('flock', [`${this.image}.lock`, 'bash', '-eo', 'pipefail', '-c', unpackScript, 'unpack', path, this.image, ...Layers]);
