@@ -7,7 +7,7 @@ export async function undrain(options: Options, output: Output, [agent = '']: re
   const cluster = await findCluster(options);
   await requireKnownAgent(cluster, agent);
   await cluster.api.order({ type: 'agent.undrain', hostname: agent });
-  const text = `${agent} accepts containers again. Containers that share an agent are rebalanced within two minutes.`;
+  const text = `${agent} accepts containers again. Once a minute, Regent tries to spread containers that share an agent.`;
   printResult(output, { name: cluster.name, agent }, text);
   return 0;
 }

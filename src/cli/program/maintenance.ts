@@ -60,7 +60,7 @@ export function addMaintenanceCommands(program: Command, act: Act): void {
     .action(act(async () => (await import('../commands/undrain.ts')).undrain));
 
   common(withKernelTimeout(withCluster(program.command('rebalance')), alsoStopsWaiting))
-    .description('spread containers across agents now (automatic within two minutes)')
+    .description('spread containers across agents now (otherwise tried once a minute)')
     .addHelpText('after', '\nExample:\n  ./regent rebalance')
     .action(act(async () => (await import('../commands/rebalance.ts')).rebalance));
 
