@@ -3,18 +3,17 @@ import type { Command, Option } from 'commander';
 import { settingSpecs } from '../src/domain/settings.ts';
 import { pathOf, visibleCommands } from '../src/cli/command-tree.ts';
 
-/** An option that this many commands define identically is described once. */
-const sharedFrom = 4;
+/** An option that this many commands define identically is listed once, as a common option. */
+const commonFrom = 4;
 /** A command with more settings links to their reference instead. */
 const maxListedSettings = 8;
-const clusterOptions = '`--name`, `--config`, `--socket`, `--endpoint`, `--credentials`';
-/** Most commands take these, so only the exceptions are marked. */
-const outputFlags = ['`--json`', '`--quiet`'];
 
 const code = (text: string): string => `\`${text}\``;
-const flagOf = ({ long = '' }: Option): string => code(long);
 const row = (...cells: readonly string[]): string =>
   `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replaceAll('\n', ' ')).join(' | ')} |`;
+const tableOf = (heading: readonly string[], rows: readonly string[]): string =>
+  [row(...heading), row(...heading.map(() => '---')), ...rows].join('\n');
+const namesOf = (commands: readonly Command[]): string => commands.map((command) => pathOf(command).replace('regent ', '')).join(', ');
 const isSetting = (option: Option): boolean =>
   settingSpecs.some(
     ({ flag, help }) =>
@@ -26,45 +25,36 @@ const ownOptions = (command: Command): readonly Option[] =>
 
 export function renderCommands(program: Command): string {
   const help = program.createHelp();
-  const commands = visibleCommands(program).slice(1);
-  const optionRow = (option: Option): string => row(code(option.flags), help.optionDescription(option));
-  const uses = Map.groupBy(commands.flatMap(ownOptions), optionRow);
-  const frequent = [...uses.values()]
-    .filter(({ length }) => length >= sharedFrom)
-    .sort((a, b) => b.length - a.length)
-    .flat();
-  // If a flag has several meanings, only the most frequent one is shared.
-  const shared = frequent.filter((option) => frequent.find(({ long }) => long === option.long) === option).map(optionRow);
-  // Any other repeated option is described at the first command that has it.
-  const firstUser = (option: Option): Command | undefined =>
-    commands.find((command) => ownOptions(command).map(optionRow).includes(optionRow(option)));
+  // A command that only groups others, such as `service`, has nothing to describe.
+  const commands = visibleCommands(program).filter((command) => command.commands.length === 0);
+  const uses = commands.flatMap((command) =>
+    ownOptions(command).map((option) => ({ command, cells: [code(option.flags), help.optionDescription(option)] })),
+  );
+  const common = new Map(
+    [...Map.groupBy(uses, ({ cells }) => row(...cells))]
+      .filter(([, { length }]) => length >= commonFrom)
+      .sort(([, a], [, b]) => b.length - a.length),
+  );
+
+  const describeUsers = (users: readonly Command[]): string => {
+    const others = commands.filter((command) => !users.includes(command));
+    return others.length < users.length / 2 ? `All but ${namesOf(others)}` : namesOf(users);
+  };
+  const commonRows = [...common].map(([text, group]) => ({ text, users: describeUsers(group.map(({ command }) => command)) }));
+  const commonTable = [...Map.groupBy(commonRows, ({ users }) => users)].flatMap(([users, group]) =>
+    group.map(({ text }, k) => `${text} ${k === 0 ? users : 'The same'} |`),
+  );
 
   const sections = commands.map((command) => {
-    const { own = [], common = [] } = Object.groupBy(ownOptions(command), (option) =>
-      shared.includes(optionRow(option)) ? 'common' : 'own',
-    );
-    const others = [
-      ...common.map(flagOf).filter((flag) => !outputFlags.includes(flag)),
-      ...(linksToSettings(command) ? ['[settings](settings.md)'] : []),
-    ];
-    const lacking = outputFlags.filter((flag) => !command.options.map(flagOf).includes(flag));
-    const { described = [], repeated = [] } = Object.groupBy(own, (option) => (firstUser(option) === command ? 'described' : 'repeated'));
-    const references = [...Map.groupBy(repeated, firstUser)].map(
-      ([first = command, options]) => `Takes ${options.map(flagOf).join(', ')} as ${code(pathOf(first))} does.`,
-    );
     const rows = [
       ...command.registeredArguments.map((argument) => row(code(argument.name()), help.argumentDescription(argument))),
-      ...described.map(optionRow),
-    ];
+      ...uses.filter((use) => use.command === command).map(({ cells }) => row(...cells)),
+      ...(linksToSettings(command) ? [row('[Settings](settings.md)', 'those that list this command')] : []),
+    ].filter((text) => !common.has(text));
     return [
       `## ${code(`${pathOf(command)} ${command.usage().replace(/\[options\] ?/, '')}`.trim())}`,
-      [
-        `${command.description().replace(/^./, (first) => first.toUpperCase())}.`,
-        ...(others.length > 0 ? [`Takes ${others.join(', ').replace(clusterOptions, 'the cluster options')}.`] : []),
-        ...references,
-        ...(lacking.length > 0 ? [`Has no ${lacking.join(' or ')}.`] : []),
-      ].join('\n'),
-      ...(rows.length > 0 ? [tableOf(rows)] : []),
+      `${command.description().replace(/^./, (first) => first.toUpperCase())}.`,
+      ...(rows.length > 0 ? [tableOf(['Argument', 'Meaning'], rows)] : []),
     ].join('\n\n');
   });
   return `# Commands
@@ -72,11 +62,11 @@ export function renderCommands(program: Command): string {
 Generated by \`./regent settings\` from \`src/cli/program/\`. In a checkout, type \`./regent\`. See \`--help\` for examples.
 
 The exit status is 0 for success, 1 for a failed operation or check, 2 for invalid input, and 3 if the host lacks a requirement.
-Commands take ${outputFlags.join(' and ')} unless noted.
-The **cluster options** are ${clusterOptions}.
 
-${[tableOf(shared), ...sections].join('\n\n')}
+## Common options
+
+The sections below do not repeat these.
+
+${[tableOf(['Option', 'Meaning', 'Commands'], commonTable), ...sections].join('\n\n')}
 `;
 }
-
-const tableOf = (rows: readonly string[]): string => [row('Argument', 'Meaning'), row('---', '---'), ...rows].join('\n');
