@@ -37,7 +37,7 @@ file serves all commands.
 \`up\` saves the settings that you give, and \`scale\` saves the size. They survive \`down\` and power loss. Removing a key from the file
 does not forget it: \`--unset mem,cpus\` forgets single settings, and \`--reset\` forgets all. Every switch has a negative form, such as
 \`--no-tls\`. On a running cluster, \`apply\` changes the settings that it has as options; the others need \`down\` first.
-\`run\` keeps only the size and [applied values](operations.md#applied-settings-with-run).
+\`run\` keeps only the size and [applied values](existing-cluster.md#change-settings).
 
 See [regent.yaml](regent.yaml) for an example, and [${schemaFile}](${schemaFile}) for the JSON Schema.
 

@@ -1,4 +1,4 @@
-/** How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/mesos-and-calico.md explains the flags. */
+/** How an agent of Apache Mesos or clusterd runs the node image on a CNI network. docs/mesos-agents.md explains the flags. */
 import { existsSync } from 'node:fs';
 
 export type CgroupVersion = 1 | 2;

@@ -1,4 +1,4 @@
-/** Starts the Mesos and the Calico that the environment names for the test cluster, as docs/mesos-and-calico.md tells a user to. */
+/** Starts the Mesos and the Calico that the environment names for the test cluster, as docs/real-engines.md tells a user to. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, globSync, mkdtempSync, openSync, symlinkSync, writeFileSync } from 'node:fs';

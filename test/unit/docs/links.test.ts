@@ -56,12 +56,19 @@ test('every relative link points to an existing file and heading', () => {
 test('every page of the manual can be reached from the README', () => {
   const reached = new Set(['README.md']);
   for (const page of reached) for (const { file } of linksIn(page)) if (pages.includes(file)) reached.add(file);
-  const orphans = pages.filter((page) => page.startsWith('docs/') && !reached.has(page));
+  const orphans = pages.filter((page) => page.startsWith('docs/') && !reached.has(page) && !read(page).includes('This page has moved'));
   assert.deepEqual(orphans, []);
 });
 
+test('every page and heading that a release names in its messages still exists', () => {
+  const addresses = read('test/fixtures/interfaces/pages.txt').trim().split('\n');
+  const links = linksIn('README.md', addresses.map((address) => `[](${address})`).join(' '));
+  assert.equal(links.length, addresses.length);
+  assert.deepEqual(brokenLinks('pages.txt', links), []);
+});
+
 test('every page that a source file cites exists', () => {
-  const sources = globSync(['regent', '*.ts', '{src,test,bench,packages/*/src}/**/*.{ts,tsx,py,sh}'], { cwd: root });
+  const sources = globSync(['regent', '*.ts', '{src,image,test,bench,packages/*/src}/**/*.{ts,tsx,py,sh}'], { cwd: root });
   const broken = sources
     .filter((source) => !source.startsWith('test/unit/docs/'))
     .flatMap((source) => {
