@@ -133,7 +133,7 @@ function control({ container }: Member, line: string, timeoutS = 60): string {
   return container.inside(`echo '${line}' | nc -w ${timeoutS} -U ${controlSocket} 2>/dev/null; true`).trim();
 }
 
-async function standBy(member: Member): Promise<void> {
+export async function standBy(member: Member): Promise<void> {
   member.container.inside('sv up jupyter');
   await until('Jupyter stands by', () => control(member, 'look', 1) === 'warm', 30_000, 100);
 }

@@ -66,7 +66,6 @@ def main():
 
     import asyncio
 
-    from jupyter_server import serverapp
     from jupyterlab.labapp import LabApp
     from tornado.iostream import IOStream
     from tornado.netutil import bind_sockets
@@ -86,8 +85,9 @@ def main():
     from regent_outputs import handlers as outputs_handlers
     from regent_packages import lab
     from regent_packages.jupyter import find_config
+    from regent_server_extensions import DeferringServerApp
 
-    class ServerApp(serverapp.ServerApp):
+    class ServerApp(DeferringServerApp):
         _is_serving = False
         _acceptor = None
 
@@ -114,7 +114,6 @@ def main():
             dashboards.install(self)
             setup.install(self)
             outputs_handlers.install(self)
-            find_config()
             lab.install()
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
                 await self._ask_itself(path)
@@ -147,7 +146,7 @@ def main():
                 regent_login.reload_token(self, self._http_server)
                 await registry.open(roster, self.root_dir)
                 if is_awaited(asker):
-                    writer.write(f"{self._serve()}\n".encode())
+                    writer.write(f"{await self._serve()}\n".encode())
             if order == "roster":
                 registry.set_roster(roster)
                 writer.write(b"ok\n")
@@ -155,7 +154,7 @@ def main():
                 writer.write(b"serving\n" if self._is_serving else b"warm\n")
             writer.close()
 
-        def _serve(self):
+        async def _serve(self):
             if not self._is_serving:
                 try:
                     listeners = bind_sockets(self.port, self.ip)
@@ -165,9 +164,13 @@ def main():
                     return why
                 self._is_serving = True
                 since = regent_lease_proof.now()
+                await self.activate_extensions()
+                find_config()
                 self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()
-                self.contents_manager.reconciler.start()
+                contents = self.web_app.settings["contents_manager"]
+                contents.reconciler.start()
+                contents.history.start_upkeep()
             return "serving"
 
     regent_lab_state.install()

@@ -31,6 +31,9 @@ class History:
         self.interim = InterimFiles()
         self._root = root
         self._changed = threading.Event()
+
+    def start_upkeep(self) -> None:
+        """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
         upkeep.start(self.store, self._changed)
 
     def keep_previous(self, path: str) -> KeepPrevious:

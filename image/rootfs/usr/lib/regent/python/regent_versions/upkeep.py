@@ -3,7 +3,7 @@
 import threading
 import time
 
-from regent_atomic import RETAIN_S, serving
+from regent_atomic import RETAIN_S
 
 from .files import status_of
 from .store import FOLDER, Store, log
@@ -20,7 +20,6 @@ def start(store: Store, changed: threading.Event) -> None:
 
 
 def _run(store: Store, changed: threading.Event) -> None:
-    serving.wait()
     # Leaves the share to the requests that waited for a failover.
     repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:

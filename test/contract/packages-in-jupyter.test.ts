@@ -1,0 +1,31 @@
+/** What installed packages do to Jupyter and its tools, in real containers of the node image and in Chromium. */
+import { existsSync } from 'node:fs';
+import { after, before, describe, test } from 'node:test';
+import type { Browser } from 'playwright-core';
+import { openBrowser } from '../browser/visitor.ts';
+import { skipUnless } from '../prerequisites.ts';
+import { Fleet, standBy } from './kernels/fleet.ts';
+import { isInNamespace, rerunInNamespace } from './namespace.ts';
+import { addServerExtensions, serverExtensionCases } from './packages/server-extensions.ts';
+import { noNode } from './ports/real-node.ts';
+
+function cases(): void {
+  let fleet: Fleet;
+  let browser: Browser;
+  before(async () => {
+    fleet = await Fleet.create();
+    const [first, second] = await Promise.all([fleet.add(), fleet.add()]);
+    addServerExtensions(fleet);
+    [browser] = await Promise.all([openBrowser(), fleet.serve(first), standBy(second)]);
+  });
+  after(() => fleet.close());
+  after(() => browser.close());
+
+  for (const register of [serverExtensionCases]) register(() => ({ fleet, browser }));
+}
+
+if (isInNamespace) describe('packages in Jupyter', cases);
+else {
+  const skip = noNode || skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing');
+  test('packages in real containers', { skip, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
+}
