@@ -18,7 +18,6 @@ interface Run {
 type Mode = 'plain' | 'checkpoints';
 
 const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
-const allowedOverhead = 0.025;
 const program = shellQuote(readFileSync(join(import.meta.dirname, 'pandas_notebook.py'), 'utf8'));
 const python = 'env HOME=/shared/home /opt/jupyter/bin/python';
 
@@ -47,7 +46,12 @@ function rows(runs: Readonly<Record<Mode, readonly Run[]>>): readonly Row[] {
   const [plain, saving] = [of('plain', 'notebookMs'), of('checkpoints', 'notebookMs')];
   return [
     { what: `notebook with ${runs.plain[0]?.stateMib} MiB of state, ${rounds} rounds`, measured: plain.text },
-    { what: 'with checkpoints', measured: saving.text, ratio: plain.medianMs / saving.medianMs, atLeast: 1 / (1 + allowedOverhead) },
+    {
+      what: 'with checkpoints',
+      measured: saving.text,
+      ratio: plain.medianMs / saving.medianMs,
+      figure: ['checkpoint.notebook', saving.medianMs / plain.medianMs],
+    },
     { what: 'of which in the hooks around cells', measured: of('checkpoints', 'hooksMs').text },
     { what: 'last cell until the checkpoint is durable', measured: of('checkpoints', 'durableMs').text },
     { what: '`x = 1` beside that state', measured: of('plain', 'trivialCellMs').text },

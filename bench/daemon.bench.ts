@@ -7,8 +7,6 @@ import type { Row } from './run.ts';
 const settleMs = 30_000;
 const sampleMs = 60_000;
 const kills = 5;
-const maxPercent = 3;
-const maxMb = 130;
 
 export default function measure(): Promise<readonly Row[]> {
   return withCluster(async ({ name }) => {
@@ -18,8 +16,8 @@ export default function measure(): Promise<readonly Row[]> {
     const idleMb = residentMb(pid);
     const busy = await percentDuring(pid, () => regent('chaos', 'kill-follower', '--name', name, '--count', String(kills), '--quiet'));
     return [
-      { what: 'processor, idle', measured: `${idle.toFixed(1)} % of a core`, ratio: maxPercent / idle, atLeast: 1 },
-      { what: 'resident memory', measured: `${Math.round(idleMb)} MB`, ratio: maxMb / idleMb, atLeast: 1 },
+      { what: 'processor, idle', measured: `${idle.toFixed(1)} % of a core`, figure: ['daemon.cpu', idle] },
+      { what: 'resident memory', measured: `${Math.round(idleMb)} MB`, figure: ['daemon.memory', idleMb] },
       { what: `processor, ${kills} containers killed in a row`, measured: `${busy.toFixed(1)} % of a core` },
       { what: 'resident memory after that', measured: `${Math.round(residentMb(pid))} MB` },
     ];

@@ -56,7 +56,7 @@ assert pandas.__file__.startswith("${prefix}"); print((time.perf_counter() - t) 
   const [local, installed] = inTurns(name, [timed('/tmp/local'), timed('/opt/packages/python')]);
   return [
     { what: `import pandas from a plain venv, ${rounds} rounds`, measured: local.text },
-    { what: 'from `%pip`', measured: installed.text, ratio: local.medianMs / installed.medianMs, atLeast: 1 / 1.2 },
+    { what: 'from `%pip`', measured: installed.text, figure: ['environment.import', installed.medianMs / local.medianMs] },
     { what: 'the same, first import in a container', measured: `${first.medianMs} ms`, ratio: local.medianMs / first.medianMs },
   ];
 }
@@ -87,6 +87,6 @@ async function listingRows(name: string): Promise<readonly Row[]> {
   ]);
   return [
     { what: `list ${files} files with Jupyter's own contents manager`, measured: released.text },
-    { what: "with Regent's", measured: current.text, ratio: released.medianMs / current.medianMs, atLeast: 10 },
+    { what: "with Regent's", measured: current.text, figure: ['environment.list', current.medianMs / released.medianMs] },
   ];
 }

@@ -11,10 +11,9 @@ import { untilCellRuns, untilKernelAnswers } from './until-cell-runs.ts';
 
 const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 10);
 
-/** `maxRatio` is the target, as a fraction of Swarm's time. */
 const cases = [
-  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns, maxRatio: 0.25 },
-  { what: 'a surviving kernel', kernels: 'spread', time: untilKernelAnswers, maxRatio: 0.15 },
+  { what: 'a new kernel', kernels: 'leader', time: untilCellRuns },
+  { what: 'a surviving kernel', kernels: 'spread', time: untilKernelAnswers },
 ] as const;
 
 export default function measure(): Promise<readonly Row[]> {
@@ -47,9 +46,14 @@ export default function measure(): Promise<readonly Row[]> {
     const baseline = spread(theirs);
     return [
       { what: `Docker Swarm, ${rounds} rounds`, measured: baseline.text },
-      ...cases.map(({ what, maxRatio }, k) => {
+      ...cases.map(({ what, kernels }, k): Row => {
         const { text, medianMs } = spread(ours[k] ?? []);
-        return { what: `Regent, ${what}, ${rounds} rounds`, measured: text, ratio: baseline.medianMs / medianMs, atLeast: 1 / maxRatio };
+        return {
+          what: `Regent, ${what}, ${rounds} rounds`,
+          measured: text,
+          ratio: baseline.medianMs / medianMs,
+          figure: [`failover.${kernels}`, medianMs / baseline.medianMs],
+        };
       }),
     ];
   });

@@ -1,5 +1,5 @@
 /**
- * CPU and memory of an entire idle local cluster, against the previous release. Each runs with default settings on its own test host, and
+ * CPU and memory of an entire idle local cluster, against late 0.1.0. Each runs with default settings on its own test host, and
  * both are sampled over the same period. Everything on the host counts, including processes that exit during the sample.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -41,16 +41,16 @@ export default async function measure(): Promise<readonly Row[]> {
   // A broken cluster could be cheap.
   await current.verify();
 
-  const row = (what: string, field: keyof Usage, digits: number, atLeast?: number): Row => ({
+  const row = (what: string, field: keyof Usage, digits: number): Row => ({
     what,
     measured: `${after[field].toFixed(digits)} (${baseline}: ${before[field].toFixed(digits)})`,
     cells: [what, after[field].toFixed(digits)],
-    ...(atLeast !== undefined && { ratio: before[field] / after[field], atLeast }),
+    ...(field !== 'heartbeatMs' && { figure: [`idle.${field}`, after[field] / before[field]] }),
   });
   return [
-    row('CPU, % of a core', 'cpuPercent', 1, 2),
-    row('Memory (PSS), MB', 'pssMb', 0, 1),
-    row('Anonymous memory, MB', 'anonymousMb', 0, 1),
+    row('CPU, % of a core', 'cpuPercent', 1),
+    row('Memory (PSS), MB', 'pssMb', 0),
+    row('Anonymous memory, MB', 'anonymousMb', 0),
     row('etcd heartbeat, ms', 'heartbeatMs', 0),
   ];
 }

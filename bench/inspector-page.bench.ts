@@ -5,6 +5,7 @@ import { createActor, createMachine, enqueueActions, setup } from 'xstate';
 import { SimInspector } from '../test/browser/sim-inspector.ts';
 import { openBrowser, Visitor } from '../test/browser/visitor.ts';
 import { median } from './median.ts';
+import type { LimitName } from './goals.ts';
 import type { Row } from './run.ts';
 
 const runs = 5;
@@ -61,7 +62,7 @@ async function crowdMs(inspector: SimInspector, visitor: Visitor): Promise<numbe
   }
 }
 
-async function row(browser: Browser, what: string, targetMs: number, time: typeof lossMs): Promise<Row> {
+async function row(browser: Browser, what: string, limits: LimitName, time: typeof lossMs): Promise<Row> {
   const times: number[] = [];
   for (let seed = 1; seed <= runs; seed += 1) {
     await using inspector = await SimInspector.open({ seed });
@@ -71,15 +72,15 @@ async function row(browser: Browser, what: string, targetMs: number, time: typeo
   }
   const ms = median(times);
   const measured = `${ms} ms, max ${Math.max(...times)} ms`;
-  return { what: `${what} (target ${targetMs} ms)`, measured, ratio: targetMs / ms, atLeast: 1, cells: [what, measured] };
+  return { what, measured, figure: [limits, ms] };
 }
 
 export default async function measure(): Promise<readonly Row[]> {
   const browser = await openBrowser();
   try {
     return [
-      await row(browser, 'A lost container is shown', 300, lossMs),
-      await row(browser, `${actors} new actors are listed`, 2_000, crowdMs),
+      await row(browser, 'A lost container is shown', 'inspector-page.loss', lossMs),
+      await row(browser, `${actors} new actors are listed`, 'inspector-page.crowd', crowdMs),
     ];
   } finally {
     await browser.close();

@@ -38,7 +38,12 @@ export default function measure(): Promise<readonly Row[]> {
     const [regents, scripts] = [spread(ours), spread(theirs)];
     return [
       { what: `Script, ${rounds} rounds`, measured: scripts.text },
-      { what: `Regent, ${rounds} rounds`, measured: regents.text, ratio: scripts.medianMs / regents.medianMs, atLeast: 1 },
+      {
+        what: `Regent, ${rounds} rounds`,
+        measured: regents.text,
+        ratio: scripts.medianMs / regents.medianMs,
+        figure: ['repair.follower', regents.medianMs / scripts.medianMs],
+      },
     ];
   });
 }

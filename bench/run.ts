@@ -1,13 +1,14 @@
 /**
  * Runs the benchmarks: `npm run bench [-- [--write] name …]`. Each `*.bench.ts` runs in its own process, and its default export returns
- * the measured rows. `--write` puts them into the docs. Exits with 1 if a benchmark misses its target.
+ * the measured rows. `--write` puts them into the docs. Exits with 1 if a figure fails its guard, but not for a missed goal.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { cellsOf, writeRows } from './pages.ts';
+import { describeGoal, describeGuard, passesGuard, type Figure } from './goals.ts';
+import { writeRows } from './pages.ts';
 
 /** One line of the table. */
 export interface Row {
@@ -16,8 +17,10 @@ export interface Row {
   readonly measured: string;
   /** The result relative to the baseline or target; higher is better. Absent if there is no comparison. */
   readonly ratio?: number;
-  /** The minimum ratio that passes. */
+  /** The minimum ratio that passes, for a requirement that has no separate goal, such as no failed request. */
   readonly atLeast?: number;
+  /** What is judged against a goal and a guard. */
+  readonly figure?: Figure;
   /** The cells for the docs, if their table has other columns. */
   readonly cells?: readonly string[];
 }
@@ -70,19 +73,20 @@ async function runOne(file: string, updatesDocs: boolean): Promise<void> {
   const rows = await measure();
   const width = Math.max(...rows.map(({ what }) => what.length));
   for (const row of rows) {
-    if (misses(row)) process.exitCode = 1;
-    process.stdout.write(`  ${row.what.padEnd(width)}  ${row.measured.padStart(18)}   ${comparison(row)}`.trimEnd().concat('\n'));
+    if (hasRegressed(row)) process.exitCode = 1;
+    process.stdout.write(`  ${row.what.padEnd(width)}  ${row.measured.padStart(18)}   ${verdict(row)}`.trimEnd().concat('\n'));
   }
-  if (updatesDocs) writeRows(basename(file, '.bench.ts'), rows.map(cellsOf));
+  if (updatesDocs) writeRows(basename(file, '.bench.ts'), rows);
 }
 
-function misses({ ratio, atLeast }: Pick<Row, 'ratio' | 'atLeast'>): boolean {
-  return ratio !== undefined && atLeast !== undefined && ratio < atLeast;
+export function hasRegressed({ figure, ratio, atLeast }: Row): boolean {
+  return (figure !== undefined && !passesGuard(figure)) || (atLeast !== undefined && !((ratio ?? Number.NaN) >= atLeast));
 }
 
-function comparison(row: Pick<Row, 'ratio' | 'atLeast'>): string {
-  const { ratio, atLeast } = row;
+function verdict(row: Row): string {
+  const { figure, ratio, atLeast } = row;
+  if (figure !== undefined) return `goal ${describeGoal(figure)}; guard ${describeGuard(figure)}`;
   if (ratio === undefined) return '';
   if (atLeast === undefined) return `${ratio.toFixed(2)} ×`;
-  return `${ratio.toFixed(2)} ×, at least ${Number(atLeast.toFixed(2))} ×: ${misses(row) ? 'MISSED' : 'reached'}`;
+  return `${ratio.toFixed(2)} ×, at least ${Number(atLeast.toFixed(2))} ×: ${hasRegressed(row) ? 'FAILED' : 'passed'}`;
 }

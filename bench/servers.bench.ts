@@ -8,6 +8,7 @@ import { User } from '../test/hosts/site/user.ts';
 import { arrangeWorstHost } from '../test/hosts/site/worst-host.ts';
 import { until } from '../test/patience.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
+import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';
 import { withReferenceCluster } from './reference-cluster.ts';
 import type { Row } from './run.ts';
@@ -46,9 +47,9 @@ const allOf = (what: string, count: number, total: number): Row => ({
   atLeast: 1,
 });
 
-function atMost(what: string, samplesMs: readonly number[], limitMs: number): Row {
+function inSeconds(what: string, samplesMs: readonly number[], limits: LimitName): Row {
   const { text, medianMs } = spread(samplesMs);
-  return { what: `${what} (target ${limitMs / 1000} s)`, measured: text, ratio: limitMs / medianMs, atLeast: 1, cells: [what, text] };
+  return { what, measured: text, figure: [limits, medianMs / 1000] };
 }
 
 async function repeatDeploy({ cluster, deployMs }: Deployed): Promise<readonly Row[]> {
@@ -100,8 +101,8 @@ async function cutPower({ cluster, client }: Deployed): Promise<readonly Row[]> 
   await cluster.redundant();
   await cluster.verify();
   return [
-    atMost(`${rounds} power cuts, until a save succeeds and a cell runs`, usableMs, 8_000),
-    atMost('The same, until three voters', votersMs, 30_000),
+    inSeconds(`${rounds} power cuts, until a save succeeds and a cell runs`, usableMs, 'servers.usable'),
+    inSeconds('The same, until three voters', votersMs, 'servers.voters'),
   ];
 }
 
@@ -127,7 +128,7 @@ function killLeaders({ cluster, client }: Deployed): Promise<readonly Row[]> {
     const [local, deployed] = [spread(localMs), spread(deployedMs)];
     return [
       { what: `${rounds} killed leaders of a local cluster, until a save succeeds and a cell runs`, measured: local.text },
-      { what: 'The same on three servers', measured: deployed.text, ratio: local.medianMs / deployed.medianMs, atLeast: 1 / 1.5 },
+      { what: 'The same on three servers', measured: deployed.text, figure: ['servers.killedLeader', deployed.medianMs / local.medianMs] },
     ];
   });
 }

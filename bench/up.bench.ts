@@ -5,6 +5,7 @@
 import { deferCleanup } from './cleanup.ts';
 import { takeEqualWeight } from './equal-weight.ts';
 import { freePort } from './free-port.ts';
+import type { LimitName } from './goals.ts';
 import { regent, spread } from './own-cluster.ts';
 import { PlainCluster } from './plain-cluster.ts';
 import type { Row } from './run.ts';
@@ -12,8 +13,6 @@ import type { Row } from './run.ts';
 const firstRounds = 3;
 /** The number of restarts after each first start. */
 const warmRounds = 2;
-const maxFirstRatio = 1.2;
-const maxWarmRatio = 0.7;
 
 export default async function measure(): Promise<readonly Row[]> {
   using weight = takeEqualWeight();
@@ -38,13 +37,10 @@ export default async function measure(): Promise<readonly Row[]> {
       regent('down', '--name', name, '--quiet');
     }
   }
-  return [
-    ...compared('first start', ours.first, theirs.first, maxFirstRatio),
-    ...compared('restart', ours.warm, theirs.warm, maxWarmRatio),
-  ];
+  return [...compared('first start', ours.first, theirs.first, 'up.first'), ...compared('restart', ours.warm, theirs.warm, 'up.restart')];
 }
 
-function compared(when: string, ours: readonly number[], theirs: readonly number[], maxRatio: number): readonly Row[] {
+function compared(when: string, ours: readonly number[], theirs: readonly number[], limits: LimitName): readonly Row[] {
   const [regents, scripts] = [spread(ours), spread(theirs)];
   return [
     { what: `Script, ${when}, ${theirs.length} rounds`, measured: scripts.text },
@@ -52,7 +48,7 @@ function compared(when: string, ours: readonly number[], theirs: readonly number
       what: `Regent, ${when}, ${ours.length} rounds`,
       measured: regents.text,
       ratio: scripts.medianMs / regents.medianMs,
-      atLeast: 1 / maxRatio,
+      figure: [limits, regents.medianMs / scripts.medianMs],
     },
   ];
 }

@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { tableOf } from '../../bench/everyday/table.ts';
 import { fixedWorkload } from '../../bench/fixed-workload.ts';
+import { describeGoal, limits } from '../../bench/goals.ts';
 import { median } from '../../bench/median.ts';
 import { chooseFollower, isRepaired, type Observation } from '../../bench/repair-condition.ts';
+import { hasRegressed } from '../../bench/run.ts';
 
 test('the median of an even number of values lies between the middle two', () => {
   assert.deepEqual([[7], [30, 10], [100, 9, 20], [4, 1, 100, 2], []].map(median), [7, 20, 20, 3, Number.NaN]);
@@ -51,8 +53,33 @@ test('the everyday table compares each job with its own baseline', () => {
     { plain: { save: [10], status: [1] }, previous: { save: [90], status: [800] }, current: { save: [20], status: [100], idleList: [5] } },
     { hasTargets: true },
   );
-  const find = (what: string): unknown[] => rows.filter((row) => row.what.startsWith(what)).map(({ ratio, atLeast }) => [ratio, atLeast]);
-  assert.deepEqual([find('Save'), find('`git status`'), find('The listing')], [[[0.5, 1 / 3]], [[8, 7]], [[undefined, undefined]]]);
+  const find = (what: string): unknown[] => rows.filter((row) => row.what.startsWith(what)).map(({ figure }) => figure);
+  assert.deepEqual(
+    [find('Save'), find('`git status`'), find('The listing')],
+    [[['everyday.save', 2]], [['everyday.status', 1 / 8]], [undefined]],
+  );
+});
+
+test('every guard passes the released figure with room for noise, and none is stricter than its goal', () => {
+  for (const [name, { released, goal, guard }] of Object.entries(limits)) assert.ok(guard >= released * 1.05 && guard >= goal, name);
+});
+
+test('a missed goal is reported, and only a failed guard or requirement fails the benchmark', () => {
+  const row = { what: 'restart', measured: '' };
+  const judge = (value: number): unknown[] => [
+    describeGoal(['up.restart', value]),
+    hasRegressed({ ...row, figure: ['up.restart', value] }),
+  ];
+  assert.deepEqual([0.7, 0.8, 0.9, Number.NaN].map(judge), [
+    ['≤ 0.7 × the script: met (0.70)', false],
+    ['≤ 0.7 × the script: missed (0.80)', false],
+    ['≤ 0.7 × the script: missed (0.90)', true],
+    ['≤ 0.7 × the script: missed (NaN)', true],
+  ]);
+  assert.deepEqual(
+    [1, 0.99, Number.NaN].map((ratio) => hasRegressed({ ...row, ratio, atLeast: 1 })),
+    [false, true, true],
+  );
 });
 
 test("the simulator's yardstick depends on no other code, and its work has not changed", async () => {

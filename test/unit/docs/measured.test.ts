@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { cellsOf, withRows } from '../../../bench/pages.ts';
+import { withRows } from '../../../bench/pages.ts';
+import type { Row } from '../../../bench/run.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const marker = /<!-- npm run bench -- (\S+) -->\n\n((?:\|.*\n)*)/g;
@@ -27,11 +28,11 @@ const tables = new Map(
   [...performancePage.matchAll(marker)].map(([, name = '', table = '']) => [name, table.trimEnd().split('\n').map(cellsIn)]),
 );
 
-test('a benchmark writes its time relative to the baseline, and no threshold', () => {
-  const rows = [
+test('a benchmark writes its time relative to the baseline, and its goal if the table has that column', () => {
+  const rows: readonly Row[] = [
     { what: 'baseline', measured: '100 ms' },
-    { what: 'Regent', measured: '400 ms', ratio: 0.25, atLeast: 1 },
-  ].map(cellsOf);
+    { what: 'Regent', measured: '400 ms', ratio: 0.25, figure: ['repair.follower', 4] },
+  ];
   const page = (body: string): string => `<!-- npm run bench -- x -->\n\n${body}\nText\n`;
   const [wide, narrow] = ['| A | B | Ratio |\n| --- | --- | --- |\n', '| A | B |\n| --- | --- |\n'];
   assert.equal(
@@ -39,6 +40,11 @@ test('a benchmark writes its time relative to the baseline, and no threshold', (
     page(`${wide}| baseline | 100 ms |  |\n| Regent | 400 ms | 4.00 |\n`),
   );
   assert.equal(withRows(page(narrow), 'x', rows), page(`${narrow}| baseline | 100 ms |\n| Regent | 400 ms |\n`));
+  const goals = '| A | B | Goal |\n| --- | --- | --- |\n';
+  assert.equal(
+    withRows(page(goals), 'x', rows),
+    page(`${goals}| baseline | 100 ms |  |\n| Regent | 400 ms | ≤ 1 × the script: **missed** (4.00) |\n`),
+  );
   assert.equal(withRows(page(narrow), 'y', rows), page(narrow));
 });
 
@@ -55,8 +61,21 @@ test('every published ratio is the time of its row divided by that of the baseli
   }
 });
 
-test('the performance page shows no thresholds, commit hashes or logs in place of figures', () => {
-  assert.doesNotMatch(performancePage, /MISSED|\btarget \d|\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
+test('the list of missed goals agrees with the tables', () => {
+  const [, section = ''] = /^## Missed goals\n([\s\S]*?)^## /m.exec(performancePage) ?? [];
+  for (const [name, rows] of tables) {
+    const goals = rows.slice(2).map((cells) => cells.at(-1) ?? '');
+    if (goals.some((goal) => /: (met|\*\*missed)/.test(goal)))
+      assert.equal(
+        section.includes(`| \`${name}\` |`),
+        goals.some((goal) => goal.includes('**missed**')),
+        name,
+      );
+  }
+});
+
+test('the performance page shows no commit hashes or logs in place of figures', () => {
+  assert.doesNotMatch(performancePage, /\b(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7}\b|```text/);
 });
 
 test("the README's figures match the performance page", () => {
