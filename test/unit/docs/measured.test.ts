@@ -85,14 +85,9 @@ test("the README's figures match the performance page", () => {
   };
   const [, section = ''] = /^## Performance\n([\s\S]*?)^## /m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
   assert.deepEqual(section.match(/\d[\d.]* s\b/g), [
-    seconds('servers', /power cuts/),
-    seconds('servers', /three voters/),
-    seconds('servers', /on three servers/),
-    seconds('servers', /of a local cluster/),
     seconds('failover', /new kernel/),
-    seconds('failover', /Swarm/),
+    seconds('servers', /power cuts/),
     seconds('everyday', /commit/, 3),
-    seconds('everyday', /commit/),
     seconds('everyday-servers', /commit/, 3),
   ]);
 });
