@@ -65,6 +65,7 @@ class Server(VersionedContentsManager):
             self.history.store.measure_trash()
             self.history.store.expire()
             self.history.store.repair()
+            self.history.store.age_last_saves()
 
 
 def sh(script):
@@ -187,6 +188,138 @@ async def interim_saves(server):
 
 
 @scenario
+async def changed_outside(server):
+    """what was saved last can be restored after another program has overwritten, moved or removed it, also by the next server"""
+    writers = {
+        "a.ipynb": lambda: server.write_notebook("a.ipynb", "first", "last"),
+        "a.txt": lambda: server.write("a.txt", b"only"),
+        "a.bin": lambda: server.upload("a.bin", 2),
+    }
+    keeping_time = "cp -p $f t; printf x | dd of=$f conv=notrunc; touch -r t $f; rm t"
+    for path, write in writers.items():
+        for script in ("rm $f", "mv $f moved", ": > $f", "echo more >> $f", keeping_time, "echo new > t; mv t $f"):
+            for is_failover in (False, True):
+                await server.purge_history(path)
+                await write()
+                saved = sh(f"f={path}; cat $f; {script}")
+                server = Server() if is_failover else server
+                is_gone = not os.path.exists(path)
+                same([each.path for each in server.history.deletions("")], [path] * is_gone)
+                last = (await server.list_versions(path))[-1]
+                same((last.kind == "deleted", server.history.read(last)), (is_gone, saved))
+                await server.restore(path)
+                same((sh(f"cat {path}"), server.history.deletions("")), (saved, []))
+
+
+@scenario
+async def removed_outside(server):
+    """a folder that another program has removed returns with its saved files and their modes, or is purged with their versions"""
+    sh("mkdir -p d/e; touch d/key; chmod 700 d/key")
+    await server.write("d/key", b"1")
+    await server.write("d/e/b", b"old", b"2")
+    sh("rm -r d")
+    same([(each.path, each.size) for each in server.history.deletions("")], [("d/key", 1), ("d", 2), ("d/e/b", 1)])
+    await server.restore("d")
+    same(sh("cat d/key d/e/b; stat -c %a d/key d/e/b"), b"12700\n644\n")
+    await server.restore("d/e/b", 0)
+    sh("rm -r d/e")
+    await server.restore("d/e", to="f")
+    same(sh("cat f/b"), b"old")
+    await server.purge_version("d/e", str((await server.list_versions("d/e"))[-1].id))
+    same((server.history.deletions(""), await server.contents("d/e/b")), ([], []))
+
+
+@scenario
+async def last_saves(server):
+    """the last save is unlisted and stays while its file has it, follows a rename, and expires 30 days after it is lost"""
+    await server.write("a", b"saved")
+    await server.rename("a", "b")
+    sh("touch -d 2001-01-01 b")
+    server.maintain(days_later=100)
+    same((await server.contents("b"), await server.list_checkpoints("b"), server.history.deletions("")), ([], [], []))
+    sh("rm b")
+    for days, left in ((101, [b"saved"]), (130, [b"saved"]), (132, [])):
+        server.maintain(days_later=days)
+        same(await server.contents("b"), left)
+    await server.write("c", b"saved")
+    sh("printf other > c")
+    await server.delete("c")
+    same(await server.contents("c"), [b"saved", b"other"])
+
+
+@scenario
+async def other_writers(_):
+    """a subclass that writes a notebook in its own way still gets a copy, and a torn copy hides no other"""
+
+    class Subclass(Server):
+        async def _save_notebook(self, os_path, nb, capture_validation_error=None):
+            Path(os_path).write_text(nb.metadata.title)
+
+    await (server := Subclass()).write_notebook("a.ipynb", "first", "last")
+    await server.write("b", b"torn")
+    sh(f"rm a.ipynb b; truncate -s -1 {FOLDER}/copies/*")
+    same((await Server().contents("a.ipynb"), await Server().contents("b")), ([b"first", b"last"], []))
+
+
+@scenario
+async def replaced_by_restore(_):
+    """a restore leaves a copy beside the file if the history cannot hold what it replaces"""
+    causes = {
+        "too large": ("d/a.csv", "head -c 2M /dev/zero >> d/a.csv", "d/a-before-restore.csv"),
+        "read-only folder": ("d/a.csv", "head -c 2M /dev/zero >> d/a.csv; chmod 555 d", "a-before-restore.csv"),
+        "name taken": ("d/a", "head -c 2M /dev/zero >> d/a; touch d/a-before-restore", "d/a-before-restore-2"),
+        "long name": ("n" * 255, "head -c 2M /dev/zero >> $(ls | grep nn)", "n" * 200 + "-before-restore"),
+        "link": ("d/a", "rm d/a; head -c 2M /dev/zero > /tmp/far; ln -s /tmp/far d/a", "d/a-before-restore"),
+        "nearly full": ("d/a", "echo more >> d/a; head -c 39M /dev/zero > filler", "d/a-before-restore"),
+        "history off": ("d/a", "echo more >> d/a; echo 0 > /tmp/versions-size", "d/a-before-restore"),
+        "store unusable": ("d/a", f"echo more >> d/a; rm -r {FOLDER}; touch {FOLDER}", "d/a-before-restore"),
+        "hidden": ("d/.a", "echo more >> d/.a", "d/.a-before-restore"),
+    }
+    for cause, (path, script, copy) in causes.items():
+        server = reset()
+        set_limit(0 if cause in ("history off", "store unusable") else 2)
+        sh(f"mkdir d; printf first > {path}")
+        await server.create_checkpoint(path)
+        set_limit(2)
+        replaced = sh(f"{script}; cat {path}")
+        for _ in range(2):
+            same((cause, await server.revert(path)), (cause, b"first"))
+        same((cause, sh(f"cat {copy}"), len(sh("find . -name '*-before-restore*' -size +0").split())), (cause, replaced, 1))
+
+
+@scenario
+async def restore_without_room(server):
+    """a restore that can keep no copy changes nothing, and one that can is not undone by the size limit"""
+    set_limit(2)
+    await server.write("a", old := os.urandom(MIB), new := os.urandom(MIB))
+    await server.restore("a")
+    server.maintain()
+    same((sh("cat a"), (await server.contents("a"))[-1]), (old, new))
+    sh("mkdir d; touch d/b; chmod 555 d")
+    await server.write("d/b", b"1")
+    sh("head -c 25M /dev/zero >> d/b")
+    with refused(500):
+        await server.restore("d/b")
+    same((os.stat("d/b").st_size, sorted(os.listdir())), (25 * MIB + 1, ["a", "d"]))
+
+
+@scenario
+async def checkpoint_manager(server):
+    """extensions that ask the checkpoint manager itself get the newest checkpoint's content, wherever it is stored"""
+    for limit in (0, 2):
+        set_limit(limit)
+        await server.write_notebook(path := f"{limit}.ipynb", "checkpoint", "later")
+        first = (await server.checkpoints.list_checkpoints(path))[0]
+        for checkpoint in (first, first["id"]):
+            same((await server.checkpoints.get_notebook_checkpoint(checkpoint, path))["content"].metadata.title, "checkpoint")
+    await server.write("a", b"\xff")
+    created = await server.checkpoints.create_checkpoint(server, "a")
+    same(await server.checkpoints.get_file_checkpoint(created["id"], "a"), {"type": "file", "format": "base64", "content": "/w=="})
+    with refused(400):
+        await server.checkpoints.get_notebook_checkpoint("checkpoint", "a")
+
+
+@scenario
 async def single_checkpoint_scripts(server):
     """scripts for Jupyter's single checkpoint get the same results, also for hidden files"""
 
@@ -280,7 +413,7 @@ async def growing_trash(server):
 
 async def fill_share(server):
     """Leaves 3 MiB free, beside 8 versions of 1 MiB."""
-    await server.write("a", *(os.urandom(MIB) for _ in range(9)))
+    await server.write("a", *(os.urandom(MIB) for _ in range(8)), b"")
     server.maintain()
     sh("cat /dev/zero > filler; truncate -s -3M filler")
 
@@ -455,7 +588,7 @@ async def size_limit(server):
     await server.write("busy", *contents)
     server.maintain()
     assert stored_mib() <= 2
-    same((await server.contents("a"), await server.contents("busy")), ([b"1", b"2", b"2"], contents[-8:-1]))
+    same((await server.contents("a"), await server.contents("busy")), ([b"1", b"2", b"2"], contents[-7:-1]))
 
 
 @scenario
@@ -499,7 +632,7 @@ async def purge(server):
     # A serving Jupyter removes the replaced index from the staging folder after 2 s.
     same(sh("grep -rl --exclude-dir=staging secret /shared/ || true"), b"")
     same((sh("cat d/secret"), await Server().contents("d/secret")), (b"clean", []))
-    same((len(server.history.store.objects.names()), await server.contents("other")), (1, [b"common"]))
+    same((len(server.history.store.objects.names()), await server.contents("other")), (2, [b"common"]))
 
 
 @scenario

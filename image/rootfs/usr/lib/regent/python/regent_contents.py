@@ -169,7 +169,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
         chunk = model["chunk"]
         if chunk == FIRST:
             self.run_pre_save_hooks(model=model, path=path)
-        content = _decode_chunk(model)
+        content = decode_file(model)
         os_path = self._get_os_path(path)
         try:
             async with self._upload_lock:
@@ -261,7 +261,7 @@ def remove_tree(top: str) -> None:
         shutil.rmtree(top)
 
 
-def _decode_chunk(model: Model) -> bytes:
+def decode_file(model: Model) -> bytes:
     content = model.get("content")
     if model.get("type") != "file" or model.get("format") not in ("text", "base64") or not isinstance(content, str):
         raise HTTPError(400, 'A chunk needs the type "file", the format "text" or "base64", and content')

@@ -74,9 +74,9 @@ class OutputsContentsManager(VersionedContentsManager):
         if paths:
             spawn(self._journals.refresh(key_of(path), WAIT_S))
 
-    async def restore_version(self, path: str, version_id: str, target: str) -> None:
+    async def restore_version(self, path: str, version_id: str, target: str) -> str | None:
         async with self._holding(key_of(target), merges=True):
-            await super().restore_version(path, version_id, target)
+            return await super().restore_version(path, version_id, target)
 
     async def purge_history(self, path: str) -> None:
         top = self.history_path(path)

@@ -4,7 +4,8 @@ The routes under api/regent for the JupyterLab plugin and `regent versions`. Eac
     GET     versions                       its versions and what was deleted below it, newest first
     DELETE  versions[?id]                  purges its history, or one version
     GET     versions/diff?id[&against]     compares a version with another, or with the file
-    POST    versions/restore?id[&to]       restores a version, by default in place
+    POST    versions/restore?id[&to]       restores a version, by default in place; `replacedCopy` names a copy of the replaced
+                                           file, if the history could not hold it
 """
 
 import os
@@ -19,10 +20,11 @@ from tornado.web import HTTPError, authenticated
 
 from regent_settings import versions_bytes
 
-from . import legacy
+from . import legacy, upkeep
 from .checkpoints import modified_at
 from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare
-from .manager import VersionedContentsManager, http_errors
+from .errors import http_errors
+from .manager import VersionedContentsManager
 from .version import Version
 
 
@@ -62,8 +64,10 @@ class VersionsHandler(_Handler):
         path = self.file_path()
         versions = await self.manager.list_versions(path)
         with http_errors("list deleted files"):
+            same = await self.manager.in_history_thread(self.manager.history.same_as_file, path, versions)
             versions += await self.manager.in_history_thread(self.manager.history.deletions, path)
-        self.finish({"path": path, "enabled": versions_bytes() > 0, "versions": [_model(each) for each in sorted(versions, reverse=True)]})
+        models = [_model(each, each.id in same) for each in sorted(versions, key=lambda each: (-each.id, each.path))]
+        self.finish({"path": path, "enabled": versions_bytes() > 0, "versions": models})
 
     @authenticated
     @authorized
@@ -104,8 +108,8 @@ class RestoreHandler(_Handler):
     async def post(self) -> None:
         path, other = self.file_path(), self.optional("to")
         target = path if other is None else self.manager.history_path(other)
-        await self.manager.restore_version(path, self.required("id"), target)
-        self.finish({"path": target})
+        copy = await self.manager.restore_version(path, self.required("id"), target)
+        self.finish({"path": target, "replacedCopy": copy})
 
 
 def _current_content(file: str) -> bytes | None:
@@ -119,8 +123,8 @@ def _current_content(file: str) -> bytes | None:
         return None if status.st_size > MAX_INPUT_BYTES else source.read(MAX_INPUT_BYTES)
 
 
-def _model(version: Version) -> dict[str, Any]:
-    is_modified = version.kind == "save" or version.id == legacy.ID
+def _model(version: Version, is_same_as_file: bool) -> dict[str, Any]:
+    is_modified = version.kind == "save" or version.id == legacy.ID or version.is_deleted_outside
     return {
         "id": str(version.id),
         "path": version.path,
@@ -129,9 +133,13 @@ def _model(version: Version) -> dict[str, Any]:
         "atMs": round(modified_at(version).timestamp() * 1000) if is_modified else version.at_ms,
         "bytes": version.size,
         "omittedFiles": version.omitted,
+        "isSameAsFile": is_same_as_file,
+        "isDeletedOutside": version.is_deleted_outside,
     }
 
 
 def install(app: ServerApp) -> None:
+    """Adds the routes, and maintains the store once this Jupyter serves."""
+    upkeep.start(lambda: cast(VersionedContentsManager, app.contents_manager).history)
     routes = {"versions": VersionsHandler, "versions/diff": DiffHandler, "versions/restore": RestoreHandler}
     app.web_app.add_handlers(".*", [(url_path_join(app.base_url, "api/regent", route), handler) for route, handler in routes.items()])

@@ -1,6 +1,7 @@
 """What users do with versions. Every method blocks, and raises OSError if the share fails."""
 
 import errno
+import filecmp
 import os
 import stat
 import threading
@@ -12,13 +13,16 @@ from regent_atomic import KeepPrevious
 from regent_kernels.share import is_outage
 from regent_settings import versions_bytes
 
-from . import incoming, legacy, retention, trash, upkeep
+from . import incoming, legacy, outside, retention, trash
+from .batch import Batch, is_repeated
+from .copies import Copy
 from .files import status_of, stored_bytes, unless_full
 from .index import Index
 from .interim import InterimFiles
-from .objects import DamagedError
-from .store import Store, log, renamed, spare_bytes, undelete
-from .version import Kind, Version, is_within, now_ms
+from .objects import DamagedError, name_of_file
+from .pace import Saves
+from .store import SLACK_BYTES, Store, log, renamed, spare_bytes, undelete
+from .version import Version, is_within, now_ms
 
 
 def is_kept(size: int) -> bool:
@@ -29,12 +33,12 @@ class History:
     def __init__(self, root: str) -> None:
         self.store = Store(root)
         self.interim = InterimFiles()
+        self.saves = Saves()
         self._root = root
-        self._changed = threading.Event()
+        self.changed = threading.Event()
 
     def start_upkeep(self) -> None:
         """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
-        upkeep.start(self.store, self._changed)
 
     def keep_previous(self, path: str) -> KeepPrevious:
         """The hook for one save. It takes no lock, and never fails the save."""
@@ -46,32 +50,101 @@ class History:
                 return False
             try:
                 if not is_in_place:
-                    entry = self._add_incoming(path, "save", file)
+                    entry = self._in_store(lambda: self.store.incoming.add(self.store.ids.new(), path, file))
                 elif entry:
                     incoming.copy_to(entry, file)
             except OSError as error:
                 log.warning("Cannot keep the previous version of %r: %s", path, error)
-            self._changed.set()
+            self.changed.set()
             return entry != ""
 
         return keep
 
-    def versions(self, path: str) -> list[Version]:
-        """Oldest first. Includes the copies of `path` in deleted folders."""
+    def keep_saved(self, path: str, content: bytes | None, modified_s: float, mode: int, is_notebook: bool) -> None:
+        """
+        Copies what was just saved, which is read from the file if `content` is None. The copy also becomes the checkpoint of a notebook
+        that turns out to have none. This does not wait for the index, and never fails the save.
+        """
+
+        def add(content: bytes) -> None:
+            if len(content) < SLACK_BYTES or len(content) < spare_bytes():
+                copy = Copy(self.store.ids.new(), path, modified_s, mode, self.store.ids.new() if is_notebook else 0)
+                self.store.copies.add(copy, content)
+
+        try:
+            saved = Path(self._root, path).read_bytes() if content is None else content
+            self._in_store(lambda: add(saved))
+        except OSError as error:
+            log.warning("Cannot keep a copy of the saved %r: %s", path, error)
+        self.changed.set()
+
+    def keep_now(self, path: str) -> bool:
+        """Makes a file's content a version. False unless the history has it afterwards, and has room to keep it."""
+        file = os.path.join(self._root, path)
+        try:
+            if not is_kept(os.stat(file).st_size):
+                return False
+            with self.store.open() as index:
+                if not is_kept(size := os.stat(file).st_size) or spare_bytes() < size:
+                    return False
+                batch = Batch(index.versions.values())
+                batch.add(self.store.read_version(self.store.ids.new(), path, "save", file))
+                index.change(list(batch.put.values()), batch.dropped)
+        except OSError as error:
+            if is_outage(error):
+                raise
+            log.warning("Cannot keep the current version of %r: %s", path, error)
+            return False
+        return True
+
+    def versions(self, path: str, trusts_time: bool = True) -> list[Version]:
+        """Oldest first. Includes the copies of `path` in deleted folders. See `outside.has_content` for `trusts_time`."""
         found = legacy.versions(self._root, path)
+        files = {0: os.path.join(self._root, path)}
         with self.store.open() as index:
             for version in index.versions.values():
                 if version.blob and version.path == path:
                     found.append(version)
                 elif not version.blob and is_within(path, version.path) and (copy := self.store.trash.find(version, path)):
                     found.append(version if version.path == path else _deletion(version.id, version.at_ms, path, copy[1]))
-        return sorted(found)
+                    files[version.id] = copy[0]
+
+        def is_redundant(save: Version) -> bool:
+            file = files.get(save.deletion)
+            return is_repeated(save, found) or (file is not None and outside.has_content(file, save, trusts_time))
+
+        return sorted(each for each in found if not (each.is_last_save and is_redundant(each)))
+
+    def listing(self, path: str) -> list[Version]:
+        """As `versions`, but a file or folder that another program has removed ends with a deletion."""
+        versions = self.versions(path, trusts_time=False)
+        if status_of(os.path.join(self._root, path)):
+            return versions
+        deleted = {each.id: each for each in self.deleted_outside(path) if each.path == path}
+        return sorted([*(each for each in versions if each.id not in deleted), *deleted.values()])
 
     def deletions(self, folder: str) -> list[Version]:
         """The files and folders that were deleted below `folder`, oldest first."""
         with self.store.open() as index:
             deletions = [each for each in index.versions.values() if not each.blob]
-        return sorted(each for each in deletions if each.path != folder and is_within(each.path, folder))
+        return sorted(each for each in deletions + self.deleted_outside(folder) if each.path != folder and is_within(each.path, folder))
+
+    def deleted_outside(self, top: str) -> list[Version]:
+        with self.store.open() as index:
+            versions = list(index.versions.values())
+        return outside.deletions(self._root, top, versions)
+
+    def same_as_file(self, path: str, versions: list[Version]) -> set[int]:
+        """The ids of those of a file's versions that have its current content."""
+        file = os.path.join(self._root, path)
+        same: set[int] = set()
+        with suppress(FileNotFoundError, NotADirectoryError, PermissionError, DamagedError):
+            status = os.stat(file)
+            alike = [each for each in versions if stat.S_ISREG(status.st_mode) and each.type == "file" and each.size == status.st_size]
+            blob = name_of_file(file) if any(each.blob for each in alike) else ""
+            same.update(each.id for each in alike if each.blob and each.blob == blob)
+            same.update(each.id for each in alike if not each.blob and filecmp.cmp(file, self._file_of(each), shallow=False))
+        return same
 
     def is_known(self, path: str) -> bool:
         """Whether the path exists, or it or anything below it has versions."""
@@ -81,26 +154,14 @@ class History:
             return any(is_within(version.path, path) for version in index.versions.values())
 
     def read(self, version: Version) -> bytes:
-        if version.id == legacy.ID:
-            return Path(legacy.location(os.path.join(self._root, version.path))).read_bytes()
-        if version.blob:
-            return self.store.objects.read(version.blob)
-        with self.store.open() as index:
-            return Path(self._locate(index, version)).read_bytes()
-
-    def offer_checkpoint(self, path: str) -> None:
-        """Makes the current content a checkpoint, unless the file turns out to have one. It takes no lock."""
-        if not legacy.versions(self._root, path):
-            self._add_incoming(path, "checkpoint", os.path.join(self._root, path))
-            self.store.offered.add(path)
-            self._changed.set()
+        return self.store.objects.read(version.blob) if version.blob else Path(self._file_of(version)).read_bytes()
 
     def checkpoint(self, path: str) -> Version:
         supersedes = next((copy.modified_s for copy in legacy.versions(self._root, path)), None)
         with self.store.open() as index:
             version = self.store.read_version(self.store.ids.new(), path, "checkpoint", os.path.join(self._root, path))
             index.change([version._replace(supersedes=supersedes)])
-        self._changed.set()
+        self.changed.set()
         return version
 
     def rename(self, old: str, new: str, move: Callable[[], None]) -> None:
@@ -193,12 +254,25 @@ class History:
         if only in (None, legacy.ID):
             legacy.purge(os.path.join(self._root, top))
 
-    def _add_incoming(self, path: str, kind: Kind, file: str) -> str:
+    def purge_live(self, top: str) -> None:
+        """Removes the versions of a file or folder that another program has removed. Those of earlier deletions stay."""
+        with self.store.open() as index:
+            self.store.drop(index, [each for each in index.versions.values() if not each.deletion and is_within(each.path, top)])
+
+    def _in_store[T](self, add: Callable[[], T]) -> T:
+        """Creates the store only if `add` finds it missing."""
         try:
-            return self.store.incoming.add(self.store.ids.new(), path, kind, file)
+            return add()
         except FileNotFoundError:
             self.store.create()
-            return self.store.incoming.add(self.store.ids.new(), path, kind, file)
+            return add()
+
+    def _file_of(self, version: Version) -> str:
+        """For a version without a blob."""
+        if version.id == legacy.ID:
+            return legacy.location(os.path.join(self._root, version.path))
+        with self.store.open() as index:
+            return self._locate(index, version)
 
     def _locate(self, index: Index, version: Version) -> str:
         if (deletion := index.versions.get(version.id)) and (found := self.store.trash.find(deletion, version.path)):
@@ -211,7 +285,7 @@ class History:
                 self.store.measure(deletion)
         except OSError as error:
             log.warning("Cannot measure the deleted %r: %s", deletion.path, error)
-        self._changed.set()
+        self.changed.set()
 
 
 def _deletion(deletion_id: int, at_ms: int, path: str, status: os.stat_result) -> Version:

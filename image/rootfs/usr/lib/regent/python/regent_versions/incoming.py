@@ -2,7 +2,7 @@
 Replaced files that are not in the index yet. A link's name is ID-PATH, so that one operation records a version, and the next Jupyter finds
 it after a crash. A path that is too long for a name is the target of the symbolic link ID.path.
 
-ID+PATH is a copy of a saved notebook. It becomes the notebook's checkpoint, unless the index has one.
+ID+PATH is a copy of a notebook that release 0.4.0 saved. It becomes the notebook's checkpoint, unless the index has one.
 """
 
 import os
@@ -23,20 +23,18 @@ class Incoming:
     def __init__(self, folder: str) -> None:
         self.folder = folder
 
-    def add(self, version_id: int, path: str, kind: Kind, file: str) -> str:
+    def add(self, version_id: int, path: str, file: str) -> str:
         """Returns the entry's location."""
         prefix = os.path.join(self.folder, str(version_id))
-        short_entry = prefix + ("-" if kind == "save" else "+")
+        short_entry = f"{prefix}-"
         entry = short_entry + path.replace("%", "%25").replace("/", "%2F")
         if len(os.fsencode(os.path.basename(entry))) > NAME_MAX:
             entry = short_entry
             os.symlink(path, f"{prefix}.path")
-        # A checkpoint's file is still in use, and may be rewritten in place.
-        if kind == "save":
-            # The file may belong to another user or file system.
-            with suppress(OSError):
-                os.link(file, entry)
-                return entry
+        # The file may belong to another user or file system.
+        with suppress(OSError):
+            os.link(file, entry)
+            return entry
         copy_to(entry, file)
         return entry
 

@@ -1,51 +1,51 @@
-"""Jupyter's contents and checkpoint APIs with history."""
+"""Jupyter's contents API with history."""
 
 import asyncio
-import errno
+import filecmp
 import os
 import stat
 import time
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import suppress
+from contextvars import ContextVar
+from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, cast, override
 
 import nbformat
 from tornado.web import HTTPError
+from traitlets import default
 
 from regent_atomic import KeepPrevious, replacement_file
-from regent_contents import AtomicContentsManager, Model, move
-from regent_kernels.share import is_outage
+from regent_contents import AtomicContentsManager, Model, decode_file, move
 from regent_settings import versions_bytes
 from regent_uploads import LAST, Upload
 
-from . import checkpoints, legacy
+from . import legacy
+from .aside import set_aside
+from .checkpoints import VersionCheckpoints
+from .errors import http_errors
 from .files import is_full, status_of
 from .history import History, is_kept
 from .interim import is_interim
-from .objects import DamagedError
-from .store import FOLDER, INDEX
 from .version import Version
 
 # A brick of GlusterFS notices free space within 5 s.
 ROOM_TIMEOUT_S, ROOM_RETRY_S = 6, 1
-STATUS_OF_ERRNO = {
-    **dict.fromkeys((errno.ENAMETOOLONG, errno.ELOOP, errno.EXDEV), 400),
-    **dict.fromkeys((errno.EACCES, errno.EPERM), 403),
-    **dict.fromkeys((errno.EEXIST, errno.EISDIR, errno.ENOTDIR), 409),
-    errno.ENOENT: 404,
-}
+os.umask(_UMASK := os.umask(0o022))
 
 
-@contextmanager
-def http_errors(action: str) -> Generator[None]:
-    try:
-        yield
-    except DamagedError as error:
-        raise HTTPError(410, f"Cannot {action}: the version has expired or is damaged") from error
-    except OSError as error:
-        raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error
+@dataclass
+class _Written:
+    """What a save learns on its way, which spares its copy further requests to the share."""
+
+    os_path: str
+    content: bytes | None = None
+    mode: int = 0o666 & ~_UMASK
+
+
+_written: ContextVar[_Written | None] = ContextVar("written", default=None)
 
 
 class VersionedContentsManager(AtomicContentsManager):
@@ -54,25 +54,43 @@ class VersionedContentsManager(AtomicContentsManager):
         self.history = History(self.root_dir)
         # Requests that wait for the store must not occupy the threads that uploads and listings need.
         self._history_threads = ThreadPoolExecutor(8)
-        # The list has the newest checkpoint under two ids, and a client may delete both. These are the second ids, by path.
-        self._deleted_aliases: dict[str, str] = {}
+
+    @default("checkpoints")
+    def _checkpoints_default(self) -> VersionCheckpoints:
+        return VersionCheckpoints(self, self.checkpoints_class(**self.checkpoints_kwargs))
+
+    @property
+    def _checkpoints(self) -> VersionCheckpoints:
+        return cast(VersionCheckpoints, self.checkpoints)
 
     async def in_history_thread[T](self, work: Callable[..., T], *args: Any) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._history_threads, work, *args)
 
+    def os_path(self, path: str) -> str:
+        return self._get_os_path(path)
+
+    def is_excluded(self, path: str) -> bool:
+        return not self.allow_hidden and "/." in f"/{self._relative(self._get_os_path(path))}"
+
     def history_path(self, path: str) -> str:
         """Normalizes an API path. Raises HTTPError if it is hidden or outside the root."""
         relative = self._relative(self._get_os_path(path))
-        if self._is_excluded(path):
+        if self.is_excluded(path):
             raise HTTPError(404, f"Hidden files have no versions: {relative}")
         return relative
 
+    @override
     async def save(self, model: Model, path: str = "") -> Model:
         is_notebook = model.get("type") == "notebook" and "content" in model and model.get("chunk") is None
         save = self._save_notebook_model if is_notebook else super().save
-        os_path = self._get_os_path(path)
+        written = _Written(os_path := self._get_os_path(path))
+        token = _written.set(written)
         try:
-            saved = await self._with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
+            with self.history.saves.running():
+                saved = await self.with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
+                if saved["type"] != "directory" and model.get("chunk") in (None, LAST):
+                    await self._keep_saved(model, saved, written)
+                return saved
         except HTTPError as error:
             if is_full(error) and model.get("chunk") is not None:
                 # Its chunks would keep the share full, and later saves would displace the history.
@@ -80,135 +98,113 @@ class VersionedContentsManager(AtomicContentsManager):
                     with suppress(OSError):
                         await asyncio.to_thread(lambda: Upload(os_path).discard())
             raise
-        self.history.interim.note_save(self._relative(os_path), saved["last_modified"], saved["size"])
-        return saved
+        finally:
+            _written.reset(token)
 
     async def list_versions(self, path: str) -> list[Version]:
         with http_errors(f"list the versions of {path.strip('/')}"):
-            return await self.in_history_thread(self.history.versions, self.history_path(path))
+            return await self.in_history_thread(self.history.listing, self.history_path(path))
 
     async def find_version(self, path: str, version_id: str) -> Version:
         if version_id == legacy.NAME:
             with http_errors(f"find the checkpoint of {path}"):
-                version = await self.in_history_thread(self._newest_checkpoint, self.history_path(path))
+                version = await self.in_history_thread(self._checkpoints.newest, self.history_path(path))
         else:
             version = next((each for each in await self.list_versions(path) if str(each.id) == version_id), None)
         if version:
             return version
         raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
 
-    async def restore_version(self, path: str, version_id: str, target: str) -> None:
-        """Writes a version to `target`. Only the file itself is ever replaced, and its content then becomes a version."""
+    async def restore_version(self, path: str, version_id: str, target: str) -> str | None:
+        """
+        Writes a version to `target`. Only the file itself is ever replaced, and its content then becomes a version. If the history cannot
+        hold that content, this returns the path of a copy.
+        """
         version, target = await self.find_version(path, version_id), self.history_path(target)
-        os_path = self._get_os_path(target)
+        copy = None
         with http_errors(f'restore "{target}"'):
-            exists = await self.in_history_thread(status_of, os_path)
+            exists = await self.in_history_thread(status_of, self._get_os_path(target))
             if exists and (target != version.path or version.type != "file"):
                 raise HTTPError(409, f'"{target}" already exists. Restore under another name.')
-            await self.in_history_thread(partial(os.makedirs, os.path.dirname(os_path), exist_ok=True))
-            if version.kind != "deleted" or not await self.in_history_thread(self.history.move_back, version, target):
-                write = await self._writer_of(version, os_path, None if exists else version.mode)
-                await self._with_room(os_path, write, lambda: version.size)
+            if version.is_deleted_outside and version.type == "directory":
+                for each in await self.in_history_thread(self.history.deleted_outside, version.path):
+                    if each.type == "file":
+                        await self._write_version(each, target + each.path.removeprefix(version.path))
+            elif version.kind != "deleted" or version.is_deleted_outside or not await self._move_back(version, target):
+                copy = await self._write_version(version, target)
                 if version.deletion and target == version.path:
                     await self.in_history_thread(self.history.reattach, version)
         self.emit(data={"action": "save", "path": target})
+        return copy
+
+    def keep_replaced(self, path: str, replacement: str) -> str | None:
+        """Secures a file's content before a restore. Returns the path of a copy if it did not become a version. Blocks."""
+        path = self._relative(os_path := self._get_os_path(path))
+        if not _is_file(os_path):
+            return None
+        if (not self.is_excluded(path) and self.history.keep_now(path)) or filecmp.cmp(os_path, replacement, shallow=False):
+            return None
+        return set_aside(self.root_dir, path)
 
     async def purge_history(self, path: str) -> None:
         """Removes every version and deleted copy of a file, or of a folder and everything below it."""
         with http_errors(f"purge the history of {path}"):
             await self.in_history_thread(self.history.purge, self.history_path(path))
 
-    async def purge_version(self, path: str, version_id: str) -> Version:
+    async def purge_version(self, path: str, version_id: str) -> None:
         version = await self.find_version(path, version_id)
         with http_errors(f"purge a version of {path}"):
-            await self.in_history_thread(self.history.purge, version.path, version.id)
-        return version
+            if version.is_deleted_outside:
+                await self.in_history_thread(self.history.purge_live, version.path)
+            else:
+                await self.in_history_thread(self.history.purge, version.path, version.id)
 
-    async def list_checkpoints(self, path: str) -> list[Model]:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if versions_bytes() and not self._is_excluded(path):
-            try:
-                return checkpoints.listing(await self.in_history_thread(self.history.versions, self.history_path(path)))
-            except OSError as error:
-                self._fall_back(error)
-        return await super().list_checkpoints(path)
-
-    async def create_checkpoint(self, path: str) -> Model:  # pyright: ignore[reportIncompatibleMethodOverride]
-        self._deleted_aliases.pop(path.strip("/"), None)
-        with http_errors(f"create a checkpoint of {path.strip('/')}"):
-            status = await self.in_history_thread(os.stat, self._get_os_path(path))
-            if stat.S_ISREG(status.st_mode) and is_kept(status.st_size) and not self._is_excluded(path):
-                create = partial(self.in_history_thread, self.history.checkpoint, self.history_path(path))
-                try:
-                    return checkpoints.model_of(await self._with_room(FOLDER, create, lambda: status.st_size))
-                except OSError as error:
-                    self._fall_back(error)
-            return await super().create_checkpoint(path)
-
-    async def restore_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if await self._is_jupyters_checkpoint(checkpoint_id, path):
-            with http_errors(f"restore {path.strip('/')}"):
-                return await super().restore_checkpoint(checkpoint_id, path)
-        await self.restore_version(path.strip("/"), checkpoint_id, path.strip("/"))
-
-    async def delete_checkpoint(self, checkpoint_id: str, path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
-        if await self._is_jupyters_checkpoint(checkpoint_id, path):
-            return await super().delete_checkpoint(checkpoint_id, path)
-        path = self.history_path(path)
-        if self._deleted_aliases.get(path) == checkpoint_id:
-            del self._deleted_aliases[path]
-            return
-        version_id = str((await self.purge_version(path, checkpoint_id)).id)
-        if checkpoint_id == legacy.NAME:
-            self._deleted_aliases[path] = version_id
-
-    def _is_excluded(self, path: str) -> bool:
-        return not self.allow_hidden and "/." in f"/{self._relative(self._get_os_path(path))}"
-
-    async def _is_jupyters_checkpoint(self, checkpoint_id: str, path: str) -> bool:
-        """Jupyter keeps its own checkpoints of hidden files, and in the container those of a read-only folder."""
-        if self._is_excluded(path):
-            return True
-        folder = os.path.dirname(self._get_os_path(path))
-        return checkpoint_id == legacy.NAME and not os.access(folder, os.W_OK) and bool(await super().list_checkpoints(path))
-
-    def _newest_checkpoint(self, path: str) -> Version | None:
-        if versions_bytes():
-            try:
-                return legacy.newest_checkpoint(self.history.versions(path))
-            except OSError as error:
-                self._fall_back(error)
-        return legacy.newest_checkpoint(legacy.versions(self.root_dir, path))
-
-    async def _ensure_checkpoint(self, path: str, size: int) -> None:
-        """As in Jupyter, a saved notebook always has a checkpoint. This one never fails the save, makes room or waits for the store."""
-        if self._is_excluded(path) or not versions_bytes():
-            if not await super().list_checkpoints(path):
-                await super().create_checkpoint(path)
-            return
-        if has_checkpoint := self.history.store.has_checkpoint(path):
-            return
-        try:
-            if is_kept(size):
-                await asyncio.to_thread(self.history.offer_checkpoint, path)
-            # Jupyter's own checkpoint would supersede one in an index that is not loaded yet.
-            elif (has_checkpoint is False or not status_of(INDEX)) and not await super().list_checkpoints(path):
-                await super().create_checkpoint(path)
-        except (OSError, HTTPError) as error:
-            self.log.warning("Cannot create the first checkpoint of %r: %s", path, error)
-
-    def _fall_back(self, error: OSError) -> None:
-        """JupyterLab cannot open or save a document without the checkpoint API, so it must outlast an unusable store."""
-        if is_outage(error):
-            raise HTTPError(500, "The shared storage is unavailable") from error
-        self.log.warning("Using .ipynb_checkpoints instead of the history: %s", error)
-
+    @override
     def _keep_previous(self, os_path: str) -> KeepPrevious:
-        return self.history.keep_previous(self._relative(os_path))
+        keep, written = self.history.keep_previous(self._relative(os_path)), _written.get()
 
+        def keep_with_mode(file: str, status: os.stat_result, is_in_place: bool) -> bool:
+            if written and written.os_path == os_path:
+                written.mode = stat.S_IMODE(status.st_mode)
+            return keep(file, status, is_in_place)
+
+        return keep_with_mode
+
+    @override
+    async def _save_notebook(self, os_path: str, nb: Any, capture_validation_error: dict[str, Any] | None = None) -> None:
+        content = await asyncio.to_thread(_serialized, nb, capture_validation_error)
+        with self.atomic_writing(os_path, text=False) as file:
+            await asyncio.to_thread(file.write, content)
+        if (written := _written.get()) and written.os_path == os_path:
+            written.content = content
+
+    async def _keep_saved(self, model: Model, saved: Model, written: _Written) -> None:
+        path, is_notebook = self._relative(written.os_path), model["type"] == "notebook"
+        self.history.interim.note_save(path, saved["last_modified"], saved["size"])
+        if is_interim():
+            return
+        if self.is_excluded(path) or not is_kept(saved["size"]):
+            if is_notebook:
+                await self._checkpoints.ensure_file(path)
+            return
+
+        def keep() -> None:
+            content = written.content
+            if not is_notebook and model.get("chunk") is None:
+                with suppress(HTTPError):
+                    content = decode_file(model)
+            # A subclass may have written something else.
+            content = content if content is not None and len(content) == saved["size"] else None
+            self.history.keep_saved(path, content, saved["last_modified"].timestamp(), written.mode, is_notebook)
+
+        await asyncio.to_thread(keep)
+
+    @override
     async def _discard(self, os_path: str) -> None:
         if not (versions_bytes() and await self.in_history_thread(self.history.delete, self._relative(os_path))):
             await super()._discard(os_path)
 
+    @override
     async def _move(self, source: str, target: str) -> None:
         if not versions_bytes():
             return await super()._move(source, target)
@@ -225,21 +221,37 @@ class VersionedContentsManager(AtomicContentsManager):
         relative = os.path.relpath(os_path, self.root_dir)
         return "" if relative == "." else relative
 
-    async def _writer_of(self, version: Version, os_path: str, mode: int | None) -> Callable[[], Awaitable[None]]:
-        """Reads the version first, because making room may remove it. Jupyter's own checkpoint can be larger than memory."""
+    async def _move_back(self, version: Version, target: str) -> bool:
+        await self.in_history_thread(partial(os.makedirs, os.path.dirname(self._get_os_path(target)), exist_ok=True))
+        return await self.in_history_thread(self.history.move_back, version, target)
+
+    async def _write_version(self, version: Version, target: str) -> str | None:
+        """Returns what `keep_replaced` does."""
+        os_path, copy = self._get_os_path(target), None
+        # Making room may remove the version, so it is read first. Jupyter's own checkpoint can be larger than memory.
         content = None if version.id == legacy.ID else await self.in_history_thread(self.history.read, version)
+        await self.in_history_thread(partial(os.makedirs, os.path.dirname(os_path), exist_ok=True))
+        mode = None if await self.in_history_thread(status_of, os_path) else version.mode
 
         async def write() -> None:
+            nonlocal copy
             with replacement_file(os_path, mode=mode, keep=self._keep_previous(os_path)) as file:
                 if content is None:
                     await self.in_history_thread(legacy.copy_into, self._get_os_path(version.path), file)
                 else:
                     await self.in_history_thread(file.write, content)
+                await self.in_history_thread(file.flush)
+                # This comes last, and again in each attempt, because making room may also remove the replaced content.
+                copy = copy or await self.in_history_thread(self.keep_replaced, target, file.name)
 
-        return write
+        await self.with_room(os_path, write, lambda: version.size)
+        # Otherwise the file's newest version would be the content that was just replaced.
+        if target == version.path and is_kept((status := await self.in_history_thread(os.stat, os_path)).st_size):
+            await self.in_history_thread(self.history.keep_saved, target, content, status.st_mtime, stat.S_IMODE(status.st_mode), False)
+        return copy
 
     async def _save_notebook_model(self, model: Model, path: str) -> Model:
-        """Jupyter's own method sees only .ipynb_checkpoints, so it would add a checkpoint at every save."""
+        """Jupyter's own method lists the checkpoints, and would wait for the store."""
         path = path.strip("/")
         os_path = self._get_os_path(path)
         self.run_pre_save_hooks(model=model, path=path)
@@ -252,15 +264,13 @@ class VersionedContentsManager(AtomicContentsManager):
         except Exception as error:
             raise HTTPError(500, f"Cannot save {path}: {error}") from error
         saved = await self.get(path, content=False)
-        if not is_interim():
-            await self._ensure_checkpoint(self._relative(os_path), saved["size"])
         if message := self.validate_notebook_model(model, invalid).get("message"):
             saved["message"] = message
         self.run_post_save_hooks(model=saved, os_path=os_path)
         self.emit(data={"action": "save", "path": path})
         return saved
 
-    async def _with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
+    async def with_room[T](self, target: str, write: Callable[[], Awaitable[T]], size: Callable[[], int | None]) -> T:
         """On a full share, gives up as much history as the write should need, and then all of it."""
         attempts, deadline = [False, True], 0.0
         while True:
@@ -285,6 +295,18 @@ class VersionedContentsManager(AtomicContentsManager):
         except OSError as error:
             self.log.warning("Cannot free earlier versions: %s", error)
             return False
+
+
+def _serialized(notebook: Any, invalid: dict[str, Any] | None) -> bytes:
+    return f"{nbformat.writes(notebook, capture_validation_error=invalid)}\n".encode()
+
+
+def _is_file(os_path: str) -> bool:
+    """os.path.isfile() would take a failure of the share for "nothing to keep"."""
+    try:
+        return stat.S_ISREG(os.stat(os_path).st_mode)
+    except FileNotFoundError:
+        return False
 
 
 def _needed_bytes(model: Model, os_path: str) -> int | None:

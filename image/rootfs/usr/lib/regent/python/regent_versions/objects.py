@@ -12,7 +12,9 @@ from pathlib import Path
 from regent_atomic import replacement_file
 
 from .files import status_of, stored_bytes
+from .pace import Pause, no_pause
 
+STEP_BYTES = 1 << 20
 # No ref reaches the blobs, so `git gc` would remove them if they were not precious.
 CONFIG = "[core]\nrepositoryformatversion = 1\nbare = true\n[extensions]\nobjectformat = sha256\npreciousObjects = true\n"
 
@@ -34,10 +36,9 @@ class Objects:
                 with replacement_file(path, "ascii") as file:
                     file.write(text)
 
-    def write(self, content: bytes) -> tuple[str, int]:
+    def write(self, content: bytes, pause: Pause = no_pause) -> tuple[str, int]:
         """Returns the blob's name and its size on the share."""
-        header = b"blob %d\0" % len(content)
-        digest = hashlib.sha256(header)
+        digest = hashlib.sha256(header := _header(len(content)))
         digest.update(content)
         path = self._path(blob := digest.hexdigest())
         if status := status_of(str(path)):
@@ -45,7 +46,11 @@ class Objects:
         path.parent.mkdir(parents=True, exist_ok=True)
         compressor = zlib.compressobj(zlib.Z_BEST_SPEED)
         with replacement_file(str(path)) as file:
-            file.writelines((compressor.compress(header), compressor.compress(content), compressor.flush()))
+            file.write(compressor.compress(header))
+            for start in range(0, len(content), STEP_BYTES):
+                pause()
+                file.write(compressor.compress(memoryview(content)[start : start + STEP_BYTES]))
+            file.write(compressor.flush())
             return blob, stored_bytes(file.tell())
 
     def read(self, blob: str) -> bytes:
@@ -66,3 +71,13 @@ class Objects:
 
     def _path(self, blob: str) -> Path:
         return self._folder / blob[:2] / blob[2:]
+
+
+def name_of_file(path: str) -> str:
+    """The name that a file's content has, or would have, as a blob."""
+    with open(path, "rb") as file:
+        return hashlib.file_digest(file, lambda: hashlib.sha256(_header(os.fstat(file.fileno()).st_size))).hexdigest()
+
+
+def _header(size: int) -> bytes:
+    return b"blob %d\0" % size

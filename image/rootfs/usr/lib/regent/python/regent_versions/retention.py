@@ -33,7 +33,7 @@ def repeats(version: Version, previous: Version | None) -> bool:
 def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
     """The ids of the versions to keep within `budget` bytes."""
     oldest_first = sorted(versions)
-    latest = set({(version.path, version.kind): version.id for version in oldest_first if version.blob}.values())
+    latest = set({(each.path, each.kind, each.is_last_save): each.id for each in oldest_first if each.blob}.values())
     kept: set[int] = set()
     blobs: set[str] = set()
     for version in _by_priority(_thin(oldest_first, latest, now_ms), latest):
@@ -54,7 +54,7 @@ def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Ve
         age_ms = now_ms - version.at_ms
         if version.deletion and now_ms - times.get(version.deletion, version.deletion) > EXPIRY_MS:
             continue
-        if version.kind == "save" and age_ms > DAY_MS:
+        if version.kind == "save" and not version.is_last_save and age_ms > DAY_MS:
             length_ms = HOUR_MS if age_ms <= 7 * DAY_MS else DAY_MS
             period = (version.path, length_ms, version.at_ms // length_ms)
             if age_ms > EXPIRY_MS or (period in periods and version.id not in latest):
@@ -66,10 +66,11 @@ def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Ve
 
 def _by_priority(oldest_first: list[Version], latest: set[int]) -> list[Version]:
     """The group that takes the most space loses its oldest version first, so that a flood of one kind cannot displace the others."""
-    newer_bytes: Counter[tuple[str, bool]] = Counter()
+    newer_bytes: Counter[tuple[str, bool, bool]] = Counter()
     ranks: dict[int, tuple[int, int]] = {}
     for version in reversed(oldest_first):
-        group = (version.kind, version.id in latest)
-        ranks[version.id] = (newer_bytes[group], -version.id)
+        group = (version.kind, version.id in latest, version.is_last_save)
+        # A last save is usually still in its file, so it comes after the content that it replaced.
+        ranks[version.id] = (newer_bytes[group] + version.is_last_save, -version.id)
         newer_bytes[group] += version.stored
     return sorted(oldest_first, key=lambda version: ranks[version.id])

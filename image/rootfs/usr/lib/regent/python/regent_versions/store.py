@@ -9,17 +9,19 @@ import os
 import stat
 import sys
 import threading
-from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import contextmanager, suppress
 
 import regent_settings
 from regent_atomic import RETAIN_S, staged_bytes
 
-from . import incoming, retention, trash
+from . import copies, incoming, legacy, outside, retention, trash
+from .batch import Batch
 from .files import status_of, unless_full
 from .ids import Ids, time_of_id
 from .index import Index, read_last_id
 from .objects import Objects
+from .pace import Pause, no_pause
 from .version import Kind, Version, is_live_checkpoint, is_within, moved, now_ms
 
 FOLDER = "/shared/.jupyter/versions"
@@ -35,47 +37,50 @@ log = logging.getLogger("ServerApp")
 class Store:
     def __init__(self, root: str) -> None:
         self.root = root
+        self.copies = copies.Copies(f"{FOLDER}/copies")
         self.incoming = incoming.Incoming(f"{FOLDER}/incoming")
         self.objects = Objects(FOLDER)
         self.trash = trash.Trash(f"{FOLDER}/trash")
         self.ids = Ids(self._find_last_id)
-        # Notebooks whose first checkpoint is in `incoming`. A missing path only costs another copy.
-        self.offered: set[str] = set()
         self._lock = threading.Lock()
         self._index: Index | None = None
         # Entries of `incoming` that are in the index, with their times. They stay for RETAIN_S, for readers on other agents.
         self._recorded: dict[int, tuple[str, int]] = {}
 
     def create(self) -> None:
-        for folder in (FOLDER, self.incoming.folder, self.trash.folder):
+        self.copies.forget_log()
+        for folder in (FOLDER, self.copies.folder, self.incoming.folder, self.trash.folder):
             os.makedirs(folder, mode=0o700, exist_ok=True)
 
     @contextmanager
-    def open(self) -> Generator[Index]:
+    def open(self, pause: Pause = no_pause) -> Generator[Index]:
         """Locks the index, which then includes every acknowledged save."""
         with self._lock:
             if self._index is None or not self._index.is_current():
                 self.create()
                 self.objects.create()
                 self._index = Index(INDEX)
-            self.offered.clear()
             with unless_full():
                 self._finish_rename(self._index)
-                self._record_incoming(self._index)
+                self._record_saves(self._index, pause)
             yield self._index
+
+    def record_saves(self, pause: Pause) -> None:
+        """Opening the index would record them too, but without a pause."""
+        pause()
+        with self.open(pause):
+            pass
 
     def has_checkpoint(self, path: str) -> bool | None:
         """Answers from memory, without the lock. None until the index is loaded."""
-        if path in self.offered:
-            return True
         return self._index and any(each.path == path and is_live_checkpoint(each) for each in list(self._index.versions.values()))
 
-    def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
+    def read_version(self, version_id: int, path: str, kind: Kind, file: str, pause: Pause = no_pause) -> Version:
         """Stores a file's content. The caller holds the index, and adds the result to it."""
         with open(file, "rb") as source:
             status = os.fstat(source.fileno())
             content = source.read(min(status.st_size, retention.MAX_FILE_BYTES))
-        blob, stored = self.objects.write(content)
+        blob, stored = self.objects.write(content, pause)
         mode = stat.S_IMODE(status.st_mode)
         return Version(version_id, time_of_id(version_id), path, kind, status.st_mtime, len(content), mode, blob=blob, stored=stored)
 
@@ -91,13 +96,16 @@ class Store:
         return [self.trash.location(version.id) for version in versions if not version.blob]
 
     def drop_incoming(self, top: str) -> bool:
-        """The caller holds the index. Returns whether there was an entry."""
+        """Removes what the index could not take on a full share. The caller holds the index. Returns whether there was an entry."""
+        logs = [each for each in self.copies.close_logs() if any(is_within(copy.path, top) for copy, _ in copies.read(each))]
+        for each in logs:
+            copies.remove(each)
         entries = [entry for _, entry in self.incoming.entries() if top == "" or is_within(incoming.path_of(entry), top)]
         for entry in entries:
             incoming.remove(entry)
         # These may have the name from before a rename.
         self._release(set(self._recorded))
-        return bool(entries)
+        return bool(entries or logs)
 
     def expire(self) -> bool:
         """Returns whether it freed any space."""
@@ -189,14 +197,24 @@ class Store:
                 self.objects.remove(blob)
             self.drop(index, [each for each in versions if each.blob and each.blob not in blobs and not self.objects.has(each.blob)])
 
+    def age_last_saves(self) -> None:
+        """A last save is kept for as long as its file has it. Then it becomes an ordinary version, which expires."""
+        with self.open() as index:
+            saves = [each for each in index.versions.values() if each.is_last_save and not each.deletion]
+        lost = [each for each in saves if not outside.has_content(os.path.join(self.root, each.path), each, trusts_time=True)]
+        with self.open() as index:
+            index.record([each._replace(is_last_save=False, at_ms=now_ms()) for each in lost if index.versions.get(each.id) == each])
+
     def _find_last_id(self) -> int:
-        """Takes no lock. An entry leaves `incoming` only after the index has it, so this order misses none."""
-        return max([*(each for each, _ in self.incoming.entries()), read_last_id(INDEX)])
+        """Takes no lock. An entry leaves `copies` or `incoming` only after the index has it, so this order misses none."""
+        copied = [copies.last_id(each) for each in self.copies.close_logs()]
+        linked = [each for each, _ in self.incoming.entries()] if status_of(self.incoming.folder) else []
+        return max([*copied, *linked, read_last_id(INDEX)])
 
     def _obtainable_bytes(self) -> int:
         """The free space if there were no history."""
         with self.open() as index:
-            waiting = (os.lstat(entry) for _, entry in self.incoming.entries())
+            waiting = map(os.lstat, [*self.copies.close_logs(), *(entry for _, entry in self.incoming.entries())])
             used = retention.used_bytes(index.versions.values()) + sum(status.st_size for status in waiting if status.st_nlink == 1)
             return _free_bytes() + used
 
@@ -211,37 +229,45 @@ class Store:
             del self._recorded[each]
         return bool(released)
 
-    def _record_incoming(self, index: Index) -> None:
+    def _record_saves(self, index: Index, pause: Pause) -> None:
+        # A save adds its link before its copy, so in this order no copy is recorded ahead of an earlier link.
+        logs = self.copies.close_logs()
         entries = {each: entry for each, entry in self.incoming.entries() if each not in self._recorded}
-        if not entries:
+        if not (entries or logs):
             return
-        latest = {version.path: version for version in sorted(index.versions.values()) if not version.deletion}
-        with_checkpoint = {version.path for version in index.versions.values() if is_live_checkpoint(version)}
-        added: list[Version] = []
+        found: list[Version] = []
         done: dict[int, tuple[str, int]] = {}
+        done_logs: list[str] = []
         # A batch that fills the share is recorded up to there, so that its blobs can be freed.
         with unless_full():
             for version_id, entry in entries.items():
-                try:
-                    path, kind = incoming.path_of(entry), incoming.kind_of(entry)
-                    if version_id not in index.versions and (kind == "save" or path not in with_checkpoint):
-                        version = self.read_version(version_id, path, kind, entry)
-                        if kind == "checkpoint":
-                            with_checkpoint.add(path)
-                        if kind == "checkpoint" or not retention.repeats(version, latest.get(path)):
-                            added.append(version)
-                            latest[path] = version
-                except (FileNotFoundError, PermissionError):
-                    pass
-                except OSError as error:
-                    # GlusterFS can fail a single file until it is healed, and JupyterLab opens no document while the store fails.
-                    if error.errno not in (errno.EIO, errno.ESTALE):
-                        raise
-                    log.warning("Cannot store %r yet: %s", entry, error)
-                    continue
-                done[version_id] = (entry, time_of_id(version_id))
-        index.change(added)
+                with _unless_unreadable(entry):
+                    with suppress(FileNotFoundError, PermissionError):
+                        if version_id not in index.versions:
+                            pause()
+                            found.append(self.read_version(version_id, incoming.path_of(entry), incoming.kind_of(entry), entry, pause))
+                    done[version_id] = (entry, time_of_id(version_id))
+            for each in logs:
+                with _unless_unreadable(each):
+                    found.extend(self._read_copies(each, pause))
+                    done_logs.append(each)
+        batch = Batch(index.versions.values())
+        for version in sorted(each for each in found if each.id not in index.versions):
+            if version.kind == "save" or not (batch.has_checkpoint(version.path) or legacy.versions(self.root, version.path)):
+                batch.add(version)
+        index.change(list(batch.put.values()), batch.dropped)
         self._recorded.update(done)
+        for each in done_logs:
+            copies.remove(each)
+
+    def _read_copies(self, log_file: str, pause: Pause) -> Iterator[Version]:
+        for copy, content in copies.read(log_file):
+            pause()
+            blob, stored = self.objects.write(content, pause)
+            version = Version(copy.id, time_of_id(copy.id), copy.path, "save", copy.modified_s, len(content), copy.mode, blob=blob, stored=stored)
+            yield version._replace(is_last_save=True)
+            if copy.checkpoint_id:
+                yield version._replace(id=copy.checkpoint_id, kind="checkpoint")
 
     def _finish_rename(self, index: Index) -> None:
         if index.renaming is None:
@@ -249,6 +275,17 @@ class Store:
         old, new = index.renaming
         has_moved = status_of(os.path.join(self.root, new)) and not status_of(os.path.join(self.root, old))
         index.record(renamed(index, old, new) if has_moved else [])
+
+
+@contextmanager
+def _unless_unreadable(location: str) -> Generator[None]:
+    """GlusterFS can fail a single file until it is healed, and JupyterLab opens no document while the store fails."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno not in (errno.EIO, errno.ESTALE):
+            raise
+        log.warning("Cannot store %r yet: %s", location, error)
 
 
 def renamed(index: Index, old: str, new: str) -> list[Version]:

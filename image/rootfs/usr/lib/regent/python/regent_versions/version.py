@@ -9,7 +9,7 @@ FileType = Literal["file", "directory", "other"]
 
 class Version(NamedTuple):
     id: int
-    # When the content was replaced, deleted or made a checkpoint.
+    # When the content was replaced, deleted or made a checkpoint. For a last save, when it was saved.
     at_ms: int
     path: str
     kind: Kind
@@ -27,6 +27,13 @@ class Version(NamedTuple):
     omitted: int = 0
     # For a checkpoint, `modified_s` of the copy that was then in .ipynb_checkpoints. A copy with another time was made later.
     supersedes: float | None = None
+    # Marks the content that Jupyter saved last. It is listed only once another program has changed or removed the file.
+    is_last_save: bool = False
+
+    @property
+    def is_deleted_outside(self) -> bool:
+        """Whether it stands for a file or folder that another program has removed (outside.py)."""
+        return self.kind == "deleted" and not self.deletion
 
 
 def now_ms() -> int:

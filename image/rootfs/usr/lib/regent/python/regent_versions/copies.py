@@ -1,0 +1,123 @@
+"""
+Copies of what was just saved, until the index has them. A link would not do, because a program can rewrite the file in place.
+
+Creating a file on the share takes many round trips, so a save only appends to a log that is already open. Each record is a line of JSON
+with the fields of `Copy` and a checksum, followed by the content.
+"""
+
+import json
+import os
+import secrets
+import threading
+import zlib
+from collections.abc import Iterator
+from contextlib import suppress
+from io import FileIO
+from typing import IO, NamedTuple
+
+from .files import is_full
+
+MAX_HEADER_BYTES = 1 << 16
+
+
+class Copy(NamedTuple):
+    id: int
+    path: str
+    modified_s: float
+    mode: int
+    # The id that the content gets as the first checkpoint of a notebook that has none. 0 for other files.
+    checkpoint_id: int
+
+
+class Copies:
+    def __init__(self, folder: str) -> None:
+        self.folder = folder
+        self._lock = threading.Lock()
+        self._log: FileIO | None = None
+        self._is_empty = True
+
+    def add(self, copy: Copy, content: bytes) -> None:
+        header = json.dumps({**copy._asdict(), "size": len(content), "crc": zlib.crc32(content)}).encode() + b"\n"
+        with self._lock:
+            try:
+                self._append(header, content)
+            except OSError as error:
+                # The share may have been mounted again since the log was opened.
+                if is_full(error):
+                    raise
+                self._append(header, content)
+
+    def close_logs(self) -> list[str]:
+        """Returns the logs to which nothing more is added."""
+        with self._lock:
+            if not self._is_empty:
+                self._close()
+                with suppress(OSError):
+                    self._open()
+            try:
+                logs = [os.path.join(self.folder, name) for name in os.listdir(self.folder)]
+            except FileNotFoundError:
+                logs = []
+            if self._log and self._log.name not in logs:
+                self._close()
+            return [log for log in logs if not self._log or log != self._log.name]
+
+    def forget_log(self) -> None:
+        """For a store that was removed, together with the open log."""
+        with self._lock:
+            self._close()
+
+    def _append(self, header: bytes, content: bytes) -> None:
+        log = self._log or self._open()
+        start, self._is_empty = log.tell(), False
+        try:
+            written = os.writev(log.fileno(), (header, content))
+            while written < len(header) + len(content):
+                written += log.write(header[written:] or memoryview(content)[written - len(header) :])
+        except OSError:
+            # Nothing may follow an incomplete record.
+            with suppress(OSError):
+                log.truncate(start)
+            self._close()
+            raise
+
+    def _open(self) -> FileIO:
+        self._log = FileIO(os.path.join(self.folder, secrets.token_hex(8)), "x")
+        return self._log
+
+    def _close(self) -> None:
+        log, self._log, self._is_empty = self._log, None, True
+        if log:
+            with suppress(OSError):
+                log.close()
+
+
+def read(log: str) -> Iterator[tuple[Copy, bytes]]:
+    for copy, size, crc, file in _records(log):
+        if zlib.crc32(content := file.read(size)) == crc:
+            yield copy, content
+
+
+def last_id(log: str) -> int:
+    return max((max(copy.id, copy.checkpoint_id) for copy, *_ in _records(log)), default=0)
+
+
+def _records(log: str) -> Iterator[tuple[Copy, int, int, IO[bytes]]]:
+    """Yields each header with the file, positioned at the content. Ends at a record that a crash has cut short."""
+    with suppress(FileNotFoundError), open(log, "rb") as file:
+        length = os.fstat(file.fileno()).st_size
+        while True:
+            try:
+                fields = json.loads(file.readline(MAX_HEADER_BYTES))
+                copy, size, crc = Copy(*(fields[name] for name in Copy._fields)), fields["size"], fields["crc"]
+            except (ValueError, TypeError, KeyError):
+                return
+            if (end := file.tell() + size) > length:
+                return
+            yield copy, size, crc, file
+            file.seek(end)
+
+
+def remove(log: str) -> None:
+    with suppress(FileNotFoundError):
+        os.unlink(log)

@@ -1,0 +1,26 @@
+"""Failures of the store as HTTP errors."""
+
+import errno
+from collections.abc import Generator
+from contextlib import contextmanager
+
+from tornado.web import HTTPError
+
+from .objects import DamagedError
+
+STATUS_OF_ERRNO = {
+    **dict.fromkeys((errno.ENAMETOOLONG, errno.ELOOP, errno.EXDEV), 400),
+    **dict.fromkeys((errno.EACCES, errno.EPERM), 403),
+    **dict.fromkeys((errno.EEXIST, errno.EISDIR, errno.ENOTDIR), 409),
+    errno.ENOENT: 404,
+}
+
+
+@contextmanager
+def http_errors(action: str) -> Generator[None]:
+    try:
+        yield
+    except DamagedError as error:
+        raise HTTPError(410, f"Cannot {action}: the version has expired or is damaged") from error
+    except OSError as error:
+        raise HTTPError(STATUS_OF_ERRNO.get(error.errno or 0, 500), f"Cannot {action}: {error.strerror}") from error
