@@ -1,6 +1,6 @@
 /** Earlier versions through JupyterLab, the checkpoint API and the command, in a real container and a network of its own. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
@@ -47,6 +47,20 @@ function cases(): void {
     assert.equal(server.read(name), 'one\n');
   });
 
+  test('the command compares with the newest version that differs, and names the copy of a file that is too large', async () => {
+    await save('grown.csv', 'a,b\n', 'a,c\n');
+    await contents('POST', 'grown.csv/checkpoints');
+    const { id, diff } = JSON.parse(await regent(['diff', 'grown.csv'], { json: true })) as { id: string; diff: string };
+    assert.match(diff, /\n-a,b\n\+a,c$/);
+    truncateSync(join(server.share, 'notebooks/grown.csv'), 110e6);
+    assert.partialDeepStrictEqual(JSON.parse(await regent(['restore', 'grown.csv', id], { json: true })), {
+      replacedCopy: 'grown-before-restore.csv',
+    });
+    const copy = join(server.share, 'notebooks/grown-before-restore.csv');
+    assert.deepEqual([server.read('grown.csv'), statSync(copy).size], ['a,b\n', 110e6]);
+    rmSync(copy);
+  });
+
   test('the command refuses wrong arguments, and the routes need a login', async () => {
     for (const args of [['purge'], ['purge', ''], ['undo', 'a'], ['/etc/passwd'], ['a/../..'], ['list', 'a', '1'], ['.hidden']])
       await assert.rejects(regent(args, { yes: true }), { code: 'REGENT_USAGE' });
@@ -70,7 +84,9 @@ function cases(): void {
     await save('kept', 'stored', 'linked');
     await until('the link is stored', () => readdirSync(join(server.share, '.jupyter/versions/incoming')).length === 0, 60_000, 100);
     await save('kept', 'current');
+    await save('removed', 'saved last');
     await server.kill();
+    rmSync(join(server.share, 'notebooks/removed'));
     const [archive, share] = [archiveOf(server.share), newFolder()];
     await restoreShare(share, 'abc', () => Readable.from([archive]));
     await finishShareRestore(share);
@@ -82,7 +98,8 @@ function cases(): void {
       restored.push(server.read('kept'));
     }
     await regent(['restore', 'gone/'], { to: 'back' });
-    assert.deepEqual([...restored, server.read('back/a')], ['stored', 'linked', 'deleted']);
+    await regent(['restore', 'removed']);
+    assert.deepEqual([...restored, server.read('back/a'), server.read('removed')], ['stored', 'linked', 'deleted', 'saved last']);
   });
 
   test('the command reports a stopped Jupyter and an image without history', async () => {

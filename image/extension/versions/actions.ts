@@ -19,14 +19,18 @@ export class Restorer {
   async restore(version: api.Version, to: string = version.path): Promise<void> {
     const contexts = to === version.path ? this.#contextsOf(to) : [];
     for (const context of contexts) if (context.model.dirty) await context.save();
-    await api.restore(version, to);
+    const { replacedCopy } = await api.restore(version, to);
     for (const context of contexts) {
       await context.revert();
       // JupyterLab counts the new content as an edit.
       context.model.dirty = false;
     }
     await this.#files.refresh();
-    Notification.success(`Restored ${to}`, { autoClose: 3000 });
+    if (typeof replacedCopy !== 'string') Notification.success(`Restored ${to}`, { autoClose: 3000 });
+    else {
+      const body = `The history cannot hold the content that "${to}" had, so it is now in "${replacedCopy}".`;
+      await showDialog({ title: 'Restored', body, buttons: [Dialog.okButton()] });
+    }
   }
 
   async restoreAs(version: api.Version): Promise<void> {

@@ -9,7 +9,28 @@ export interface Version {
   readonly atMs: number;
   readonly bytes: number;
   readonly omittedFiles: number;
+  /** A server of release 0.4.0 sends neither of these. */
+  readonly isSameAsFile?: boolean;
+  readonly isDeletedOutside?: boolean;
 }
+
+/** Without `sections`, `diff` is a unified diff, a sentence, or empty for equal contents. */
+export interface Comparison {
+  readonly diff: string;
+  readonly sections?: readonly Section[];
+}
+
+/** A cell, a run of unchanged cells, a notebook's metadata, or all of another file. */
+export interface Section {
+  readonly title: string;
+  readonly status: 'unchanged' | 'changed' | 'added' | 'removed';
+  readonly parts: readonly { readonly label: string; readonly rows: readonly Row[] }[];
+}
+
+export type Row = { readonly old: Side | null; readonly new: Side | null; readonly isChanged: boolean } | { readonly notice: string };
+
+/** An image as a data URL, or a line, whose `pieces` are unchanged and changed text in turn. */
+export type Side = { readonly image: string } | { readonly number: number; readonly pieces: readonly string[] };
 
 function call<T>(method: string, route: string, query: Record<string, string>): Promise<T> {
   return request<T>(`api/regent/${route}?${new URLSearchParams(query).toString()}`, { method });
@@ -19,9 +40,12 @@ function call<T>(method: string, route: string, query: Record<string, string>): 
 export const listVersions = (path: string): Promise<{ enabled: boolean; versions: Version[] }> => call('GET', 'versions', { path });
 
 /** @param against another version's id; empty for the current file */
-export const compare = ({ path, id }: Version, against: string): Promise<{ diff: string }> =>
-  call('GET', 'versions/diff', { path, id, ...(against !== '' && { against }) });
+export const compare = ({ path, id }: Version, against: string): Promise<Comparison> =>
+  call('GET', 'versions/diff', { path, id, view: 'sections', ...(against !== '' && { against }) });
 
-export const restore = ({ path, id }: Version, to: string): Promise<unknown> => call('POST', 'versions/restore', { path, id, to });
+/** `replacedCopy` is the path of a copy of the replaced file, if the history could not hold it. */
+export const restore = ({ path, id }: Version, to: string): Promise<{ replacedCopy?: string | null }> =>
+  call('POST', 'versions/restore', { path, id, to });
+
 export const purgeVersion = ({ path, id }: Version): Promise<unknown> => call('DELETE', 'versions', { path, id });
 export const purgeHistory = (path: string): Promise<unknown> => call('DELETE', 'versions', { path });

@@ -6,9 +6,10 @@ import { historyIcon } from '@jupyterlab/ui-components';
 import { Widget } from '@lumino/widgets';
 import { purgeHistory, purgeVersion, type Restorer } from './actions.ts';
 import { compare, listVersions, type Version } from './api.ts';
+import { notice, showComparison } from './comparison.ts';
+import { element } from './element.ts';
 
 const kindLabels = { save: 'Saved', checkpoint: 'Checkpoint', deleted: 'Deleted' };
-const lineTags: Readonly<Record<string, 'ins' | 'del' | 'small'>> = { '+': 'ins', '-': 'del', '@': 'small' };
 
 export class VersionsPanel extends Widget {
   path: string;
@@ -17,7 +18,10 @@ export class VersionsPanel extends Widget {
   readonly #against = element('select', { ariaLabel: 'Compare with' });
   readonly #controls = element('fieldset', {});
   readonly #versionControls = element('fieldset', { disabled: true });
-  readonly #diff = element('pre', { tabIndex: 0, className: 'regent-versions-diff' });
+  readonly #diff = element('div', { tabIndex: 0, className: 'regent-diff' });
+  readonly #purge: HTMLButtonElement;
+  /** Until the user picks a version, the panel shows the newest that differs from the file. */
+  #isPicked = false;
   #versions: readonly Version[] = [];
   /** Responses can arrive out of order, and only that to the latest request is shown. */
   readonly #requests = { list: 0, diff: 0 };
@@ -30,17 +34,20 @@ export class VersionsPanel extends Widget {
     this.title.icon = historyIcon;
     this.#setTitle();
     const onSelected = (action: (version: Version) => Promise<void>) => async () => this.#selected && action(this.#selected);
-    const actions = {
-      Restore: onSelected((version) => restorer.restore(version)),
-      'Restore As…': onSelected((version) => restorer.restoreAs(version)),
-      'Purge…': onSelected(purgeVersion),
-    };
-    this.#versionControls.append(...Object.entries(actions).map(([label, action]) => this.#button(label, action)));
+    const restore = onSelected((version) => restorer.restore(version));
+    const restoreAs = onSelected((version) => restorer.restoreAs(version));
+    this.#versionControls.append(this.#button('Restore', restore, 'regent-versions-restore'), this.#button('Restore As…', restoreAs));
     if (!isFolder) this.#versionControls.append('Compare with', this.#against);
-    const purgeAll = this.#button('Purge All…', () => purgeHistory(this.path, isFolder));
-    this.#controls.append(this.#versionControls, purgeAll);
+    this.#purge = this.#button('Purge…', onSelected(purgeVersion), 'regent-versions-purge');
+    this.#purge.disabled = true;
+    const purgeAll = this.#button('Purge All…', () => purgeHistory(this.path, isFolder), 'regent-versions-purge');
+    this.#controls.append(this.#versionControls, this.#purge, purgeAll);
     this.node.append(this.#controls, this.#list, this.#diff);
-    for (const select of [this.#list, this.#against]) select.addEventListener('change', () => void this.#showSelected());
+    for (const select of [this.#list, this.#against])
+      select.addEventListener('change', () => {
+        this.#isPicked = true;
+        void this.#showSelected();
+      });
     contents.fileChanged.connect((_, change) => this.#onFileChanged(change), this);
   }
 
@@ -69,10 +76,11 @@ export class VersionsPanel extends Widget {
     if (type !== 'save' || to === this.path) this.update();
   }
 
-  #button(label: string, action: () => Promise<void>): HTMLButtonElement {
-    const button = element('button', { textContent: label, className: 'jp-mod-styled' });
+  #button(label: string, action: () => Promise<void>, className = ''): HTMLButtonElement {
+    const button = element('button', { textContent: label, className: `jp-mod-styled ${className}` });
     const run = async (): Promise<void> => {
       this.#controls.disabled = true;
+      this.#isPicked = true;
       await action().catch((error: unknown) => showErrorMessage(label.replace('…', ''), messageOf(error)));
       await this.#refresh();
       this.#controls.disabled = false;
@@ -83,60 +91,62 @@ export class VersionsPanel extends Widget {
 
   async #refresh(): Promise<void> {
     const request = ++this.#requests.list;
-    const { versions, notice } = await this.#load();
+    const { versions, whyEmpty } = await this.#load();
     if (request !== this.#requests.list) return;
+    const picked = this.#isPicked ? this.#selected : undefined;
+    const against = this.#against.value;
     this.#versions = versions;
     const options = (): HTMLOptionElement[] => versions.map((version) => new Option(this.#describe(version), version.id));
-    replaceOptions(this.#list, options());
-    replaceOptions(this.#against, [new Option('Current file', ''), ...options()]);
-    this.#versionControls.disabled = versions.length === 0;
-    if (versions.length === 0) this.#diff.textContent = notice;
+    this.#list.replaceChildren(...options());
+    // A folder that was deleted outside Jupyter has the id of one of its files.
+    const index = versions.findIndex(({ id, type }) => id === picked?.id && type === picked.type);
+    const newestDiffering = versions.findIndex(({ isSameAsFile }) => isSameAsFile !== true);
+    this.#list.selectedIndex = index >= 0 ? index : Math.max(0, newestDiffering);
+    this.#against.replaceChildren(new Option('Current file', ''), ...options());
+    this.#against.value = versions.some(({ id }) => id === against) ? against : '';
+    this.#versionControls.disabled = this.#purge.disabled = versions.length === 0;
+    if (versions.length === 0) this.#diff.replaceChildren(notice(whyEmpty));
     await this.#showSelected();
   }
 
-  /** `notice` explains an empty list. */
-  async #load(): Promise<{ versions: readonly Version[]; notice: string }> {
+  async #load(): Promise<{ versions: readonly Version[]; whyEmpty: string }> {
     try {
       const { enabled, versions } = await listVersions(this.path);
       const none = this.#isFolder ? 'No deleted files.' : 'No earlier versions.';
-      return { versions, notice: enabled ? none : 'History is off, because the setting versions-size is 0.' };
+      return { versions, whyEmpty: enabled ? none : 'History is off, because the setting versions-size is 0.' };
     } catch (error) {
-      return { versions: [], notice: messageOf(error) };
+      return { versions: [], whyEmpty: messageOf(error) };
     }
   }
 
-  #describe({ path, type, kind, atMs, bytes }: Version): string {
+  #describe({ path, type, kind, atMs, bytes, isSameAsFile }: Version): string {
     const name = this.#isFolder || path !== this.path ? path + (type === 'directory' ? '/' : '') : kindLabels[kind];
-    return `${new Date(atMs).toLocaleString()} · ${name} · ${formatSize(bytes)}`;
+    return `${formatTime(atMs)} · ${name} · ${isSameAsFile === true ? 'same as now' : formatSize(bytes)}`;
   }
 
   async #showSelected(): Promise<void> {
     const [request, version] = [++this.#requests.diff, this.#selected];
     if (version === undefined) return;
-    const text = await detailsOf(version, this.#against.value).catch(messageOf);
-    if (request !== this.#requests.diff) return;
-    this.#diff.replaceChildren(...text.split('\n').map((line) => element(lineTags[line.charAt(0)] ?? 'span', { textContent: line })));
+    const against = this.#versions.find(({ id }) => id === this.#against.value);
+    const details = await detailsOf(version, against).catch((error: unknown) => [notice(messageOf(error))]);
+    if (request === this.#requests.diff) this.#diff.replaceChildren(...details);
   }
 }
 
-async function detailsOf(version: Version, against: string): Promise<string> {
-  if (version.type === 'file') return (await compare(version, against)).diff || 'No differences.';
-  if (version.type === 'other') return 'A deleted link or special file.';
-  const { path, omittedFiles } = version;
-  return `The folder "${path}" can be restored ${omittedFiles === 0 ? 'with its files' : `without ${omittedFiles} of its files, which exceeded the size limits`}.`;
+/** @param against default: the current file */
+async function detailsOf(version: Version, against: Version | undefined): Promise<HTMLElement[]> {
+  if (version.type === 'file') return showComparison(await compare(version, against?.id ?? ''), [headingOf(version), headingOf(against)]);
+  if (version.type === 'other') return [notice('A deleted link or special file.')];
+  const { path, omittedFiles, isDeletedOutside } = version;
+  if (isDeletedOutside === true)
+    return [notice(`The folder "${path}" was removed outside Jupyter. Only the files that have versions can be restored.`)];
+  const extent = omittedFiles === 0 ? 'with its files' : `without ${omittedFiles} of its files, which exceeded the size limits`;
+  return [notice(`The folder "${path}" can be restored ${extent}.`)];
 }
 
-/** Keeps the selection if it is still listed, and otherwise selects the first option. */
-function replaceOptions(select: HTMLSelectElement, options: readonly HTMLOptionElement[]): void {
-  const index = options.findIndex(({ value }) => value === select.value);
-  select.replaceChildren(...options);
-  select.selectedIndex = Math.max(0, index);
-}
-
-function element<K extends keyof HTMLElementTagNameMap>(tag: K, properties: Partial<HTMLElementTagNameMap[K]>): HTMLElementTagNameMap[K] {
-  return Object.assign(document.createElement(tag), properties);
-}
-
+const headingOf = (version: Version | undefined): string =>
+  version === undefined ? 'Current file' : `${kindLabels[version.kind]} · ${formatTime(version.atMs)}`;
+const formatTime = (atMs: number): string => new Date(atMs).toLocaleString();
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 function formatSize(bytes: number): string {

@@ -70,7 +70,8 @@ async function list(leader: Login, { path }: Request, output: Output): Promise<v
 
 async function diff(leader: Login, request: Request, output: Output): Promise<void> {
   const { path, options } = request;
-  const id = request.id ?? (await findVersion(leader, request)).id;
+  const id =
+    request.id ?? (await findVersion(leader, request, ({ isSameAsFile }) => isSameAsFile !== true || options.against !== undefined)).id;
   const text = await compareVersion(leader, path, id, options.against);
   const header = `--- ${path}\t${id}\n+++ ${path}\t${options.against ?? 'current'}`;
   printResult(output, { path, id, diff: text }, text === '' ? 'No differences.' : `${header}\n${text}`);
@@ -78,12 +79,15 @@ async function diff(leader: Login, request: Request, output: Output): Promise<vo
 
 async function restore(leader: Login, request: Request, output: Output): Promise<void> {
   const { path, to } = request;
-  const { id, kind, atMs, omittedFiles } = await findVersion(leader, request);
+  const { id, kind, type, atMs, omittedFiles, isDeletedOutside } = await findVersion(leader, request);
   if (request.id === undefined && kind !== 'deleted')
     throw new UsageError(`restoring "${path}" needs the id of a version`, { next: `The newest is ${id}, of ${formatTime(atMs)}.` });
-  await restoreVersion(leader, path, id, to);
+  const replacedCopy = await restoreVersion(leader, path, id, to);
+  if (replacedCopy !== null) warn(output, `the history cannot hold the content that was replaced, so it is now in "${replacedCopy}"`);
+  if (type === 'directory' && isDeletedOutside === true)
+    warn(output, 'the folder was removed outside Jupyter, so it has only the files that had versions');
   if (omittedFiles > 0) warn(output, `the folder lacks ${omittedFiles} of its files, which exceeded the size limits`);
-  printResult(output, { path: to, id, omittedFiles }, `Restored "${to}" as of ${formatTime(atMs)}.`);
+  printResult(output, { path: to, id, omittedFiles, replacedCopy }, `Restored "${to}" as of ${formatTime(atMs)}.`);
 }
 
 async function purge(leader: Login, { path, id, options }: Request, output: Output): Promise<void> {
@@ -94,10 +98,11 @@ async function purge(leader: Login, { path, id, options }: Request, output: Outp
   printResult(output, { path, id, purged: true }, `Purged ${what}.`);
 }
 
-/** Without an id, the newest. */
-async function findVersion(leader: Login, { path, id }: Request): Promise<FileVersion> {
+/** Without an id, the newest that is preferred, or else the newest. */
+async function findVersion(leader: Login, { path, id }: Request, isPreferred = (_: FileVersion) => true): Promise<FileVersion> {
   const history = await listVersions(leader, path);
-  const found = history.versions.find((version) => version.path === path && (id === undefined || version.id === id));
+  const candidates = history.versions.filter((version) => version.path === path && (id === undefined || version.id === id));
+  const found = candidates.find(isPreferred) ?? candidates[0];
   if (found !== undefined) return found;
   throw new UsageError(`"${path}" has no ${id === undefined ? 'earlier versions' : `version "${id}"`}`, {
     next: 'Run `./regent versions list` with the path of the file or its folder.',

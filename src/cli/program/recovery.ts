@@ -31,7 +31,7 @@ export function addRecoveryCommands(program: Command, act: Act): void {
     .description('list, compare, restore or purge earlier versions of files, and deleted files')
     .argument('[action]', 'list (the default), diff, restore or purge')
     .argument('[path]', 'a file or folder in /shared/notebooks; a folder lists what was deleted in it')
-    .argument('[id]', 'a version (default for diff: the newest; restore: the deleted file; purge: all)')
+    .argument('[id]', 'a version (default for diff: the newest that differs; restore: the deleted file; purge: all)')
     .option('--against <ID>', 'diff: compare with this version (default: the current file)')
     .option('--to <PATH>', 'restore: use this new name')
     .option('--yes', 'purge: do not ask')

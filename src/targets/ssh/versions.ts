@@ -14,6 +14,10 @@ export interface FileVersion {
   readonly bytes: number;
   /** The number of files in a deleted folder that were too large to keep. */
   readonly omittedFiles: number;
+  /** Whether the file now has this content. The image of release 0.4.0 sends neither this nor the next field. */
+  readonly isSameAsFile?: boolean;
+  /** Whether another program removed the file or folder, so that only what Jupyter had kept can be restored. */
+  readonly isDeletedOutside?: boolean;
 }
 
 interface FileHistory {
@@ -38,8 +42,10 @@ export async function compareVersion(leader: Login, path: string, id: string, ag
   return String((await call(leader, 'GET', 'versions/diff', { path, id, against }))['diff']);
 }
 
-export async function restoreVersion(leader: Login, path: string, id: string, to: string): Promise<void> {
-  await call(leader, 'POST', 'versions/restore', { path, id, to });
+/** Returns the path of a copy of the replaced file, if the history could not hold it. */
+export async function restoreVersion(leader: Login, path: string, id: string, to: string): Promise<string | null> {
+  const { replacedCopy } = await call(leader, 'POST', 'versions/restore', { path, id, to });
+  return typeof replacedCopy === 'string' ? replacedCopy : null;
 }
 
 /** @param id default: the whole history of the path and of everything below it */

@@ -1,6 +1,6 @@
 /** The plugin in Chromium. `REGENT_PICTURES=1` saves the manual's screenshot. */
 import assert from 'node:assert/strict';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBrowser } from '../../browser/visitor.ts';
@@ -10,10 +10,18 @@ import { baseUrl, contents, save, type Server } from './server.ts';
 
 const load = 'import pandas as pd\nsales = pd.read_csv("data/sales.csv")';
 
-function saveNotebook(source: string, text: string): Promise<unknown> {
+/** A bar chart, with a script that must not run. */
+const chart = (heights: readonly number[]): string =>
+  `<svg xmlns="http://www.w3.org/2000/svg" width="240" height="90" onload="top.hasRun = true">${heights
+    .map((height, k) => `<rect x="${15 + k * 55}" y="${90 - height}" width="45" height="${height}" fill="#1f77b4"/>`)
+    .join('')}</svg>`;
+
+function saveNotebook(source: string, text: string, heights: readonly number[]): Promise<unknown> {
+  const data = { 'image/svg+xml': chart(heights), 'text/html': '<img src="none" onerror="top.hasRun = true">' };
   const cells = [
     { source: load, outputs: [] },
     { source, outputs: [{ output_type: 'stream', name: 'stdout', text }] },
+    { source: 'by_quarter(paid).plot.bar()', outputs: [{ output_type: 'display_data', metadata: {}, data }] },
   ].map((cell, k) => Object.assign(cell, { cell_type: 'code', id: `c${k}`, metadata: {}, execution_count: k + 1 }));
   const metadata = { kernelspec: { name: 'python3', display_name: 'Python 3 (ipykernel)', language: 'python' } };
   return contents('PUT', 'sales.ipynb', { type: 'notebook', content: { cells, metadata, nbformat: 4, nbformat_minor: 5 } });
@@ -24,10 +32,11 @@ export function pageCases(current: () => Server): void {
 
   test('JupyterLab restores an overwritten notebook and a deleted folder, purges, reverts and uploads', { skip }, async (t) => {
     const server = current();
-    await saveNotebook('paid = sales[sales.paid]\nprint(paid.amount.sum())', '48210\n');
+    await saveNotebook('paid = sales[sales.paid]\nprint(paid.amount.sum())', '48210\n', [30, 55, 45, 80]);
     const original = server.read('sales.ipynb');
-    await saveNotebook('print("<b>draft</b>")', '<b>draft</b>\n');
-    await saveNotebook('print(len(sales))', '312\n');
+    await saveNotebook('print("<b>draft</b>")', '<b>draft</b>\n', []);
+    await saveNotebook('paid = sales[sales.shipped]\nprint(paid.amount.mean())', '312\n', [60, 40, 70, 25]);
+    await contents('POST', 'sales.ipynb/checkpoints');
     await contents('PUT', 'data', { type: 'directory' });
     await save('data/sales.csv', 'amount,paid\n');
     await save('notes.txt', 'draft', 'opened');
@@ -36,7 +45,7 @@ export function pageCases(current: () => Server): void {
 
     const browser = await openBrowser();
     t.after(() => browser.close());
-    const page = await browser.newPage({ viewport: { width: 1100, height: 460 } });
+    const page = await browser.newPage({ viewport: { width: 1300, height: 520 } });
     page.setDefaultTimeout(120_000);
     const panel = page.locator('.regent-versions:visible');
     const list = panel.getByRole('listbox');
@@ -51,8 +60,16 @@ export function pageCases(current: () => Server): void {
     await page.getByRole('menuitem', { name: 'File', exact: true }).click();
     await choose('Earlier Versions');
     await panel.locator('del', { hasText: 'print("<b>draft</b>")' }).waitFor();
+    assert.match((await list.getByRole('option').first().textContent()) ?? '', /Checkpoint · same as now/);
     await list.getByRole('option').last().click();
     await panel.locator('del', { hasText: '48210' }).waitFor();
+    assert.deepEqual(await panel.locator('mark').allTextContents(), ['paid', 'shipped', 'sum', 'mean']);
+    await panel.getByText('1 unchanged cell').waitFor();
+    for (const name of ['Removed image', 'Added image'])
+      await panel.getByRole('img', { name }).evaluate((image: { decode(): Promise<void> }) => image.decode());
+    assert.equal(await page.evaluate('window.hasRun'), undefined);
+    const colorOf = (name: string) => page.evaluate(`getComputedStyle(document.querySelector('.regent-versions-${name}')).backgroundColor`);
+    assert.notEqual(await colorOf('restore'), await colorOf('purge'));
     if (process.env['REGENT_PICTURES'] !== undefined)
       await page.screenshot({ path: join(import.meta.dirname, '../../../docs/images/versions.png') });
     await press('Restore');
@@ -72,6 +89,15 @@ export function pageCases(current: () => Server): void {
     await list.getByRole('option', { name: 'data/' }).click();
     await press('Restore');
     await file('data').waitFor();
+    assert.equal(server.read('data/sales.csv'), 'amount,paid\n');
+
+    rmSync(join(server.share, 'notebooks/data'), { recursive: true });
+    await file('sales.ipynb').click({ button: 'right' });
+    await choose('Deleted Files');
+    await list.getByRole('option', { name: 'data/sales.csv' }).click();
+    await panel.locator('del', { hasText: 'amount,paid' }).waitFor();
+    await press('Restore');
+    await panel.getByText('No deleted files.').waitFor();
     assert.equal(server.read('data/sales.csv'), 'amount,paid\n');
 
     await file('sales.ipynb').click({ button: 'right' });

@@ -19,7 +19,7 @@ from tornado.web import HTTPError
 import regent_settings
 from regent_contents import AtomicContentsManager, remove_tree
 from regent_versions import retention
-from regent_versions.compare import compare
+from regent_versions.compare import compare, sections
 from regent_versions.interim import without_versions
 from regent_versions.manager import VersionedContentsManager
 from regent_versions.store import FOLDER
@@ -749,6 +749,54 @@ async def comparisons(_):
     same(compare("a.ipynb", b"{\n", b"[]\n"), "@@ -1 +1 @@\n-{\n+[]")
     same(compare("a", b"\0", b"ab"), "The binary contents differ (1 and 2 bytes).")
     same(compare("a", b"", b"x\n" * 9000).splitlines()[4999:], ["+x", "Further differences are not shown."])
+
+
+def shown(name, old, new):
+    """Each section's title and rows, with the changed words in brackets."""
+
+    def text(side):
+        return side and (side.get("image") or "".join(f"[{piece}]" if k % 2 else piece for k, piece in enumerate(side["pieces"])))
+
+    def rows(section):
+        return [row.get("notice") or (text(row["old"]), text(row["new"])) for part in section["parts"] for row in part["rows"]]
+
+    return [(f"{section['title']} {section['status']}".strip(), *rows(section)) for section in sections(name, old, new)]
+
+
+@scenario
+async def side_by_side(_):
+    """cells are paired by their ids or their text, with changed words, images and outputs"""
+
+    def notebook(*cells):
+        cells = [{"cell_type": "code", **({"source": cell} if isinstance(cell, str) else cell)} for cell in cells]
+        return json.dumps({"cells": cells}).encode()
+
+    def output(data):
+        return {"id": "o", "source": "", "outputs": [{"output_type": "display_data", "data": data}]}
+
+    same(
+        shown("a.ipynb", notebook("a", "gone", "rate = 1", "z"), notebook("a", "rate = 2", "z", "new")),
+        [
+            ("1 unchanged cell unchanged",),
+            ("Cell 2 (code) removed", ("gone", None)),
+            ("Cell 2 (code) changed", ("rate = [1]", "rate = [2]")),
+            ("1 unchanged cell unchanged",),
+            ("Cell 4 (code) added", (None, "new")),
+        ],
+    )
+    for old, new, row in (
+        ({"image/png": ["QQ==\n"]}, {"image/png": "Qg=="}, ("data:image/png;base64,QQ==", "data:image/png;base64,Qg==")),
+        ({"text/plain": "1 of 2\r\x1b[31m2 of 2"}, {"text/plain": "2 of 3"}, ("2 of [2]", "2 of [3]")),
+        ({"text/plain": "t", "text/html": "<b>1"}, {"text/plain": "t", "text/html": "<b>2"}, ("<b>[1]", "<b>[2]")),
+    ):
+        same(shown("a.ipynb", notebook("added", output(old)), notebook(output(new)))[1][1:], (row,))
+    same(shown("a.ipynb", b"{", b'{"cells": 1}'), [("changed", ("{", '{"cells": 1}'))])
+    same(shown("-a", b"a b\r\n", b"a b\n"), [("changed", ("a b[\u240d]", "a b[]"))])
+    same(shown("a.png", b"\0", b""), [("changed", ("data:image/png;base64,AA==", None))])
+    lines = b"".join(b"%d\n" % k for k in range(100_000))
+    same(shown("a", lines, lines + b"x\n")[0][4::4], ("99994 unchanged lines", (None, "x")))
+    same(shown("a", b"", lines)[0][-1], "Further lines are not shown.")
+    same((sections("a", b"\0", b""), sections("a", b"a", b"a")), (None, None))
 
 
 async def outcome(run):

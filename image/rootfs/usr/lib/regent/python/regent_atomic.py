@@ -28,8 +28,6 @@ _OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
 RETAIN_S = 2
 # Links to replaced files, each with the monotonic time at which it is removed.
 _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
-# Set once this Jupyter serves. A standby must not write to the share.
-serving = threading.Event()
 
 # Called with a file and its status just before it is replaced, and with True if it is then rewritten in place. Returns whether it keeps
 # a link to the file for at least RETAIN_S.
@@ -200,7 +198,6 @@ def start_sweeping() -> None:
             with suppress(OSError):
                 os.unlink(link)
 
-    serving.set()
     for work in (sweep_forever, release_forever):
         threading.Thread(target=work, daemon=True).start()
 

@@ -1,10 +1,12 @@
-"""Unified diffs. GNU diff computes them, because difflib takes quadratic time and would hold the server's interpreter lock."""
+"""Comparisons of two versions. Other processes compute them, because difflib takes quadratic time and would hold the server's interpreter lock."""
 
 import hashlib
 import json
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
 
@@ -24,6 +26,21 @@ def compare(path: str, old: bytes, new: bytes) -> str:
         return f"The binary contents differ ({len(old)} and {len(new)} bytes)."
     # Notebooks that differ only in their metadata are compared as JSON.
     return (path.endswith(".ipynb") and _diff(_cells_as_text(old), _cells_as_text(new))) or _diff(old, new)
+
+
+def sections(path: str, old: bytes, new: bytes) -> list[Any] | None:
+    """The differences side by side. None if there are none, or if only `compare` can describe them."""
+    if old == new:
+        return None
+    with NamedTemporaryFile() as old_file, NamedTemporaryFile() as new_file:
+        for file, content in ((old_file, old), (new_file, new)):
+            file.write(content)
+            file.flush()
+        command = [sys.executable, "-I", "-S", Path(__file__).with_name("side_by_side.py"), path, old_file.name, new_file.name]
+        try:
+            return json.loads(subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=True).stdout)
+        except subprocess.SubprocessError:
+            return None
 
 
 def _diff(old: bytes, new: bytes) -> str:

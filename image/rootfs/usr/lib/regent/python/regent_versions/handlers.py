@@ -3,7 +3,8 @@ The routes under api/regent for the JupyterLab plugin and `regent versions`. Eac
 
     GET     versions                       its versions and what was deleted below it, newest first
     DELETE  versions[?id]                  purges its history, or one version
-    GET     versions/diff?id[&against]     compares a version with another, or with the file
+    GET     versions/diff?id[&against]     compares a version with another, or with the file; with `view=sections`, `sections` has
+                                           the differences side by side, if possible, instead of `diff`
     POST    versions/restore?id[&to]       restores a version, by default in place; `replacedCopy` names a copy of the replaced
                                            file, if the history could not hold it
 """
@@ -20,9 +21,9 @@ from tornado.web import HTTPError, authenticated
 
 from regent_settings import versions_bytes
 
-from . import legacy, upkeep
+from . import legacy
 from .checkpoints import modified_at
-from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare
+from .compare import MAX_INPUT_BYTES, TOO_LARGE, compare, sections
 from .errors import http_errors
 from .manager import VersionedContentsManager
 from .version import Version
@@ -89,8 +90,13 @@ class DiffHandler(_Handler):
         path = self.file_path()
         with http_errors(f'compare "{path}"'):
             old, new = [await self._content(path, each) for each in (self.required("id"), self.optional("against"))]
-            diff = TOO_LARGE if old is None or new is None else await self.manager.in_history_thread(compare, path, old, new)
-        self.finish({"path": path, "diff": diff})
+            if old is None or new is None:
+                result = {"diff": TOO_LARGE}
+            elif self.optional("view") == "sections" and (found := await self.manager.in_history_thread(sections, path, old, new)):
+                result = {"diff": "", "sections": found}
+            else:
+                result = {"diff": await self.manager.in_history_thread(compare, path, old, new)}
+        self.finish({"path": path, **result})
 
     async def _content(self, path: str, version_id: str | None) -> bytes | None:
         """None if it is too large."""
@@ -108,7 +114,7 @@ class RestoreHandler(_Handler):
     async def post(self) -> None:
         path, other = self.file_path(), self.optional("to")
         target = path if other is None else self.manager.history_path(other)
-        copy = await self.manager.restore_version(path, self.required("id"), target)
+        copy = await self.manager.restore_with_pair(path, self.required("id"), target)
         self.finish({"path": target, "replacedCopy": copy})
 
 
@@ -139,7 +145,5 @@ def _model(version: Version, is_same_as_file: bool) -> dict[str, Any]:
 
 
 def install(app: ServerApp) -> None:
-    """Adds the routes, and maintains the store once this Jupyter serves."""
-    upkeep.start(lambda: cast(VersionedContentsManager, app.contents_manager).history)
     routes = {"versions": VersionsHandler, "versions/diff": DiffHandler, "versions/restore": RestoreHandler}
     app.web_app.add_handlers(".*", [(url_path_join(app.base_url, "api/regent", route), handler) for route, handler in routes.items()])

@@ -13,7 +13,7 @@ from regent_atomic import KeepPrevious
 from regent_kernels.share import is_outage
 from regent_settings import versions_bytes
 
-from . import incoming, legacy, outside, retention, trash
+from . import incoming, legacy, outside, retention, trash, upkeep
 from .batch import Batch, is_repeated
 from .copies import Copy
 from .files import status_of, stored_bytes, unless_full
@@ -35,10 +35,11 @@ class History:
         self.interim = InterimFiles()
         self.saves = Saves()
         self._root = root
-        self.changed = threading.Event()
+        self._changed = threading.Event()
 
     def start_upkeep(self) -> None:
         """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
+        upkeep.start(self.store, self._changed, self.saves)
 
     def keep_previous(self, path: str) -> KeepPrevious:
         """The hook for one save. It takes no lock, and never fails the save."""
@@ -55,7 +56,7 @@ class History:
                     incoming.copy_to(entry, file)
             except OSError as error:
                 log.warning("Cannot keep the previous version of %r: %s", path, error)
-            self.changed.set()
+            self._changed.set()
             return entry != ""
 
         return keep
@@ -76,7 +77,7 @@ class History:
             self._in_store(lambda: add(saved))
         except OSError as error:
             log.warning("Cannot keep a copy of the saved %r: %s", path, error)
-        self.changed.set()
+        self._changed.set()
 
     def keep_now(self, path: str) -> bool:
         """Makes a file's content a version. False unless the history has it afterwards, and has room to keep it."""
@@ -161,7 +162,7 @@ class History:
         with self.store.open() as index:
             version = self.store.read_version(self.store.ids.new(), path, "checkpoint", os.path.join(self._root, path))
             index.change([version._replace(supersedes=supersedes)])
-        self.changed.set()
+        self._changed.set()
         return version
 
     def rename(self, old: str, new: str, move: Callable[[], None]) -> None:
@@ -285,7 +286,7 @@ class History:
                 self.store.measure(deletion)
         except OSError as error:
             log.warning("Cannot measure the deleted %r: %s", deletion.path, error)
-        self.changed.set()
+        self._changed.set()
 
 
 def _deletion(deletion_id: int, at_ms: int, path: str, status: os.stat_result) -> Version:

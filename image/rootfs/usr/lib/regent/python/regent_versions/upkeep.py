@@ -2,13 +2,12 @@
 
 import threading
 import time
-from collections.abc import Callable
 
 from regent_atomic import RETAIN_S
 
 from .files import status_of
-from .history import History
-from .store import FOLDER, log
+from .pace import Saves
+from .store import FOLDER, Store, log
 
 INTERVAL_S = 30
 MAX_DELAY_S = 10
@@ -17,19 +16,15 @@ REPAIR_INTERVAL_S = 3600
 WALK_PAUSE_FACTOR = 50
 
 
-def start(find_history: Callable[[], History]) -> None:
-    """An extension such as Jupytext replaces the contents manager. Only the one in use may maintain the store, so each round asks for it."""
-    threading.Thread(target=_run, args=(find_history,), daemon=True).start()
+def start(store: Store, changed: threading.Event, saves: Saves) -> None:
+    threading.Thread(target=_run, args=(store, changed, saves), daemon=True).start()
 
 
-def _run(find_history: Callable[[], History]) -> None:
-    serving.wait()
+def _run(store: Store, changed: threading.Event, saves: Saves) -> None:
     # Leaves the share to the requests that waited for a failover.
     repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:
-        find_history().changed.wait(INTERVAL_S)
-        history = find_history()
-        store, changed = history.store, history.changed
+        changed.wait(INTERVAL_S)
         # A burst of saves becomes one batch, which does not compete with them.
         deadline = time.monotonic() + MAX_DELAY_S
         while changed.is_set() and time.monotonic() < deadline:
@@ -37,7 +32,7 @@ def _run(find_history: Callable[[], History]) -> None:
             time.sleep(RETAIN_S)
         try:
             if status_of(FOLDER):
-                store.record_saves(history.saves.give_way())
+                store.record_saves(saves.give_way())
                 if (start := time.monotonic()) >= measure_at:
                     store.measure_trash()
                     measure_at = start + min(max(INTERVAL_S, WALK_PAUSE_FACTOR * (time.monotonic() - start)), REPAIR_INTERVAL_S)
