@@ -64,12 +64,6 @@ def _is_recent(entry: str, entries: list[str]) -> bool:
 
 
 def _add(bucket: str, entry: str) -> None:
-    entries = _read(bucket)
-    if _is_recent(entry, entries):
-        return
-    if len(entries) >= BUCKET_SIZE:
-        _rewrite(bucket, [*entries[-BUCKET_SIZE * 3 // 4 :], entry])
-        return
     try:
         _append(bucket, entry)
     except FileNotFoundError:
@@ -77,11 +71,20 @@ def _add(bucket: str, entry: str) -> None:
         _append(bucket, entry)
     except PermissionError:
         # `jupyter trust` was run as root and created this bucket.
-        _rewrite(bucket, [*entries, entry])
+        _rewrite(bucket, [*_read(bucket)[-BUCKET_SIZE + 1 :], entry])
 
 
 def _append(bucket: str, entry: str) -> None:
-    with open(bucket, "a") as file:
+    """Opens the bucket once, because every save waits for this."""
+    with open(bucket, "a+", errors="replace") as file:
+        size = file.tell()
+        file.seek(0)
+        entries = file.read().split() if size else []
+        if _is_recent(entry, entries):
+            return
+        if len(entries) >= BUCKET_SIZE:
+            _rewrite(bucket, [*entries[-BUCKET_SIZE * 3 // 4 :], entry])
+            return
         # The separator comes first, so that an interrupted append cannot damage the next entry.
         file.write(f"\n{entry}")
 

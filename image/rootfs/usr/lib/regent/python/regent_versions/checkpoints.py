@@ -72,7 +72,7 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
     async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
         manager, path = self._manager, path.strip("/")
         if not await self._is_jupyters(checkpoint_id, path):
-            await manager.restore_version(path, checkpoint_id, path)
+            await manager.restore_with_pair(path, checkpoint_id, path)
             return
         with http_errors(f"restore {path}"):
             await manager.in_history_thread(manager.keep_replaced, path, await self._jupyters_file(checkpoint_id, path))

@@ -2,7 +2,8 @@
 Copies of what was just saved, until the index has them. A link would not do, because a program can rewrite the file in place.
 
 Creating a file on the share takes many round trips, so a save only appends to a log that is already open. Each record is a line of JSON
-with the fields of `Copy` and a checksum, followed by the content.
+with the fields of `Copy` and a checksum, followed by the content. Records fill whole blocks, because FUSE makes two requests of a write
+that starts within one.
 """
 
 import json
@@ -15,7 +16,7 @@ from contextlib import suppress
 from io import FileIO
 from typing import IO, NamedTuple
 
-from .files import is_full
+from .files import BLOCK_BYTES, is_full
 
 MAX_HEADER_BYTES = 1 << 16
 
@@ -37,7 +38,8 @@ class Copies:
         self._is_empty = True
 
     def add(self, copy: Copy, content: bytes) -> None:
-        header = json.dumps({**copy._asdict(), "size": len(content), "crc": zlib.crc32(content)}).encode() + b"\n"
+        header = json.dumps({**copy._asdict(), "size": len(content), "crc": zlib.crc32(content)}).encode()
+        header += b" " * (-(len(header) + 1 + len(content)) % BLOCK_BYTES) + b"\n"
         with self._lock:
             try:
                 self._append(header, content)

@@ -29,6 +29,7 @@ from .errors import http_errors
 from .files import is_full, status_of
 from .history import History, is_kept
 from .interim import is_interim
+from .pairs import update_pair
 from .version import Version
 
 # A brick of GlusterFS notices free space within 5 s.
@@ -42,6 +43,8 @@ class _Written:
 
     os_path: str
     content: bytes | None = None
+    # The file's own model. For a paired notebook, Jupytext answers with the time of the text file instead.
+    model: Model | None = None
     mode: int = 0o666 & ~_UMASK
 
 
@@ -89,7 +92,7 @@ class VersionedContentsManager(AtomicContentsManager):
             with self.history.saves.running():
                 saved = await self.with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
                 if saved["type"] != "directory" and model.get("chunk") in (None, LAST):
-                    await self._keep_saved(model, saved, written)
+                    await self._keep_saved(model, written.model or saved, written)
                 return saved
         except HTTPError as error:
             if is_full(error) and model.get("chunk") is not None:
@@ -100,6 +103,15 @@ class VersionedContentsManager(AtomicContentsManager):
             raise
         finally:
             _written.reset(token)
+
+    @override
+    async def get(
+        self, path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
+    ) -> Model:
+        model = await super().get(path, content, type, format, require_hash)
+        if (written := _written.get()) and written.os_path == self._get_os_path(path):
+            written.model = {"last_modified": model["last_modified"], "size": model["size"]}
+        return model
 
     async def list_versions(self, path: str) -> list[Version]:
         with http_errors(f"list the versions of {path.strip('/')}"):
@@ -114,6 +126,17 @@ class VersionedContentsManager(AtomicContentsManager):
         if version:
             return version
         raise HTTPError(404, f'"{path.strip("/")}" has no version "{version_id}"')
+
+    async def restore_with_pair(self, path: str, version_id: str, target: str) -> str | None:
+        """As `restore_version`, which a subclass may wrap in its locks, and then updates a file that is paired with the replaced one."""
+        is_replacing = await self.file_exists(target)
+        copy = await self.restore_version(path, version_id, target)
+        if is_replacing:
+            try:
+                await update_pair(self, self.history_path(target))
+            except HTTPError as error:
+                self.log.warning("Cannot update the file that is paired with %r: %s", target, error)
+        return copy
 
     async def restore_version(self, path: str, version_id: str, target: str) -> str | None:
         """
@@ -241,6 +264,9 @@ class VersionedContentsManager(AtomicContentsManager):
                 else:
                     await self.in_history_thread(file.write, content)
                 await self.in_history_thread(file.flush)
+                # Like a file from the trash, it returns with its time, which make and Jupytext compare with that of other files.
+                if version.is_deleted_outside:
+                    await self.in_history_thread(os.utime, file.fileno(), (time.time(), version.modified_s))
                 # This comes last, and again in each attempt, because making room may also remove the replaced content.
                 copy = copy or await self.in_history_thread(self.keep_replaced, target, file.name)
 
@@ -257,8 +283,15 @@ class VersionedContentsManager(AtomicContentsManager):
         self.run_pre_save_hooks(model=model, path=path)
         invalid: dict[str, Any] = {}
         try:
-            self.check_and_sign(notebook := nbformat.from_dict(model["content"]), path)
-            await self._save_notebook(os_path, notebook, capture_validation_error=invalid)
+            # Both steps wait for the share, so they run side by side. Each changes its notebook, so each has its own.
+            signed, notebook = (nbformat.from_dict(model["content"]) for _ in range(2))
+            # This removes the cells' marks of trust, and rejects malformed cells before anything is written.
+            self.notary.check_cells(notebook)
+            signing = asyncio.get_running_loop().run_in_executor(None, self.check_and_sign, signed, path)
+            try:
+                await self._save_notebook(os_path, notebook, capture_validation_error=invalid)
+            finally:
+                await signing
         except HTTPError:
             raise
         except Exception as error:
