@@ -6,8 +6,8 @@ from urllib.parse import unquote_plus
 from tornado.httputil import HTTPHeaders, HTTPServerRequest
 
 END = re.compile(rb"\r?\n\r?\n")
-# Tornado has already read the body, which settles Expect and Transfer-Encoding.
-NOT_FORWARDED = ("Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Upgrade", "Expect", "Transfer-Encoding")
+# Tornado answers Expect itself.
+NOT_FORWARDED = ("Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Upgrade", "Expect")
 # The names that jupyter-server-proxy uses.
 PREFIX_HEADERS = ("X-Forwarded-Prefix", "X-Forwarded-Context", "X-ProxyContextPath")
 
@@ -30,8 +30,6 @@ def request_head(request: HTTPServerRequest, prefix: str, token: str, login_cook
     headers["Connection"] = "close"
     if request.headers.get("Upgrade", "").lower() == "websocket":
         headers.update({"Connection": "Upgrade", "Upgrade": "websocket"})
-    if "Transfer-Encoding" in request.headers:
-        headers["Content-Length"] = str(len(request.body))
     if prefix:
         headers.update(dict.fromkeys(PREFIX_HEADERS, prefix))
     target = _without_token(f"{request.path.removeprefix(prefix)}?{request.query}", token)
