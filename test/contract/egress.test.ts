@@ -12,9 +12,13 @@ import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../src/adapters/ssh/node-shell.ts';
 import { ConnectionPool } from '../../src/adapters/ssh/pool.ts';
+import { isFullRun } from '../extent.ts';
+import { provideWheels } from '../fixtures/wheels.ts';
+import { GitServer } from '../git-server.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { patiently, until, within } from '../patience.ts';
 import { prepareNamespaces, siteProxy, startSite } from './egress/site.ts';
+import { sshCases } from './egress/ssh.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 
@@ -33,6 +37,7 @@ function cases(): void {
   let container: RealNode;
   let options: EgressReconcilerOptions;
   let reconciler: EgressReconciler;
+  let gitServer: GitServer;
   let kernelId = '';
 
   async function setEgress(value: string): Promise<void> {
@@ -63,7 +68,8 @@ function cases(): void {
     const common = { clusterName: 'lab', names: () => [], authority, etcdAuthority, standby: 'warm' } as const;
     shell = createNodeShell({ ...common, ...secrets, egress: () => entries });
     pool = new ConnectionPool(authority);
-    container = root.start(authority.daemonKeys[0]?.publicKey ?? '', node.taskId, share);
+    container = root.start(authority.daemonKeys[0]?.publicKey ?? '', node.taskId, share, node.address);
+    gitServer = await GitServer.start(root, '203.0.113.1');
     const { hostKeyFingerprint: fingerprint } = await shell.provision(node, { expectedFingerprint: null, keepsJupyter: false }, never);
     // Provisioning reloads sshd, which refuses connections for a moment.
     await pool.pin(node, fingerprint, never);
@@ -88,8 +94,9 @@ function cases(): void {
     await setEgress('none');
   });
   after(async () => {
-    // It is missing if the setup has failed.
+    // They are missing if the setup has failed.
     reconciler?.stop();
+    gitServer?.[Symbol.dispose]();
     site.close();
     pool.close();
     await shell.close();
@@ -145,7 +152,10 @@ function cases(): void {
     assert.match(await login('ssh -o BatchMode=yes git.test'), /Host key verification failed/);
   });
 
+  sshCases(() => ({ gitServer, share, login, cell: retriedCell, setEgress }));
+
   test('large bodies arrive intact in both directions', async () => {
+    await setEgress('data.test');
     for (const url of ['http://data.test', 'https://data.test']) {
       assert.equal(await login(`curl -sS ${url}/large.bin | cmp - /shared/large.bin`), '');
       assert.equal(await login(`curl -sS -T - ${url}/echo < /shared/large.bin | cmp - /shared/large.bin`), '');
@@ -224,4 +234,8 @@ function cases(): void {
 }
 
 if (isInNamespace) describe('egress', { concurrency: 1 }, cases);
-else test('egress', { skip: noNode }, (t) => rerunInNamespace(t, import.meta.filename, prepareNamespaces));
+else
+  test('egress', { skip: noNode }, async (t) => {
+    if (isFullRun) await provideWheels('dask');
+    await rerunInNamespace(t, import.meta.filename, prepareNamespaces);
+  });

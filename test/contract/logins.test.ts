@@ -1,5 +1,7 @@
 /** SSH logins between two real containers, with the certificates that the daemon issues. The file runs in its own network namespace. */
 import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { openEtcdAuthority, type EtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority, type Authority } from '../../src/adapters/ssh/authority.ts';
@@ -9,6 +11,7 @@ import { renderHostsTable } from '../../src/domain/hosts-table.ts';
 import type { Node, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
 import { until } from '../patience.ts';
+import { userSshCases } from './logins/user-ssh.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
 
@@ -21,6 +24,8 @@ interface Container extends Node {
 
 function cases(): void {
   const root = new NodeRoot();
+  const share = join(root.folder, 'share');
+  mkdirSync(share);
   const secrets = memorySecrets();
   /** The offset of the daemon's clock from the machine's, which sshd uses. */
   let skewMs = 0;
@@ -46,11 +51,11 @@ function cases(): void {
 
   async function start(taskId: string, address: string): Promise<Container> {
     // The containers share one network. The health check probes sshd at 127.0.0.1, where only one of them can listen.
-    const real = root.start(authority.daemonKeys[0]?.publicKey ?? '', taskId, '', `${address} 127.0.0.1`);
+    const real = root.start(authority.daemonKeys[0]?.publicKey ?? '', taskId, share, `${address} 127.0.0.1`);
     const container = { taskId, address, real };
     await shell.provision(container, { expectedFingerprint: null, keepsJupyter: true }, never);
     // Without it, every login of the notebook user prints a warning.
-    real.inside('mkdir -p /shared/home');
+    real.inside('install -d -o regent -g regent /shared/home');
     return container;
   }
 
@@ -110,9 +115,7 @@ function cases(): void {
   });
 
   test('a key and its certificate are rejected from another address', () => {
-    const copied = first.real
-      .inside('base64 -w0 /home/regent/.ssh/id_ed25519; echo; base64 -w0 /etc/ssh/ssh_user_regent-cert.pub')
-      .split('\n');
+    const copied = first.real.inside('base64 -w0 /etc/ssh/ssh_user_regent; echo; base64 -w0 /etc/ssh/ssh_user_regent-cert.pub').split('\n');
     second.real.inside(
       `cd /tmp && echo ${copied[0]} | base64 -d > k && echo ${copied[1]} | base64 -d > k-cert.pub && chmod 600 k && chown regent k`,
     );
@@ -147,14 +150,21 @@ function cases(): void {
     bothLogIn();
   });
 
-  test("a user who links their public key to root's gets no certificate, and provisioning still succeeds", async () => {
-    first.real.inside('cd /home/regent/.ssh && mv id_ed25519.pub kept && ln -s /root/.ssh/id_ed25519.pub id_ed25519.pub');
+  userSshCases(() => ({
+    first,
+    second,
+    provision: (container) => shell.provision(container, { expectedFingerprint: null, keepsJupyter: true }, never),
+  }));
+
+  test("in an earlier image, a user who links their public key to root's gets no certificate, and provisioning succeeds", async () => {
+    first.real.inside('cd /home/regent/.ssh && mv /etc/ssh/ssh_user_regent.pub kept && ln -sf /root/.ssh/id_ed25519.pub id_ed25519.pub');
     await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
     assert.match(first.real.inside('cat /etc/ssh/ssh_user_regent-cert.pub'), /there is no public key/);
     assert.equal(logIn(first, 'root', 'c-1'), 'root');
     first.real.inside('cd /home/regent/.ssh && mv kept id_ed25519.pub');
     await shell.provision(first, { expectedFingerprint: null, keepsJupyter: true }, never);
     bothLogIn();
+    first.real.inside('mv /home/regent/.ssh/id_ed25519.pub /etc/ssh/ssh_user_regent.pub');
   });
 
   test('certificates are renewed after half their lifetime', async () => {

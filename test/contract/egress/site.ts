@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { issueCertificate, makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
 
 const hosts = [
-  '203.0.113.1 index.test git.test data.test other.test',
+  '203.0.113.1 index.test git.test data.test other.test git1',
   '10.1.2.3 mirror.test',
   '127.0.0.1 localhost loopback.test',
   '169.254.169.254 metadata.test',

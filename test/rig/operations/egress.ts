@@ -16,6 +16,9 @@ import { isInAny } from '../../../src/domain/egress/addresses.ts';
 import { isOperational, type ClusterStatus } from '../../../src/domain/status.ts';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
+import { NodeRoot } from '../../contract/ports/real-node.ts';
+import { slowTest } from '../../extent.ts';
+import { GitServer } from '../../git-server.ts';
 import { until } from '../../patience.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 
@@ -89,6 +92,26 @@ export function egressTests(): void {
     for (const victim of [Number(proxy), pid]) {
       process.kill(victim, 'SIGKILL');
       await until('access is back', async () => (await everywhere(`curl -sS ${url}`)).every((output) => output === 'outside'), 60_000);
+    }
+  });
+
+  slowTest("git pushes over SSH with a key in ~/.ssh, whose configuration leaves the cluster's SSH alone", async (t) => {
+    const root = new NodeRoot();
+    t.after(() => root.remove());
+    using git = await GitServer.startLinked(root);
+    const login = (k: number, script: string): Promise<string> => regent('ssh', `${name}-${k}`, '--', 'sh', '-ec', script);
+    await regent('apply', '--egress', `${git.address}:22`);
+    try {
+      git.authorize(await login(0, `echo | ssh-keygen -q -N '' >/dev/null; cat ~/.ssh/id_ed25519.pub`));
+      await login(1, `ssh-keyscan ${git.address} > ~/.ssh/known_hosts; printf 'Host *\n User git\n IdentitiesOnly yes\n' > ~/.ssh/config`);
+      const commit = 'git -c user.name=Test -c user.email=test@example.org commit --allow-empty -m pushed';
+      await login(2, `git clone ${git.address}:project.git /tmp/project; cd /tmp/project; ${commit}; git push`);
+      assert.equal(git.run('git -C project.git log --format=%s'), 'pushed');
+      const world = await openChaosCluster(name);
+      t.after(() => world.close());
+      assert.deepEqual((await checkConditions(world, ['C5']))[0]?.failed, []);
+    } finally {
+      await login(0, 'rm -rf ~/.ssh');
     }
   });
 

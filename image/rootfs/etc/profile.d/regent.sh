@@ -1,4 +1,4 @@
-# What belongs to the user is in the share, the same in every container; sshd keeps its keys in the container.
+# What belongs to the user is in the share, the same in every container.
 if [ "$(id -un)" = regent ]; then
   PATH=/opt/jupyter/bin:$PATH
   if [ -z "${REGENT_WITHOUT_SHARE:-}" ] && { [ "$PWD" = /shared/home ] || [ -d /shared/home ]; }; then

@@ -1,0 +1,1 @@
+"""Lets SSH clients other than `ssh` reach the containers, and other hosts through the egress proxy."""
