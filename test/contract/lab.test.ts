@@ -3,9 +3,12 @@ import { existsSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { openBrowser } from '../browser/visitor.ts';
+import { isFullRun } from '../extent.ts';
+import { provideWheels } from '../fixtures/wheels.ts';
 import { skipUnless } from '../prerequisites.ts';
 import { Fleet } from './kernels/fleet.ts';
 import { dashboardCases } from './lab/dashboards.ts';
+import { daskCases } from './lab/dask.ts';
 import { statusCases } from './lab/status.ts';
 import { welcomeCases } from './lab/welcome.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
@@ -24,11 +27,14 @@ function cases(): void {
   after(() => fleet.close());
   after(() => browser.close());
 
-  for (const register of [dashboardCases, statusCases, welcomeCases]) register(() => ({ fleet, browser }));
+  for (const register of [dashboardCases, statusCases, welcomeCases, daskCases]) register(() => ({ fleet, browser }));
 }
 
 if (isInNamespace) describe('JupyterLab', cases);
 else {
   const skip = noNode || skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing');
-  test('JupyterLab in real containers', { skip, timeout: 900_000 }, (t) => rerunInNamespace(t, import.meta.filename));
+  test('JupyterLab in real containers', { skip, timeout: 900_000 }, async (t) => {
+    if (isFullRun) await provideWheels('dask');
+    await rerunInNamespace(t, import.meta.filename);
+  });
 }

@@ -12,6 +12,7 @@ import { KernelClient } from '../kernels/client.ts';
 import { slowTest } from '../../extent.ts';
 import { token } from '../kernels/fleet.ts';
 import { listening } from '../servers.ts';
+import { uploadCases } from './uploads.ts';
 import { assignHostnames, type World } from './world.ts';
 
 interface Echo {
@@ -50,9 +51,24 @@ export function dashboardCases(current: () => World): void {
     const { uri, headers } = await echo(`8787${target}`, init);
     assert.deepEqual([uri, headers['X-Forwarded-Prefix']], [target, '/proxy/8787']);
     assert.equal((await echo(`absolute/8787${target}`, init)).uri, `/proxy/absolute/8787${target}`);
-    const link = await kernel.run('import os; print(os.environ["DASK_DISTRIBUTED__DASHBOARD__LINK"].format(port=8787))');
-    assert.equal(link, `/proxy/${home}:8787/status`);
     assert.equal((await echo(`${home}:8787/status`)).container, home);
+  });
+
+  test("Dask's link leads to the scheduler's container, which is the kernel's own for a loopback address", async () => {
+    const { fleet } = current();
+    const other = await KernelClient.start(fleet);
+    assert.notEqual((await other.location())[0], home);
+    assignHostnames(fleet);
+    const follow = async (from: KernelClient, host: string): Promise<Response> => {
+      const link = await from.run(`import os; print(os.environ["DASK_DISTRIBUTED__DASHBOARD__LINK"].format(host="${host}", port=8787))`);
+      return ask(link.replace(/^\/proxy\//, ''));
+    };
+    for (const response of [await follow(other, fleet.named(home).address), await follow(kernel, '127.0.0.1')]) {
+      const { container, uri } = (await response.json()) as Echo;
+      assert.deepEqual([container, uri], [home, '/status']);
+    }
+    for (const host of ['localhost', 'example.invalid']) assert.equal((await follow(other, host)).status, 404, host);
+    await other.shutDown();
   });
 
   test("a dashboard's redirects to itself stay under its prefix", async () => {
@@ -77,6 +93,8 @@ export function dashboardCases(current: () => World): void {
     await reader?.cancel();
     await until('the dashboard sees the client leave', async () => (await kernel.run('print(len(closed_streams))')) === '1');
   });
+
+  uploadCases(() => ({ host: current().fleet.host, kernel }));
 
   test("a dashboard needs Jupyter's login and origin, and gets only its own credentials", async () => {
     assert.match((await ask('8787/', { headers: {} })).headers.get('location') ?? '', /^\/login\?next=/);

@@ -4,7 +4,15 @@ import re
 from pathlib import Path
 
 
+def _entries() -> list[tuple[str, str, str]]:
+    return re.findall(r"^(\S+) (\S+-\d+) (\S+)$", Path("/etc/hosts").read_text(), re.MULTILINE)
+
+
 def hostnames() -> dict[str, str]:
     """NAME-k by task id. A new container may have none yet."""
-    entries = re.findall(r"^\S+ (\S+-\d+) (\S+)$", Path("/etc/hosts").read_text(), re.MULTILINE)
-    return {task_id: name for name, task_id in entries}
+    return {task_id: name for _, name, task_id in _entries()}
+
+
+def task_ids() -> dict[str, str]:
+    """The task id by address and by hostname."""
+    return {key: task_id for address, name, task_id in _entries() for key in (address, name)}

@@ -3,23 +3,27 @@
 import asyncio
 from contextlib import suppress
 
-from regent_hostnames import hostnames
+from regent_hostnames import task_ids
 from regent_kernels.link import CONNECT_TIMEOUT_S, Link
 from regent_kernels.server.host import Host
 from regent_kernels.server.registry import registry
 
-ANY_CONTAINER = (None, "localhost", "127.0.0.1")
+LOOPBACK = ("localhost", "127.0.0.1", "0.0.0.0")
 
 # The task that last served each port. It is asked first, so that a second dashboard on that port does not replace an open one.
 _last_task: dict[int, str] = {}
 
 
 async def open_port(container: str | None, port: int) -> Link | None:
-    """`container` is a hostname or task id. It is only compared with the roster, and never resolved."""
+    """
+    `container` is a hostname, task id or address. It is only compared with the hosts table and the roster, and never resolved.
+
+    In the form HOST@CONTAINER, it is HOST as CONTAINER sees it: a loopback address means CONTAINER itself.
+    """
     hosts = [host for host in registry.hosts if host.is_connected or not host.was_tried]
-    if container not in ANY_CONTAINER:
-        names = hostnames()
-        named = next((host for host in hosts if container in (host.task_id, names.get(host.task_id))), None)
+    if name := next((name for name in (container or "").split("@") if name not in LOOPBACK), None):
+        task_id = task_ids().get(name, name)
+        named = next((host for host in hosts if host.task_id == task_id), None)
         return await _open(named, port) if named else None
     for host in sorted(hosts, key=lambda host: (host.task_id != _last_task.get(port), host.task_id)):
         if link := await _open(host, port):
