@@ -6,6 +6,7 @@ import sys
 import time
 
 import regent_bytecode
+import regent_import_hooks
 
 from . import layout
 
@@ -91,6 +92,7 @@ def _use_old_packages() -> None:
 
 def _start() -> None:
     regent_bytecode.install()
+    regent_import_hooks.install()
     if layout.INSTALLING in os.environ:
         return
     # sys.argv does not name the module yet. In the original it may be attached to its option, as in -Impip.
