@@ -21,6 +21,7 @@ import { readinessPath, type Readiness } from '../domain/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
+import { forwardRest, ignoreWriteErrors } from './departure.ts';
 import { Exchanges, type Exchange } from './exchanges.ts';
 import {
   respondOnSocket,
@@ -343,11 +344,20 @@ export class Proxy {
     };
     upstream.on('error', end);
     upstream.on('close', end);
-    socket.on('close', end);
+    ignoreWriteErrors(socket);
     socket.write(headOf('HTTP/1.1 101 Switching Protocols', [...endToEnd(answer), 'Connection', 'Upgrade', 'Upgrade', 'websocket']));
     if (head.length > 0) socket.write(head);
     upstream.pipe(socket);
-    socket.pipe(this.#whileRouted(target, socket)).on('error', end).pipe(upstream);
+    const input = this.#whileRouted(target, socket);
+    socket.pipe(input).on('error', end).pipe(upstream);
+    socket.on('close', () => {
+      if (upstream.destroyed) return;
+      forwardRest(socket, input);
+      // Jupyter closes once it has read everything. Closing first, with its output unread, would reset the connection.
+      upstream.unpipe(socket).resume();
+      const deadline = setTimeout(end, this.#options.idleMs);
+      upstream.once('close', () => clearTimeout(deadline));
+    });
   }
 
   /** Returns a stream that forwards a client's bytes only while this epoch's route is open, and fails after that. */

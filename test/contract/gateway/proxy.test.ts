@@ -256,6 +256,35 @@ test('a WebSocket passes early bytes in both directions, and either side closes 
   }
 });
 
+test('a WebSocket delivers all that arrived before its client left, although Jupyter reads slowly and keeps writing', async (t) => {
+  const { accepted, tunnels, send } = await proxied(t);
+  for (const leave of ['destroy', 'resetAndDestroy'] as const) {
+    const client = send(handshake);
+    await client.receives(/greeting$/);
+    const [tunnel, gatewaySide] = [tunnels.pop() ?? assert.fail(), accepted.pop() ?? assert.fail()];
+    tunnel.socket.pause();
+    let sent = 0;
+    const write = (text: string): Promise<unknown> =>
+      new Promise((resolve) => client.socket.write(text, () => resolve((sent += text.length))));
+    // Fills the buffers towards Jupyter, until the gateway stops reading.
+    while (gatewaySide.readableLength === 0) {
+      await write('x'.repeat(20_000));
+      await until('the gateway has read it', () => gatewaySide.bytesRead === handshake.length + sent, 10_000, 1);
+    }
+    await write('last');
+    client.socket[leave]();
+    await once(client.socket, 'close');
+    for (const output of ['one', 'two', 'three']) {
+      const before = gatewaySide.bytesWritten;
+      tunnel.socket.write(output);
+      await until('the output is handled', () => gatewaySide.destroyed || gatewaySide.bytesWritten > before);
+    }
+    tunnel.socket.resume();
+    await tunnel.closes();
+    assert.deepEqual([tunnel.text.length, tunnel.text.slice(-4)], [sent, 'last'], leave);
+  }
+});
+
 test('a refused handshake and an invalid response are answered, and the handshake ends its connection', async (t) => {
   const { jupyter, send, next } = await proxied(t);
   const client = send(get);
