@@ -1,5 +1,6 @@
 /** Kernels and terminals across Jupyter servers, in real containers of the node image and a network of their own. */
 import { after, before, describe, test } from 'node:test';
+import { closingCases } from './kernels/closing.ts';
 import { Fleet } from './kernels/fleet.ts';
 import { leaseCases } from './kernels/lease.ts';
 import { pageCases } from './kernels/page.ts';
@@ -20,6 +21,7 @@ function cases(): void {
 
   spareCases(() => fleet);
   pageCases(() => fleet);
+  closingCases(() => fleet);
   survivalCases(() => fleet);
   leaseCases(() => fleet);
 }

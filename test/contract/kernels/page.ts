@@ -49,6 +49,11 @@ export function pageCases(current: () => Fleet): void {
     await page.waitForFunction(`shown.includes('QUEUED')`);
     assert.equal(readFileSync(file, 'utf8'), 'UNCONFIRMED\nRESENT\nQUEUED\n');
     assert.deepEqual(String(await page.evaluate('shown')).match(/UNCONFIRMED|RESENT|QUEUED|closed/g), ['UNCONFIRMED', 'RESENT', 'QUEUED']);
+    // This socket closes before the server has attached it to the terminal.
+    await page.evaluate(`
+      var brief = new WebSocket(terminal.url);
+      brief.onopen = () => (brief.send(JSON.stringify(['stdin', 'echo parting | tr a-z A-Z\\r'])), brief.close());`);
+    await page.waitForFunction(`shown.includes('PARTING') && brief.readyState === WebSocket.CLOSED`);
     await fleet.api('DELETE', `terminals/${name}`);
     await page.waitForFunction(`shown.endsWith('closed')`);
   });

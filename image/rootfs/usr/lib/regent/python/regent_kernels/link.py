@@ -7,6 +7,7 @@ import socket
 import ssl
 import struct
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -62,7 +63,14 @@ class Link:
             raise ConnectionResetError("the connection was closed")
         return json.loads(header), parts
 
+    async def until_closed(self) -> None:
+        """Discards what arrives until the peer closes the link."""
+        with suppress(OSError):
+            while await self._reader.read(1 << 16):
+                pass
+
     def close(self) -> None:
+        """If the peer is still sending, it loses the messages that it has not handled yet."""
         self.is_closed = True
         self._writer.close()
 

@@ -1,7 +1,7 @@
 """A kernel's WebSocket. Jupyter's own class still converts messages and limits their rate."""
 
 from contextlib import suppress
-from typing import Any
+from typing import Any, override
 
 from jupyter_server.services.kernels.connection.channels import ZMQChannelsWebsocketConnection
 from tornado.websocket import WebSocketClosedError
@@ -17,6 +17,13 @@ class Connection(ZMQChannelsWebsocketConnection):
     _relay: Relay
     _is_connected = False
     _is_replayed = False
+    _subprotocol: str | None = None
+
+    @property
+    @override
+    def subprotocol(self) -> str | None:
+        """Tornado forgets it when the server begins to close, but the client's last messages arrive after that."""
+        return self._subprotocol
 
     async def prepare(self) -> None:
         self._kernel = self.kernel_manager
@@ -26,6 +33,7 @@ class Connection(ZMQChannelsWebsocketConnection):
 
     async def connect(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         self._is_connected = True
+        self._subprotocol = self.websocket_handler.selected_subprotocol
         self.multi_kernel_manager.notify_connect(self.kernel_id)
         self._kernel.add_restart_callback(self.on_restart_failed, "dead")
         hello = await self._relay.open()

@@ -9,9 +9,10 @@ import asyncio
 import json
 import uuid
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
+from tornado.iostream import IOStream
 from tornado.web import HTTPError
 from tornado.websocket import WebSocketClosedError
 
@@ -19,9 +20,12 @@ from ..link import Json, Link
 from ..tasks import spawn
 from .registry import registry
 
-REACHABLE_TIMEOUT_S = 60
+REACHABLE_TIMEOUT_S, PREVIOUS_TIMEOUT_S = 60, 15
 # WebSocket close codes. resume.js reconnects after any but the second.
 SERVICE_RESTART, FINAL = 1012, 4000
+
+# The newest relay of each kernel or terminal and client, until the supervisor has all of its inputs.
+_newest: dict[tuple[str, str], "Relay"] = {}
 
 
 async def until_reachable(hosted_id: str) -> None:
@@ -29,6 +33,19 @@ async def until_reachable(hosted_id: str) -> None:
         await asyncio.wait_for(registry.until_reachable(hosted_id), REACHABLE_TIMEOUT_S)
     except OSError as error:
         raise HTTPError(504 if isinstance(error, TimeoutError) else 404, "%s is not reachable", hosted_id) from None
+
+
+def _ignore_write_errors(stream: IOStream) -> None:
+    """Tornado closes a stream when a write fails, which discards the unread messages of a client that has left."""
+    write = stream.write_to_fd
+
+    def write_or_discard(data: memoryview) -> int:
+        try:
+            return write(data)
+        except ConnectionError:
+            return len(data)
+
+    stream.write_to_fd = write_or_discard
 
 
 class Relay:
@@ -42,6 +59,7 @@ class Relay:
         self._link: Link | None = None
         self._task: asyncio.Task[None] | None = None
         self._is_closed = False
+        self._finished = asyncio.Event()
         self._inputs = self._written = self._last_replayed = 0
         self._awaits_pong = False
         self._keep_alive, socket.on_pong = socket.on_pong, self._on_pong
@@ -51,10 +69,12 @@ class Relay:
         # Otherwise a message waits up to 40 ms for the acknowledgment of the one before it.
         if self._socket.ws_connection:
             self._socket.set_nodelay(True)
+            _ignore_write_errors(self._socket.ws_connection.stream)
         stream, _, position = self._position_text.partition(".")
         request = {"client": self._client, "owner": self._owner, "stream": stream or None}
         request["position"] = int(position) if position.isdecimal() else None
         with suppress(OSError, WebSocketClosedError):
+            await self._succeed_previous()
             async with asyncio.timeout(REACHABLE_TIMEOUT_S):
                 self._link = await registry.attach(self._hosted_id, request)
                 hello, _ = await self._link.receive()
@@ -64,6 +84,8 @@ class Relay:
                 self._inputs, self._last_replayed = hello["received"], hello["last"]
                 self._mark({field: hello[field] for field in ("stream", "position", "received")})
                 return hello
+        if self._link:
+            self._link.close()
         self.close()
         self._socket.close(SERVICE_RESTART)
         return None
@@ -81,11 +103,37 @@ class Relay:
             self._link.send({"number": self._inputs, "channel": channel, **fields}, parts)
 
     def close(self) -> None:
-        self._is_closed = True
-        if self._task:
-            self._task.cancel()
-        if self._link:
-            self._link.close()
+        """The inputs so far still reach the supervisor."""
+        if not self._is_closed:
+            self._is_closed = True
+            spawn(self._finish())
+
+    async def _succeed_previous(self) -> None:
+        """
+        The supervisor drops a client's earlier link, and only resume.js would resend what that still carried. Tornado reads the earlier
+        WebSocket until its client confirms the close, for at most 5 s.
+        """
+        if not self.can_resume:
+            previous, _newest[self._hosted_id, self._client] = _newest.get((self._hosted_id, self._client)), self
+            if previous:
+                previous._socket.close(SERVICE_RESTART)
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(previous._finished.wait(), PREVIOUS_TIMEOUT_S)
+
+    async def _finish(self) -> None:
+        try:
+            if self._task:
+                self._task.cancel()
+                await asyncio.wait([self._task])
+            if self._link:
+                with closing(self._link), suppress(TimeoutError):
+                    # A supervisor of 0.4.0 does not know this message, and closes the link for that reason.
+                    self._link.send({"isLeaving": True})
+                    await asyncio.wait_for(self._link.until_closed(), REACHABLE_TIMEOUT_S)
+        finally:
+            self._finished.set()
+            if _newest.get((self._hosted_id, self._client)) is self:
+                del _newest[self._hosted_id, self._client]
 
     async def _forward(self, deliver: Callable[[str, list[bytes], bool], None], on_end: Callable[[], None]) -> None:
         with suppress(OSError, WebSocketClosedError):

@@ -1,8 +1,11 @@
 // Makes the WebSockets of kernels and terminals survive a failover, unnoticed by JupyterLab. The server's side is relay.py.
 (() => {
   const NativeSocket = globalThis.WebSocket;
+  const restartCode = 1012;
   const finalCode = 4000;
   const slowestRetryMs = 1000;
+  /** How long a closed socket keeps trying to deliver its inputs. */
+  const lingerMs = 60_000;
 
   /** The REST address of the kernel or terminal behind a WebSocket of this server, or null. */
   function resourceOf(address) {
@@ -31,6 +34,8 @@
     /** Inputs that the supervisor has not confirmed. It has `#confirmed` earlier ones. */
     #outbox = [];
     #confirmed = 0;
+    /** The arguments and the time of the call of `close`. */
+    #closing = null;
 
     constructor(url, protocols) {
       super();
@@ -56,10 +61,16 @@
 
     close(code, reason) {
       if (this.readyState > NativeSocket.OPEN) return;
-      const isWaiting = this.#socket.readyState === NativeSocket.CLOSED;
       this.readyState = NativeSocket.CLOSING;
-      if (isWaiting) setTimeout(() => this.#end({ code, reason }));
+      this.#closing = { code, reason, atMs: performance.now() };
+      if (!this.#isAttached && this.#outbox.length > 0) return;
+      if (this.#socket.readyState === NativeSocket.CLOSED) setTimeout(() => this.#end({ code, reason }));
       else this.#socket.close(code, reason);
+    }
+
+    get #needsConnection() {
+      if (this.readyState !== NativeSocket.CLOSING) return this.readyState === NativeSocket.OPEN;
+      return this.#outbox.length > 0 && performance.now() < this.#closing.atMs + lingerMs;
     }
 
     #connect() {
@@ -80,7 +91,7 @@
     #onMessage(data) {
       if (typeof data !== 'string' || !data.startsWith('#')) {
         this.#position = this.#announced;
-        this.dispatchEvent(new MessageEvent('message', { data }));
+        if (this.readyState === NativeSocket.OPEN) this.dispatchEvent(new MessageEvent('message', { data }));
         return;
       }
       const { stream, position, received } = JSON.parse(data.slice(1));
@@ -92,18 +103,21 @@
       this.#isAttached = true;
       this.#failures = 0;
       for (const input of this.#outbox) this.#socket.send(input);
+      if (this.#closing) this.#socket.close(this.#closing.code, this.#closing.reason);
     }
 
     async #onClose(event) {
+      // The server confirms a close only after it has read the inputs before it.
+      const isConfirmed = this.#closing && this.#isAttached && event.wasClean && event.code !== restartCode;
       this.#isAttached = false;
       const isRetrying = this.#failures > 0;
-      if (this.readyState !== NativeSocket.OPEN || event.code === finalCode || (isRetrying && (await this.#isRefused()))) {
+      if (isConfirmed || !this.#needsConnection || event.code === finalCode || (isRetrying && (await this.#isRefused()))) {
         this.#end(event);
         return;
       }
       const delayMs = isRetrying ? Math.min(25 * 2 ** this.#failures, slowestRetryMs) : 0;
       this.#failures += 1;
-      setTimeout(() => this.readyState === NativeSocket.OPEN && this.#connect(), delayMs);
+      setTimeout(() => (this.#needsConnection ? this.#connect() : this.#end(event)), delayMs);
     }
 
     /** A browser hides why a WebSocket was refused. */

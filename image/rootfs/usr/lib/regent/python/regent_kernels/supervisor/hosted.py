@@ -105,6 +105,8 @@ class Hosted(ABC):
                 if "acknowledged" in header:
                     client.position = max(client.position, header["acknowledged"])
                     self._trim()
+                elif "isLeaving" in header:
+                    return
                 elif header["number"] > client.received:
                     client.received = header["number"]
                     self.take(client, header, parts)
