@@ -8,6 +8,7 @@ import { Fleet } from './kernels/fleet.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
 import { clientCases } from './outputs/clients.ts';
 import { pageCases } from './outputs/pages.ts';
+import { widgetCases } from './outputs/widgets.ts';
 import { noNode } from './ports/real-node.ts';
 
 function cases(): void {
@@ -34,6 +35,7 @@ function cases(): void {
   }
   clientCases(() => fleet);
   pageCases(() => fleet);
+  widgetCases(() => fleet);
 }
 
 if (isInNamespace) describe('outputs', cases);

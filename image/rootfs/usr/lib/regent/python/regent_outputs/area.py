@@ -2,9 +2,9 @@
 
 import json
 import re
-from typing import Any
+from typing import Any, Protocol
 
-from .runs import Json, Piece, Run, stream
+from .runs import Json, Piece, stream
 
 PIECE_CHARS = 16 << 10
 # A line without an end is split here. A carriage return does not go back further.
@@ -65,10 +65,17 @@ def _typed(text: str, cursor: int, added: str) -> tuple[str, int]:
     return head + line, len(head) + column
 
 
-class Area:
+class Holder(Protocol):
+    """A run, or the capture of an Output widget."""
+
+    pieces: dict[int, Piece]
+    content_revision: int
+
+
+class Area[T: Holder]:
     """Changes the pieces of a run, and stamps them with its `content_revision`."""
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: T) -> None:
         self.run = run
         self.size = 0
         # The display id of each piece that has one.

@@ -72,6 +72,7 @@ class Relay:
             _ignore_write_errors(self._socket.ws_connection.stream)
         stream, _, position = self._position_text.partition(".")
         request = {"client": self._client, "owner": self._owner, "stream": stream or None}
+        request["takesWidgetText"] = bool(self._socket.get_argument("regent_widget_text", ""))
         request["position"] = int(position) if position.isdecimal() else None
         with suppress(OSError, WebSocketClosedError):
             await self._succeed_previous()

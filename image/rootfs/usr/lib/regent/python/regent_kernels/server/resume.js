@@ -76,6 +76,8 @@
     #connect() {
       const url = new URL(this.url, globalThis.location.href);
       url.searchParams.set('regent_resume', this.#stream === null ? this.#id : [this.#id, this.#stream, this.#position].join('.'));
+      // The page's plugin `regent:widgets` handles these updates.
+      url.searchParams.set('regent_widget_text', '1');
       const socket = (this.#socket = new NativeSocket(url, this.#protocols));
       socket.binaryType = this.#binaryType;
       socket.addEventListener('open', () => {

@@ -29,6 +29,8 @@ class Client:
     first_seen_at: float = field(default_factory=time.time)
     left_at: float = 0
     size: tuple[int, int] | None = None
+    # It is a page that can update the text of a widget without drawing the widget again.
+    takes_widget_text: bool = False
 
 
 class Hosted(ABC):
@@ -127,7 +129,7 @@ class Hosted(ABC):
         client = self._clients.pop(request["client"], None) or Client(request["owner"], start)
         if client.link:
             client.link.close()
-        client.link = link
+        client.link, client.takes_widget_text = link, bool(request.get("takesWidgetText"))
         if request["position"] is not None:
             client.position = min(request["position"], self._backlog.last)
         self._clients[request["client"]] = client
@@ -150,7 +152,9 @@ class Hosted(ABC):
                 else:
                     await self.changes.next()
 
-    def _trim(self) -> None:
+    def _present_clients(self) -> list[Client]:
         since = time.monotonic() - RECONNECT_S
-        positions = (client.position for client in self._clients.values() if client.link or client.left_at > since)
-        self._backlog.trim(min(positions, default=self._backlog.last))
+        return [client for client in self._clients.values() if client.link or client.left_at > since]
+
+    def _trim(self) -> None:
+        self._backlog.trim(min((client.position for client in self._present_clients()), default=self._backlog.last))

@@ -2,11 +2,12 @@
 
 import asyncio
 import json
+import logging
 import signal
 import time
 import uuid
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import regent_settings
@@ -19,14 +20,16 @@ from .channels import Channels, message
 from .hosted import Client, Hosted
 from .kill_report import KillReport
 from .launcher import Launcher
+from .widgets import Cause, Widgets
 
 RUNTIME = Path("/run/regent/jupyter")
 USUAL_BYTES, MOST_BYTES = 8 << 20, 64 << 20
-ESSENTIAL = {"status", "comm_open", "comm_close", "error"}
+ESSENTIAL = {"comm_open", "comm_close", "error"}
 DROPPED = {"name": "stderr", "text": "\nregent: some output was dropped, because the buffer was full\n"}
 HANDSHAKE_RETRY_S = 0.02
 # The last messages of a process may still be in the sockets when its exit is noticed.
 LAST_MESSAGES_S = 0.02
+log = logging.getLogger("kernels")
 
 
 def _object(part: bytes) -> Json:
@@ -34,6 +37,15 @@ def _object(part: bytes) -> Json:
         if isinstance(value := json.loads(part), dict):
             return value
     return {}
+
+
+@contextmanager
+def _tracking_widgets() -> Generator[None]:
+    """A widget's state is arbitrary data. A failure to follow it must not stop the kernel's messages."""
+    try:
+        yield
+    except Exception:
+        log.exception("cannot follow the state of a widget")
 
 
 class Kernel(Hosted):
@@ -52,6 +64,9 @@ class Kernel(Hosted):
         self._held: list[tuple[str, str, list[bytes]]] = []
         self._owners: dict[str, str] = {}
         self._cells: set[str] = set()
+        # The requests that hold up the shell: cells from when they are sent, and callbacks of widgets while they run.
+        self._blocking: set[str] = set()
+        self._widgets = Widgets(self)
         self._own_requests: dict[str, asyncio.Future[Json]] = {}
         self._last_notice: Entry | None = None
         self.flusher = Flusher(self.id, self.changed)
@@ -115,9 +130,31 @@ class Kernel(Hosted):
             self._held.append((channel, owner, parts))
             return
         header = _object(parts[0])
-        if str(header.get("msg_type")).endswith("_request"):
-            self._owners[str(header.get("msg_id"))] = owner
+        kind, request = str(header.get("msg_type")), str(header.get("msg_id"))
+        if channel == "shell" and kind.startswith("comm_"):
+            with _tracking_widgets():
+                if self._widgets.on_request(owner, kind, parts, bool(self._blocking)):
+                    return
+        if kind.endswith("_request"):
+            self._owners[request] = owner
+        if kind == "execute_request":
+            self._blocking.add(request)
         self._channels.send(channel, parts)
+
+    @property
+    def owners(self) -> set[str]:
+        return {client.owner for client in self._present_clients()}
+
+    def send_to(self, owner: str, channel: str, kind: str, content: Json, parent: bytes, buffers: list[bytes]) -> None:
+        """Sends one client a message in the name of the kernel."""
+        self.publish(Entry(channel, [*message(kind, content, self._session, parent), *buffers], owner))
+
+    def update_display(self, content: Json, parent: bytes) -> None:
+        """Other clients than Regent's page would draw the widget again."""
+        parts = message("update_display_data", content, self._session, parent)
+        for owner in {client.owner for client in self._present_clients() if client.takes_widget_text}:
+            self.publish(Entry("iopub", parts, owner))
+        self.journal.on_message("update_display_data", "", parts)
 
     def control(self, parts: list[bytes]) -> None:
         """A request of Jupyter itself. It is meant for the present process, so it is never held."""
@@ -145,9 +182,15 @@ class Kernel(Hosted):
 
     def close(self) -> None:
         self.signal(signal.SIGKILL)
+        self._reset_widgets()
         super().close()
         self.journal.on_exit(held=())
         self.flusher.flush()
+
+    def _reset_widgets(self) -> None:
+        with _tracking_widgets():
+            self._widgets.close()
+        self._widgets = Widgets(self)
 
     def _update_attendance(self) -> None:
         if not self._is_closed:
@@ -163,6 +206,8 @@ class Kernel(Hosted):
         self._channels, self._has_iopub, self.exit_code = None, False, code
         self._owners.clear()
         self._cells.clear()
+        self._blocking.clear()
+        self._reset_widgets()
         held = {str(_object(parts[0]).get("msg_id")) for _, _, parts in self._held}
         if not self._is_exit_requested:
             self.journal.mark_lost(held)
@@ -199,27 +244,38 @@ class Kernel(Hosted):
                 reply.set_result(_object(parts[3]))
         elif channel != "iopub":
             owner = self._owners.get(request) if channel == "stdin" else self._owners.pop(request, None)
+            if kind == "execute_reply":
+                self._blocking.discard(request)
             if owner is not None:
                 self.publish(Entry(channel, parts, owner, is_essential=True))
+        elif kind == "status":
+            self._on_status(request, parent.get("msg_type"), parts)
         elif kind != "iopub_welcome":
+            with _tracking_widgets():
+                parts = self._widgets.on_broadcast(kind, Cause(parts[1], parent), parts)
             self.publish(Entry(channel, parts, is_essential=kind in ESSENTIAL))
-            if kind == "status" and parent.get("msg_type") == "execute_request":
-                self._track_cell(request, _object(parts[3]).get("execution_state") == "busy")
         self.journal.on_message(kind, request, parts)
 
-    def _track_cell(self, request: str, is_running: bool) -> None:
-        if is_running:
-            self._cells.add(request)
-        else:
-            self._cells.discard(request)
-        self.active_at = time.time()
-        self.changed()
+    def _on_status(self, request: str, request_kind: object, parts: list[bytes]) -> None:
+        is_busy, is_cell = _object(parts[3]).get("execution_state") == "busy", request_kind == "execute_request"
+        if is_cell and not is_busy:
+            with _tracking_widgets():
+                self._widgets.on_cell_end()
+        self.publish(Entry("iopub", parts, is_essential=True))
+        if request_kind == "comm_msg":
+            (self._blocking.add if is_busy else self._blocking.discard)(request)
+        elif is_cell:
+            (self._cells.add if is_busy else self._cells.discard)(request)
+            self.active_at = time.time()
+            self.changed()
 
     def _status(self, state: str) -> Entry:
         return Entry("iopub", message("status", {"execution_state": state}, self._session), is_essential=True)
 
-    def _notice(self, dropped: Entry) -> Entry:
+    def _notice(self, dropped: Entry) -> Entry | None:
         """One per cell. A reply that is too large to keep is replaced by an error, because the page waits for it."""
+        if dropped.owner is not None and dropped.channel == "iopub":
+            return None
         if dropped.owner is not None:
             content = {"status": "error", "ename": "BufferError", "evalue": DROPPED["text"].strip(), "traceback": []}
             return dropped._replace(parts=[*dropped.parts[:3], json.dumps(content).encode()])
