@@ -1,6 +1,7 @@
 /** Every mode starts its daemons with `regent run`. The path of the configuration file tells which mode that is. */
 import type { Feature } from '../daemon/context.ts';
 import { egress } from '../daemon/features/egress.ts';
+import { statusReport } from '../daemon/features/status-report.ts';
 import type { GivenSettings } from '../daemon/settings.ts';
 import { configPath } from './local/access/cluster-files.ts';
 import { isDaemonConfig } from './servers/access/selection.ts';
@@ -19,16 +20,23 @@ export async function prepareDaemon(settings: GivenSettings, config: unknown, is
 async function localMode(settings: GivenSettings): Promise<DaemonMode> {
   const { verification } = await import('./verify/feature.ts');
   const { savedSize } = await import('./local/saved-size.ts');
-  const features = [reportsLocal(true), verification, egressProxy(), savedSize];
+  const { localReplicas } = await import('./local/replicas.ts');
+  const features = [reportsLocal(true), verification, egressProxy(), savedSize, statusReport(localReplicas)];
   // The upkeep service's guard sees only Docker's containers.
   if (settings.containerizer === 'mesos') features.push((await import('../daemon/features/disk-guard.ts')).diskGuard);
   return { settings, features };
 }
 
 async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
-  const { deployedHosts, deployedNetworks } = await import('./servers/hosts-feature.ts');
+  const { deployedHosts, deployedNetworks, deployedReplicas } = await import('./servers/hosts-feature.ts');
   const { awaitInfraEtcd } = await import('../daemon/features/await-infra-etcd.ts');
-  const features = [reportsLocal(false), deployedHosts, egressProxy(deployedNetworks(settings.name)), ...(await upkeepFeatures())];
+  const features = [
+    reportsLocal(false),
+    deployedHosts,
+    egressProxy(deployedNetworks(settings.name)),
+    statusReport(deployedReplicas),
+    ...(await upkeepFeatures()),
+  ];
   await awaitInfraEtcd(settings.infraEtcd);
   return { settings: { ...settings, isInspectorTunnelled: settings.inspect.startsWith('127.') }, features };
 }
@@ -38,7 +46,7 @@ async function externalMode(settings: GivenSettings, isEgressGiven: boolean): Pr
   return {
     // Egress defaults to direct, because proxy variables would override the access that the operator's own Calico policy grants.
     settings: isEgressGiven ? settings : { ...settings, egress: ['direct'] },
-    features: [reportsLocal(false), verification, egressProxy(), ...(await upkeepFeatures())],
+    features: [reportsLocal(false), verification, egressProxy(), statusReport(() => Promise.resolve(null)), ...(await upkeepFeatures())],
   };
 }
 

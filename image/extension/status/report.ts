@@ -13,6 +13,11 @@ export interface Status {
   readonly containers: readonly { readonly name: string; readonly state: keyof typeof containerStates }[];
   readonly storage: 'available' | 'full' | 'unavailable';
   readonly kernel: { readonly container: string; readonly variables: Variables | null } | null;
+  /** These three are absent while a Jupyter of 0.4.0 serves. */
+  readonly daemon?: keyof typeof daemonStates;
+  readonly isRepairing?: boolean;
+  /** `null` if the operator provides the share. */
+  readonly replicas?: { readonly online: number; readonly total: number } | 'unknown' | null;
 }
 
 export interface Section {
@@ -26,6 +31,12 @@ const containerStates = {
   changing: 'joining, recovering or about to be replaced',
   unreachable: 'unreachable',
   noStorage: 'cannot reach the shared storage',
+};
+const daemonStates = {
+  active: 'active',
+  paused: 'paused. Your work continues, but there is no failover until it resumes',
+  unresponsive: 'not responding. Your work continues, but there is no failover until it returns',
+  unknown: 'no report yet',
 };
 const healthLevels = { healthy: 'good', changing: 'neutral', degraded: 'warning', unknown: 'neutral' } as const;
 
@@ -42,13 +53,20 @@ export function sectionsOf(status: Status, isPython: boolean): readonly Section[
   return [clusterSection(status), { label: kernel.container, level: 'neutral', details }, variablesSection(kernel.variables, isPython)];
 }
 
-function clusterSection({ health, size, containers, storage }: Status): Section {
+function clusterSection(status: Status): Section {
+  const { size, containers, storage, daemon = 'unknown', replicas = 'unknown' } = status;
+  const health = status.health === 'healthy' && daemon === 'unknown' ? 'unknown' : status.health;
   const missing = health === 'unknown' ? 0 : size - containers.length;
   const details = [
     ...containers.map(({ name, state }) => `${name}: ${containerStates[state]}`).sort(),
     ...(missing > 0 ? [`Missing containers: ${missing} of ${size}`] : []),
     `Shared storage: ${storage}`,
-    'This is what Jupyter observes. "regent status" also checks the daemon, the storage replicas and the number of containers.',
+    ...(replicas === null
+      ? []
+      : [`Storage replicas: ${replicas === 'unknown' ? replicas : `${replicas.online} of ${replicas.total} online`}`]),
+    `Daemon: ${daemonStates[daemon]}`,
+    ...(status.isRepairing && daemon === 'active' ? ['The daemon reports that the cluster is not healthy.'] : []),
+    ...(health === 'healthy' ? [] : ['An operator finds the details with "regent status".']),
   ];
   return { label: `Cluster ${health}`, level: healthLevels[health], details };
 }
@@ -59,8 +77,10 @@ function variablesSection(variables: Variables | null, isPython: boolean): Secti
   const reasons = Object.entries(problems).map(([name, reason]) => (name === '*' ? reason : `${name}: ${reason}`));
   switch (state) {
     case 'off': {
-      const advice = isPython ? 'Run "%load_ext regent" to save them after every cell.' : 'Only Python kernels can save them.';
-      return { label: 'Variables not saved', level: 'neutral', details: ['They are lost if the container dies.', advice] };
+      const advice = isPython
+        ? 'Run "%load_ext regent" to save them after every cell, so that they survive the loss of its container.'
+        : 'Only Python kernels can save them.';
+      return { label: 'Variables in memory', level: 'neutral', details: ['As in any Jupyter, they last as long as the kernel.', advice] };
     }
     case 'saving':
       return { label: 'Saving variables', level: 'neutral', details: ['The changes of the last cell are not saved yet.'] };

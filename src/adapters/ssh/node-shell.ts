@@ -1,4 +1,5 @@
 /** Assembles the SSH implementation of `NodeShell`. */
+import type { DaemonReport } from '../../domain/daemon-report.ts';
 import type { Node, NodeShell } from '../../ports/node-shell.ts';
 import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { egressFiles, type EgressOptions } from './egress-files.ts';
@@ -21,6 +22,8 @@ export interface NodeShellOptions extends TrustOptions, CredentialOptions, Jupyt
 interface FileCommands {
   /** Installs the current configuration files. Needs no `provision` by this daemon. */
   reinstall(node: Node, hostKeyFingerprint: string, signal: AbortSignal): Promise<void>;
+  /** Needs no `provision` by this daemon. */
+  writeReport(node: Node, report: DaemonReport, signal: AbortSignal): Promise<void>;
 }
 
 export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands & FileCommands {
@@ -62,6 +65,10 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
       const input = `${escapeBytes(trust.revocationList())}\n${table}`;
       await pool.run(node, 'writing the hosts table', script('write-hosts', revocationFile), signal, input);
       await credentials.refresh(node, signal);
+    },
+
+    async writeReport(node, report, signal) {
+      await pool.run(node, "writing the daemon's report", script('write-report', JSON.stringify(report)), signal);
     },
 
     checkJupyter: (node, signal) => checkJupyter(pool, node, signal),

@@ -1,7 +1,10 @@
-/** What a daemon that `deploy` installed reports about the hosts. It contacts them only on request, or for the egress proxy. */
+/** What a daemon that `deploy` installed reports about the hosts. It contacts them on request, for egress and for the status bar. */
 import { verifyCluster } from '../../api/routes/diagnostics.ts';
 import { getHosts } from '../../api/routes/hosts.ts';
 import type { Feature } from '../../daemon/context.ts';
+import { replicasOf, type Replicas } from '../../domain/daemon-report.ts';
+import { controlHosts } from './deployment.ts';
+import { usesGluster } from './parts/gluster/layout.ts';
 import { deployedNetworksReader } from './deployed-networks.ts';
 import { hostPaths } from './paths.ts';
 import { overMesh } from './host-service/mesh-channel.ts';
@@ -55,3 +58,11 @@ export const deployedHosts: Feature = ({ settings: { name }, api, status, extend
 
 export const deployedNetworks = (name: string): (() => Promise<readonly string[]>) =>
   deployedNetworksReader(() => readPlacement(name).deployment, overMesh(hostPaths(name)));
+
+/** The brick of an unreachable host counts as offline. */
+export async function deployedReplicas(name: string): Promise<Replicas> {
+  const { deployment, paths } = readPlacement(name);
+  if (!usesGluster(deployment)) return null;
+  const { hosts } = await surveyHosts({ ...deployment, hosts: controlHosts(deployment) }, overMesh(paths));
+  return replicasOf(hosts.map(({ report }) => report?.brick?.isOnline === true));
+}

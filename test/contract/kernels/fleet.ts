@@ -4,15 +4,18 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { controlSocket } from '../../../src/adapters/ssh/jupyter-config.ts';
+import type { DaemonReport } from '../../../src/domain/daemon-report.ts';
 import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { initialCluster } from '../../../src/domain/membership.ts';
-import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
+import type { Node } from '../../../src/ports/node-shell.ts';
 import { until } from '../../patience.ts';
 import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { NodeRoot, type RealNode } from '../ports/real-node.ts';
 
 export const token = 'token';
 const never = new AbortController().signal;
+
+type NodeShell = Awaited<ReturnType<typeof openNotebookShell>>['shell'];
 
 export interface Member extends Node {
   readonly container: RealNode;
@@ -101,6 +104,10 @@ export class Fleet {
 
   sendRoster(): void {
     assert.equal(control(this.leader, `roster ${this.#roster()}`), 'ok');
+  }
+
+  report(report: DaemonReport): Promise<void> {
+    return this.#shell.writeReport(this.leader, report, never);
   }
 
   async api<T>(method: string, path: string, body?: object): Promise<T> {

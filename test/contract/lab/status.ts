@@ -3,14 +3,26 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
+import type { DaemonReport } from '../../../src/domain/daemon-report.ts';
 import { until } from '../../patience.ts';
 import { token } from '../kernels/fleet.ts';
 import { assignHostnames, type World } from './world.ts';
+
+const healthy: DaemonReport = { isHealthy: true, isPaused: false, replicas: { online: 3, total: 3 } };
 
 export function statusCases(current: () => World): void {
   let page: Page;
   let names: readonly string[];
   let drawn: { readonly number: string; readonly taskId: string };
+  let heartbeat: NodeJS.Timeout | undefined;
+  /** Repeats a report as the daemon does, or stops reporting. */
+  const keepReporting = async (report: DaemonReport | null): Promise<void> => {
+    clearInterval(heartbeat);
+    const send = (): Promise<unknown> => (sent = sent.then(() => report && current().fleet.report(report)));
+    if (report) heartbeat = setInterval(() => void send(), 5_000).unref();
+    await send();
+  };
+  let sent: Promise<unknown> = Promise.resolve();
   const item = (): Locator => page.locator('.regent-Status');
   const shows = (label: string): Promise<void> => item().getByText(label, { exact: true }).waitFor();
   const run = async (index: number, source?: string): Promise<void> => {
@@ -42,8 +54,11 @@ export function statusCases(current: () => World): void {
     page.setDefaultTimeout(120_000);
     await page.goto(`http://${fleet.host}/lab/tree/Welcome.ipynb?token=${token}`, { waitUntil: 'commit' });
     await page.getByText('Python 3 (ipykernel) | Idle').waitFor();
+    await shows('Cluster unknown');
+    await explains('Daemon: no report yet');
+    await keepReporting(healthy);
     await shows('Cluster healthy');
-    await shows('Variables not saved');
+    await shows('Variables in memory');
     await explains('%load_ext regent');
     await run(0);
     drawn = await printed('Drew');
@@ -53,6 +68,27 @@ export function statusCases(current: () => World): void {
     await page.setViewportSize({ width: 1280, height: 560 });
     await page.screenshot({ path: join(import.meta.dirname, '../../../docs/images/status-bar.png') });
     await page.setViewportSize({ width: 1280, height: 1200 });
+  });
+
+  test('the status shows a dead brick and a dead daemon, and claims no health that the daemon has not reported', async (t) => {
+    const { fleet } = current();
+    t.after(() => keepReporting(healthy));
+    const healthWith = async (change: Partial<DaemonReport>): Promise<string> => {
+      await keepReporting({ ...healthy, ...change });
+      return (await fleet.api<{ health: string }>('GET', 'regent/status')).health;
+    };
+    assert.equal(await healthWith({ replicas: null }), 'healthy');
+    assert.equal(await healthWith({ replicas: 'unknown' }), 'unknown');
+    assert.equal(await healthWith({ isHealthy: false }), 'degraded');
+    assert.equal(await healthWith({ isPaused: true }), 'degraded');
+    assert.equal(await healthWith({ replicas: { online: 2, total: 3 } }), 'degraded');
+    await explains('Storage replicas: 2 of 3 online');
+    await keepReporting(healthy);
+    await keepReporting(null);
+    fleet.leader.container.inside('touch -d "1 minute ago" /run/regent/daemon-report.json');
+    await explains('Daemon: not responding');
+    await shows('Cluster degraded');
+    await explains('Storage replicas: unknown');
   });
 
   test('the status names a variable that cannot be saved, as text', async () => {
@@ -102,6 +138,7 @@ export function statusCases(current: () => World): void {
 
   test('the status needs a login, and reports a draining container and a failed share', async (t) => {
     const { fleet } = current();
+    t.after(() => keepReporting(null));
     const status = async (): Promise<readonly unknown[]> => {
       const { health, storage, kernel } = await fleet.api<Record<string, unknown>>('GET', 'regent/status?kernel=../unknown');
       return [health, storage, kernel];

@@ -1,8 +1,13 @@
-"""GET api/regent/status[?kernel=ID], for JupyterLab's status bar. It reports what this Jupyter observes, so it works without the daemon."""
+"""
+GET api/regent/status[?kernel=ID], for JupyterLab's status bar. It reports what this Jupyter observes, and what the daemon last wrote into
+this container. A container cannot reach the control plane, so only the age of that report shows that the daemon is gone.
+"""
 
 import asyncio
 import json
+import time
 from collections.abc import Iterable
+from pathlib import Path
 
 from jupyter_server.base.handlers import APIHandler
 from jupyter_server.serverapp import ServerApp
@@ -11,11 +16,26 @@ from tornado.web import authenticated
 
 from regent_checkpoint.status import read_status
 from regent_hostnames import hostnames
+from regent_kernels.link import Json
 from regent_kernels.server.host import Host, RefusedError
 from regent_kernels.server.registry import registry
 from regent_kernels.share_probe import TIMEOUT_S, read_share, storage_state
 
 SMALLEST_CLUSTER = 3
+# Its format is src/domain/daemon-report.ts. The daemon replaces it every 5 s.
+REPORT = Path("/run/regent/daemon-report.json")
+REPORT_EXPIRES_S = 20
+
+
+def _read_report() -> tuple[str, Json]:
+    """The daemon's state, and its report if that is current. A daemon of 0.4.0 writes none."""
+    try:
+        age_s, report = time.time() - REPORT.stat().st_mtime, json.loads(REPORT.read_bytes())
+    except (OSError, ValueError):
+        return "unknown", {}
+    if abs(age_s) > REPORT_EXPIRES_S:
+        return "unresponsive", {}
+    return "paused" if report["isPaused"] else "active", report
 
 
 async def _container_state(host: Host) -> str:
@@ -35,12 +55,19 @@ def _cluster_size(names: Iterable[str], present: int) -> int:
     return max(SMALLEST_CLUSTER, present, *numbered)
 
 
-def _health(states: list[str], size: int, storage: str) -> str:
-    if storage != "available" or {"unreachable", "noStorage"} & set(states):
+def _health(states: list[str], size: int, storage: str, daemon: str, report: Json) -> str:
+    replicas = report.get("replicas", "unknown")
+    if storage != "available" or {"unreachable", "noStorage"} & set(states) or daemon in ("unresponsive", "paused"):
+        return "degraded"
+    if isinstance(replicas, dict) and replicas["online"] < replicas["total"]:
         return "degraded"
     if not registry.has_roster:
         return "unknown"
-    return "degraded" if len(states) < size else "changing" if "changing" in states else "healthy"
+    if len(states) < size:
+        return "degraded"
+    if "changing" in states:
+        return "changing"
+    return "degraded" if report.get("isHealthy") is False else "unknown" if replicas == "unknown" else "healthy"
 
 
 class StatusHandler(APIHandler):
@@ -60,8 +87,11 @@ class StatusHandler(APIHandler):
             is_unknown = is_cut_off or storage == "unavailable"
             variables = None if is_unknown else await read_share(record["id"], lambda: dict(read_status(record["id"])))
             kernel = {"container": names.get(record["host"], record["host"]), "variables": variables}
-        health = _health(states, size, storage)
-        self.finish(json.dumps({"health": health, "size": size, "containers": containers, "storage": storage, "kernel": kernel}))
+        daemon, report = _read_report()
+        health = _health(states, size, storage, daemon, report)
+        observed = {"health": health, "size": size, "containers": containers, "storage": storage, "kernel": kernel}
+        reported = {"daemon": daemon, "isRepairing": report.get("isHealthy") is False, "replicas": report.get("replicas", "unknown")}
+        self.finish(json.dumps(observed | reported))
 
 
 def install(app: ServerApp) -> None:

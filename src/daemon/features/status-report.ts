@@ -1,0 +1,50 @@
+/** Reports to the serving Jupyter, for its status bar. The reports also show that the daemon is alive, so they continue during a pause. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Replicas } from '../../domain/daemon-report.ts';
+import type { Node } from '../../ports/node-shell.ts';
+import type { Feature } from '../context.ts';
+import { storedNodesReader } from '../stored-nodes.ts';
+
+/** regent_status.py calls the daemon unresponsive after 20 s without a report. */
+const reportEveryMs = 5_000;
+/** How soon a new leader gets its first report. */
+const checkEveryMs = 1_000;
+const probeEveryMs = 10_000;
+const writeTimeoutMs = 4_000;
+
+/** @param probeReplicas may be slow, which does not delay a report */
+export function statusReport(probeReplicas: (cluster: string) => Promise<Replicas>): Feature {
+  return ({ settings, actor, shell, nodes, status, log, onActive, onStop }) => {
+    const stopped = new AbortController();
+    const pause = (ms: number): Promise<boolean> => delay(ms, true, { signal: stopped.signal }).catch(() => false);
+    const routed = (): string | null => actor.getSnapshot().context.exposed.container;
+    let readStored: ReturnType<typeof storedNodesReader> | undefined;
+    let replicas: Replicas = 'unknown';
+
+    async function report(): Promise<void> {
+      const isPaused = actor.getSnapshot().hasTag('paused');
+      const node: Node | undefined = isPaused
+        ? (await (readStored ??= storedNodesReader(settings))()).find(({ isRouted }) => isRouted)
+        : nodes().find(({ taskId }) => taskId === routed());
+      if (node) await shell.writeReport(node, { isHealthy: status().whole, isPaused, replicas }, AbortSignal.timeout(writeTimeoutMs));
+    }
+
+    onActive(async () => {
+      do {
+        replicas = await probeReplicas(settings.name).catch((err: unknown) => {
+          log.debug({ err }, 'cannot probe the replicas of the share');
+          return 'unknown' as const;
+        });
+      } while (await pause(probeEveryMs));
+    });
+    onActive(async () => {
+      let last = { to: routed(), atMs: -Infinity };
+      while (await pause(checkEveryMs)) {
+        if (last.to === routed() && performance.now() - last.atMs < reportEveryMs) continue;
+        last = { to: routed(), atMs: performance.now() };
+        await report().catch((err: unknown) => log.debug({ err }, 'cannot report to Jupyter'));
+      }
+    });
+    onStop(() => stopped.abort());
+  };
+}

@@ -1,0 +1,8 @@
+import { replicasOf, type Replicas } from '../../domain/daemon-report.ts';
+import { brickStates } from './bricks.ts';
+import { readDescription } from './description.ts';
+
+export async function localReplicas(name: string): Promise<Replicas> {
+  const cluster = readDescription(name);
+  return cluster === null ? 'unknown' : replicasOf((await brickStates(cluster)).map(({ state }) => state === 'online'));
+}
