@@ -8,6 +8,7 @@ import { failsafeTests } from './operations/failsafe.ts';
 import { kernelTests } from './operations/kernels.ts';
 import { modelPathTests } from './operations/model-paths.ts';
 import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
+import { statusBarTests } from './operations/status-bar.ts';
 import { switchoverTests } from './operations/switchover.ts';
 import { removeCluster, topic } from './test-cluster.ts';
 
@@ -17,6 +18,7 @@ describe('operations', () => {
 
   topic('model paths', options, modelPathTests);
   topic('monitoring', options, monitoringTests);
+  topic('status bar', options, statusBarTests);
   topic('access', options, accessTests);
   topic('switchover', options, switchoverTests);
   topic('failsafe', options, failsafeTests);
