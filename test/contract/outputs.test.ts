@@ -7,6 +7,7 @@ import { installPythonFixture } from '../fixtures/install.ts';
 import { Fleet } from './kernels/fleet.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
 import { clientCases } from './outputs/clients.ts';
+import { heldCases } from './outputs/held.ts';
 import { pageCases } from './outputs/pages.ts';
 import { widgetCases } from './outputs/widgets.ts';
 import { noNode } from './ports/real-node.ts';
@@ -26,7 +27,7 @@ function cases(): void {
   for (const [file, title] of [
     ['journal_cases.py', 'the journal turns messages into the outputs that a page would have'],
     ['file_cases.py', 'a merge yields to other writers, and unmerged journals are limited'],
-    ['merge_property.py', 'a merge keeps every edit and writes every output once, in seeded sequences of runs and edits'],
+    ['merge_property.py', 'a merge writes only outputs, and only into the notebook that ran, in seeded sequences of runs and edits'],
   ] as const) {
     test(title, () => {
       cpSync(join(import.meta.dirname, 'outputs', file), join(fleet.share, file));
@@ -34,6 +35,7 @@ function cases(): void {
     });
   }
   clientCases(() => fleet);
+  heldCases(() => fleet);
   pageCases(() => fleet);
   widgetCases(() => fleet);
 }

@@ -1,4 +1,4 @@
-/** A line above a notebook about runs that were lost, that fit no cell, or that another page has started. */
+/** A line above a notebook about runs that were lost, that the server holds back, or that another page has started. */
 import { NotebookActions, type NotebookPanel } from '@jupyterlab/notebook';
 import { Widget } from '@lumino/widgets';
 import type { Run } from './api.ts';
@@ -10,6 +10,7 @@ interface Message {
 }
 
 const excerptLength = 30;
+const mostExcerpts = 3;
 
 export class Banner extends Widget {
   readonly #panel: NotebookPanel;
@@ -26,7 +27,7 @@ export class Banner extends Widget {
   }
 
   refresh(): void {
-    const [before, message] = [this.#message, this.#lost() ?? this.#conflicts() ?? this.#progress()];
+    const [before, message] = [this.#message, this.#offer() ?? this.#lost() ?? this.#progress()];
     this.#message = message;
     if (message?.text === before?.text) return;
     const text = Object.assign(document.createElement('span'), { textContent: message?.text, title: message?.text });
@@ -59,17 +60,15 @@ export class Banner extends Widget {
     return { text: sentences.join(' '), actions: { [label]: run, Dismiss: () => this.#runs.settle('dismiss', lost) } };
   }
 
-  #conflicts(): Message | undefined {
-    const conflicts = this.#runs.reported.filter(({ id, isConflict }) => isConflict && !this.#runs.shownRun(id));
-    if (conflicts.length === 0) return undefined;
-    const discard = (): void => this.#runs.settle('discard', conflicts);
-    const add = (): void => {
-      for (const { source } of conflicts) this.#runs.context.model.sharedModel.addCell({ cell_type: 'code', source });
-      this.#panel.content.activeCellIndex = this.#panel.content.widgets.length - 1;
-      discard();
-    };
-    const text = `The file was changed elsewhere, and lacks code that was run: ${conflicts.map(excerpt).join(', ')}`;
-    return { text, actions: { 'Add it at the end': add, Dismiss: discard } };
+  #offer(): Message | undefined {
+    const { offered, context } = this.#runs;
+    if (offered.length === 0) return undefined;
+    const cells = offered.length > 1 ? `${offered.length} cells` : '1 cell';
+    const paths = Array.from(new Set(offered.map(({ path }) => path))).filter((path) => path !== context.path);
+    const origin = paths.length > 0 ? `in ${paths.join(', ')}` : 'in another state of this notebook';
+    const excerpts = [...offered.slice(0, mostExcerpts).map(excerpt), ...(offered.length > mostExcerpts ? ['…'] : [])];
+    const text = `Not in this file: the code or output of ${cells} that ran ${origin}: ${excerpts.join(', ')}`;
+    return { text, actions: { Restore: () => this.#runs.restore(), Discard: () => this.#runs.settle('discard', offered) } };
   }
 
   #progress(): Message | undefined {
@@ -87,9 +86,12 @@ export class Banner extends Widget {
   }
 
   #names(runs: readonly Run[]): string {
-    return `${runs.length > 1 ? 'Cells' : 'Cell'} ${runs.map((run) => this.#index(run) + 1).join(', ')}`;
+    return cellNames(runs.map((run) => this.#index(run)));
   }
 }
+
+export const cellNames = (indices: readonly number[]): string =>
+  `${indices.length > 1 ? 'Cells' : 'Cell'} ${indices.map((index) => index + 1).join(', ')}`;
 
 function excerpt({ source }: Run): string {
   const start = source.trim().split('\n', 1).join('').slice(0, excerptLength);

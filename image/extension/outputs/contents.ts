@@ -6,7 +6,7 @@ import type { Contents } from '@jupyterlab/services';
 import { pendingChanges, type FileState, type Lineage } from './api.ts';
 import type { NotebookRuns, PendingSave } from './notebook-runs.ts';
 
-type Model = Contents.IModel & { readonly regent_outputs?: FileState };
+type Model = Contents.IModel & { readonly regent_outputs?: FileState; readonly regent_base?: string | null };
 
 export class ContentsBridge {
   readonly #open = new Set<NotebookRuns>();
@@ -24,10 +24,9 @@ export class ContentsBridge {
     contents.save = async (path, options) => {
       const pending = this.#saves.get(options?.content as object);
       if (pending?.path !== path) return save(path, options);
-      const model = { ...options, regent_outputs: pending.positions };
-      pending.onStart();
-      const saved = await save(path, model);
-      pending.onDone();
+      const model = { ...options, regent_outputs: pending.positions, regent_base: pending.base };
+      const saved: Model = await save(path, model);
+      pending.onDone(saved.regent_base ?? undefined);
       return saved;
     };
   }
@@ -38,7 +37,7 @@ export class ContentsBridge {
     const [fromJSON, toJSON] = [model.fromJSON.bind(model), model.toJSON.bind(model)];
     model.fromJSON = (content) => {
       fromJSON(content);
-      runs.onLoaded(this.#reads.get(content as object), !(content as { cells?: unknown[] }).cells?.length);
+      runs.onLoaded(this.#reads.get(content as object));
     };
     model.toJSON = () => {
       const [content, pending] = [toJSON(), runs.prepareSave()];

@@ -1,12 +1,25 @@
 /** The runs of one open notebook: it describes its own to the journal, and shows those of other pages. */
-import type { ICodeCellModel } from '@jupyterlab/cells';
+import type { ICellModel, ICodeCellModel } from '@jupyterlab/cells';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import type { INotebookModel } from '@jupyterlab/notebook';
 import type { Kernel, KernelMessage } from '@jupyterlab/services';
 import { Signal } from '@lumino/signaling';
-import { change, complete, follow, pendingChanges, type FileState, type Lineage, type Position, type Run } from './api.ts';
+import {
+  change,
+  complete,
+  follow,
+  partial,
+  pendingChanges,
+  type FileState,
+  type Hint,
+  type Lineage,
+  type Position,
+  type Run,
+} from './api.ts';
+import { checksum } from './checksum.ts';
+import { Code, sourceOf } from './code.ts';
 import { Poller } from './poller.ts';
-import { SavedCells } from './saved-cells.ts';
+import { belongsTo, cellsFor } from './restore.ts';
 import { ShownRun } from './shown-run.ts';
 
 export type NotebookContext = DocumentRegistry.IContext<INotebookModel>;
@@ -15,39 +28,50 @@ export type NotebookContext = DocumentRegistry.IContext<INotebookModel>;
 export interface PendingSave {
   readonly path: string;
   readonly positions: Record<string, Position | null>;
-  onStart(): void;
-  onDone(): void;
+  readonly base: string | undefined;
+  onDone(base: string | undefined): void;
 }
+
+/** After a load, this many polls ask for runs of other paths. They go on only if this notebook has some. */
+const pollsForOtherPaths = 3;
 
 export class NotebookRuns {
   readonly context: NotebookContext;
   readonly changed: Signal<this, void> = new Signal(this);
   /** The server's last report. */
   reported: readonly Run[] = [];
-  readonly #saved: SavedCells;
   readonly #poller = new Poller(() => this.#poll());
   /** By cell id. */
   readonly #shown = new Map<string, ShownRun>();
   readonly #own = new Set<string>();
   /** Runs whose output this page does not need: it was in the file, or the cell has run again. */
   readonly #past = new Set<string>();
-  /** Runs that fit no cell of this page. */
+  /** Runs of another state of the notebook. They are shown only if the user restores them. */
   readonly #skipped = new Set<string>();
   /** Own runs of which the supervisor's buffer has dropped messages. The journal has more. */
   readonly #incomplete = new Set<string>();
   /** The run of each request for input that this page has not answered. Another page may have. */
   readonly #unanswered = new Map<string, string>();
-  readonly #cleared: string[] = [];
+  /** Changes that are sent together, at the end of the current task. */
+  readonly #queued = { clear: [] as string[], discard: [] as string[] };
+  /** The code as this page last read or saved it, and the hash of that file. */
+  #saved: Code;
+  #base: string | undefined;
+  /** The present code, until it is edited. */
+  #code: Code | undefined;
+  #pollsForOtherPaths = 0;
   /** Counts the events that outdate a poll in flight. */
   #generation = 0;
   #isEnabled = false;
 
   constructor(context: NotebookContext) {
     this.context = context;
-    this.#saved = new SavedCells(context.model);
+    this.#saved = new Code(context.model);
     const { model, sessionContext } = context;
     sessionContext.kernelChanged.connect((_, { newValue }) => newValue && this.#watch(newValue));
     sessionContext.connectionStatusChanged.connect(() => this.#poller.wake());
+    this.#onCellsChanged(Array.from(model.cells));
+    model.cells.changed.connect((_, { newValues }) => this.#onCellsChanged(newValues));
     let isDirty = false;
     model.stateChanged.connect(() => (isDirty = model.dirty));
     // Closing the browser disposes nothing. A modified document is disposed only after Discard.
@@ -59,32 +83,50 @@ export class NotebookRuns {
     return undefined;
   }
 
+  /** The runs that the user can restore. */
+  get offered(): readonly Run[] {
+    return this.reported.filter(
+      ({ id, isUnsaved, state }) => this.#skipped.has(id) && (isUnsaved || (this.#own.has(id) && state !== 'ended')),
+    );
+  }
+
+  /** The indices of the cells that are running or queued. */
+  unfinishedCells(which: 'own' | 'all'): number[] {
+    return Array.from(this.context.model.cells).flatMap(({ id }, index) => {
+      const shown = this.#shown.get(id);
+      return shown?.isUnfinished && (which === 'all' || this.#own.has(shown.id)) ? [index] : [];
+    });
+  }
+
   /** @param state undefined if the server keeps no outputs */
-  onLoaded(state: FileState | undefined, isEmpty: boolean): void {
+  onLoaded(state: FileState | undefined): void {
     this.#discardOwn(({ id, isUnfinished }) => !isUnfinished && !state?.placed[id]);
     this.#isEnabled = state !== undefined;
-    // JupyterLab gives an empty notebook a cell that the file does not have.
-    this.#saved.reset(isEmpty ? new Map() : this.#saved.snapshot());
+    this.#saved = new Code(this.context.model);
+    this.#base = state?.base;
+    this.#pollsForOtherPaths = pollsForOtherPaths;
     for (const runs of [this.#shown, this.#past, this.#skipped]) runs.clear();
     for (const id of Object.keys(state?.lineage?.runs ?? {})) this.#past.add(id);
     const cells = Array.from(this.context.model.cells);
     for (const [id, [index, revision]] of Object.entries(state?.placed ?? {})) {
-      if (cells[index]) this.#show(new ShownRun(id, cells[index].id, revision));
+      if (cells[index]) this.#show(new ShownRun(id, cells[index].id, sourceOf(cells[index]), revision));
     }
     this.#invalidate();
   }
 
   prepareSave(): PendingSave | undefined {
     if (!this.#isEnabled) return undefined;
-    const snapshot = this.#saved.snapshot();
-    const ids = Array.from(snapshot.keys());
-    const position = ({ cellId, revision }: ShownRun): Position | null =>
-      snapshot.get(cellId)?.type === 'code' ? [ids.indexOf(cellId), revision] : null;
+    const code = new Code(this.context.model);
+    const position = ({ cellId, revision, source, isUnfinished }: ShownRun): Position | null =>
+      code.source(cellId) === source || (isUnfinished && code.source(cellId) !== undefined) ? [code.ids.indexOf(cellId), revision] : null;
     return {
       path: this.context.path,
       positions: Object.fromEntries(Array.from(this.#shown.values(), (run) => [run.id, position(run)])),
-      onStart: () => snapshot.forEach(({ source }, cellId) => this.#saved.note(cellId, source)),
-      onDone: () => this.#saved.reset(snapshot),
+      base: this.#base,
+      onDone: (base) => {
+        this.#saved = code;
+        this.#base = base;
+      },
     };
   }
 
@@ -98,16 +140,24 @@ export class NotebookRuns {
 
   onCleared(cellId: string): void {
     const shown = this.#shown.get(cellId);
-    if (shown === undefined) return;
-    shown.onCleared();
-    if (this.#cleared.push(shown.id) > 1) return;
-    queueMicrotask(() => {
-      change('clear', this.context.path, this.#cleared.splice(0));
-      this.#invalidate();
-    });
+    shown?.onCleared();
+    if (shown) this.#queue('clear', shown.id);
   }
 
-  /** Ends the report of lost or conflicting runs, in every page. */
+  /** Shows the offered runs, with their code. They stay in the journal until the page is saved. */
+  restore(): void {
+    const { model } = this.context;
+    const taken = Array.from(this.#shown.values()).flatMap(({ cellId, isDirect }) => (isDirect ? [cellId] : []));
+    for (const [{ id, source }, cell] of cellsFor(model, this.offered, taken)) {
+      this.#skipped.delete(id);
+      this.#show(new ShownRun(id, cell.id, source));
+    }
+    model.dirty = true;
+    this.changed.emit();
+    this.#invalidate();
+  }
+
+  /** Ends the report of lost or offered runs, in every page. */
   settle(action: 'dismiss' | 'discard', runs: readonly Run[]): void {
     const ids = runs.map(({ id }) => id);
     change(action, this.context.path, ids);
@@ -119,6 +169,41 @@ export class NotebookRuns {
   #invalidate(): void {
     this.#generation += 1;
     this.#poller.wake();
+  }
+
+  #queue(action: 'clear' | 'discard', runId: string): void {
+    if (this.#queued[action].push(runId) > 1) return;
+    queueMicrotask(() => {
+      change(action, this.context.path, this.#queued[action].splice(0));
+      this.#invalidate();
+    });
+  }
+
+  #onCellsChanged(added: readonly ICellModel[]): void {
+    this.#code = undefined;
+    for (const cell of added) cell.sharedModel.changed.connect((_, { sourceChange }) => sourceChange && this.#onEdited(cell));
+    // A move removes a cell and adds it again, and a reload replaces all cells.
+    queueMicrotask(() => {
+      if (this.context.isDisposed) return;
+      for (const run of this.#shown.values()) if (this.#presentCode().source(run.cellId) === undefined) this.#discard(run);
+    });
+  }
+
+  /** A running cell keeps its run through an edit. */
+  #onEdited(cell: ICellModel): void {
+    this.#code = undefined;
+    const shown = this.#shown.get(cell.id);
+    if (shown && !shown.isUnfinished && shown.source !== sourceOf(cell)) this.#discard(shown);
+  }
+
+  #presentCode(): Code {
+    return (this.#code ??= new Code(this.context.model));
+  }
+
+  #discard({ id, cellId }: ShownRun): void {
+    this.#shown.delete(cellId);
+    this.#past.add(id);
+    this.#queue('discard', id);
   }
 
   #discardOwn(isDiscarded: (run: ShownRun) => boolean): void {
@@ -137,24 +222,42 @@ export class NotebookRuns {
     const requestExecute = kernel.requestExecute.bind(kernel);
     kernel.requestExecute = (content, disposeOnDone, metadata) => {
       const cellId = metadata?.['cellId'];
-      if (!this.#isEnabled || typeof cellId !== 'string') return requestExecute(content, disposeOnDone, metadata);
-      const future = requestExecute(content, disposeOnDone, { ...metadata, regent: this.#saved.hint(this.context.path, cellId) });
-      this.#saved.note(cellId, content.code);
-      void this.#track(new ShownRun(future.msg.header.msg_id, cellId), future.done);
+      const hint = this.#isEnabled && typeof cellId === 'string' && this.#hint(cellId);
+      if (!hint) return requestExecute(content, disposeOnDone, metadata);
+      const future = requestExecute(content, disposeOnDone, { ...metadata, regent: hint });
+      void this.#track(new ShownRun(future.msg.header.msg_id, cellId, content.code, partial), future.done);
       return future;
     };
     kernel.anyMessage.connect((_, { msg }) => this.#onMessage(msg));
   }
 
+  #hint(cellId: string): Hint | undefined {
+    const code = this.#presentCode();
+    const [index, saved] = [code.ids.indexOf(cellId), this.#saved.source(cellId)];
+    const above = code.ids[index - 1];
+    if (index < 0) return undefined;
+    return {
+      path: this.context.path,
+      ...(this.#base !== undefined && { base: this.#base }),
+      code: code.checksum,
+      slot: code.slots.indexOf(cellId),
+      index,
+      previous: saved === undefined ? null : checksum(saved),
+      after: above === undefined ? null : { id: above, source: '', ordinal: 0 },
+      saved: null,
+      earlier: [],
+    };
+  }
+
   async #track(run: ShownRun, done: Promise<unknown>): Promise<void> {
+    // The earlier run may be in another kernel's journal, or have another cell id, so the server cannot tell that this one replaces it.
     const previous = this.#shown.get(run.cellId);
-    run.isDirect = run.isUnfinished = true;
+    if (previous && !previous.isDirect) this.#discard(previous);
+    run.isDirect = true;
     this.#own.add(run.id);
     this.#show(run);
     this.#generation += 1;
-    // Without cell ids, the server cannot tell that the new run replaces the lost one.
-    const lost = this.reported.filter(({ id, lost }) => lost && id === previous?.id);
-    if (lost.length > 0) this.settle('dismiss', lost);
+    if (this.offered.some(({ cellId }) => cellId === run.cellId)) this.#poller.wake();
     const [{ status }] = await Promise.allSettled([done]);
     const wasAsked = Array.from(this.#unanswered.values()).includes(run.id);
     if (wasAsked) this.context.sessionContext.session?.kernel?.removeInputGuard();
@@ -181,22 +284,38 @@ export class NotebookRuns {
     await pendingChanges();
     if (!this.#isEnabled || this.context.isDisposed) return false;
     const generation = this.#generation;
-    const { runs, isCurrent } = await follow(this.context.path, {
+    const cursors = {
       ...Object.fromEntries(Array.from(this.#skipped, (id) => [id, null])),
       ...Object.fromEntries(Array.from(this.#shown.values(), ({ id, cursor }) => [id, cursor])),
-    });
+    };
+    const report = await follow(this.context.path, cursors, this.#pollsForOtherPaths > 0);
     if (generation !== this.#generation || this.context.isDisposed) return true;
-    this.#apply(runs, isCurrent);
+    const runs = this.#ofThisNotebook(report.runs);
+    this.#pollsForOtherPaths = runs.some((run) => this.#isOfOtherPath(run)) ? pollsForOtherPaths : this.#pollsForOtherPaths - 1;
+    this.#apply(runs, report.isCurrent);
     this.reported = runs;
     this.changed.emit();
-    return !isCurrent || runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
+    return !report.isCurrent || runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
   }
 
-  /** The server or the other page saves these outputs. If this page did too, two tabs would overwrite each other. */
+  /** A server of 0.4.0 names no path. */
+  #isOfOtherPath({ path }: Partial<Run>): boolean {
+    return path !== undefined && path !== this.context.path;
+  }
+
+  /** Another path counts with all of its runs, if one of them is recognized. */
+  #ofThisNotebook(runs: readonly Run[]): Run[] {
+    const isKnown = (run: Run): boolean => !this.#isOfOtherPath(run) || this.#skipped.has(run.id) || this.shownRun(run.id) !== undefined;
+    const paths = new Set(runs.filter((run) => isKnown(run) || belongsTo(this.context.model, run, this.#base)).map(({ path }) => path));
+    return runs.filter(({ path }) => paths.has(path));
+  }
+
+  /** The server or the other page saves these outputs, unless they are held back. Otherwise two tabs would overwrite each other. */
   #apply(runs: readonly Run[], isCurrent: boolean): void {
     const { model } = this.context;
-    const needsSave = model.dirty || runs.some(({ id, pieces }) => pieces && this.#own.has(id));
-    for (const run of runs) if (!this.shownRun(run.id) && !this.#skipped.has(run.id) && !run.isConflict) this.#adopt(run);
+    for (const run of runs) if (!this.shownRun(run.id) && !this.#skipped.has(run.id) && !this.#past.has(run.id)) this.#adopt(run);
+    const isForThisPage = ({ id, isConflict }: Run): boolean => this.#own.has(id) || (isConflict && this.shownRun(id) !== undefined);
+    const needsSave = model.dirty || runs.some((run) => run.pieces && isForThisPage(run));
     for (const cell of model.cells) {
       const shown = this.#shown.get(cell.id);
       const run = runs.find(({ id }) => id === shown?.id);
@@ -207,10 +326,17 @@ export class NotebookRuns {
   }
 
   #adopt(run: Run): void {
-    const present = this.#shown.get(run.cellId);
+    const cellId = this.#isOfOtherPath(run) ? undefined : this.#cellThatRan(run);
+    const present = this.#shown.get(cellId ?? run.cellId);
     if (present?.isDirect && present.isUnfinished) return;
-    const cell = this.#past.has(run.id) ? undefined : this.#saved.adopt(run);
-    if (cell) this.#show(new ShownRun(run.id, cell.id));
+    if (cellId !== undefined && this.#presentCode().source(cellId) === run.source.trim())
+      this.#show(new ShownRun(run.id, cellId, run.source));
     else this.#skipped.add(run.id);
+  }
+
+  /** By the server's rule: undefined unless the file that this page has read is the notebook that ran. */
+  #cellThatRan({ hint, cellId, isConflict }: Run): string | undefined {
+    if (hint?.base === undefined) return isConflict ? undefined : cellId;
+    return hint.base === this.#base && hint.code === this.#saved.checksum ? this.#saved.slots[hint.slot ?? -1] : undefined;
   }
 }

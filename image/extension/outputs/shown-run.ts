@@ -1,24 +1,33 @@
 /** A run that has a cell in this page. */
 import type { ICodeCellModel } from '@jupyterlab/cells';
 import type { IOutput } from '@jupyterlab/nbformat';
-import { partial, type Cursor, type Run } from './api.ts';
+import { complete, partial, type Cursor, type Run } from './api.ts';
 
 export class ShownRun {
   readonly id: string;
   readonly cellId: string;
+  /** The code that ran, without surrounding whitespace. */
+  readonly source: string;
   /** How much of its output the cell has. */
   revision: number;
   /** JupyterLab itself gets its messages, because this page sent it. Otherwise the output comes from the journal. */
   isDirect = false;
-  isUnfinished = false;
+  /** True until the page knows that it has ended. */
+  isUnfinished: boolean;
+  /** Whether the cell's output is this run's, and not that of an earlier one. */
+  #hasReceived: boolean;
   #pieces = new Map<number, IOutput>();
   #heldRevision = partial;
   #outputs: readonly IOutput[] | null = null;
 
-  constructor(id: string, cellId: string, revision: number = partial) {
+  /** @param revision undefined if the cell has none of the run's output */
+  constructor(id: string, cellId: string, source: string, revision?: number) {
     this.id = id;
     this.cellId = cellId;
-    this.revision = revision;
+    this.source = source.trim();
+    this.revision = revision ?? partial;
+    this.isUnfinished = revision !== complete;
+    this.#hasReceived = revision !== undefined;
   }
 
   get cursor(): Cursor {
@@ -37,9 +46,12 @@ export class ShownRun {
       this.revision = this.#heldRevision = run.revision;
       const outputs = joinStreams(this.#pieces.values());
       // The journal of a dead container lacks the last seconds, which this page may have received.
-      const hasMore = run.lost && this.isUnfinished && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
+      const hasMore = run.lost && this.#hasReceived && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
       if (!hasMore) this.#render(cell, outputs);
+      // These are the times of an earlier run.
+      if (!this.#hasReceived) cell.deleteMetadata('execution');
       cell.executionCount = run.count;
+      this.#hasReceived = true;
     }
     this.isUnfinished = run !== undefined && run.state !== 'ended';
     cell.executionState = this.isUnfinished ? 'running' : 'idle';

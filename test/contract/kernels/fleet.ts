@@ -79,13 +79,14 @@ export class Fleet {
     assert.equal(control(member, `serve ${this.#roster()}`), 'serving');
   }
 
-  /** Stops the serving Jupyter, and lets that of `next` serve. */
-  async move(next: Member, how: 'end' | 'kill' = 'end'): Promise<void> {
+  /** Stops the serving Jupyter, and lets that of `next` serve. `meanwhile` runs while none serves. */
+  async move(next: Member, how: 'end' | 'kill' = 'end', meanwhile?: () => void): Promise<void> {
     await standBy(next);
     const { container } = this.leader;
     if (how === 'end') await this.#shell.stopJupyter(this.leader, never);
     else container.inside('sv kill jupyter');
     await until('Jupyter has exited', () => container.inside('sv status jupyter').startsWith('down:'), 20_000, 20);
+    meanwhile?.();
     await this.serve(next);
   }
 

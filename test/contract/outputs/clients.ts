@@ -9,10 +9,15 @@ import type { Fleet } from '../kernels/fleet.ts';
 import { becomes, gate, isInJournals, Notebook, shutDownKernels, untilIdle } from './notebook.ts';
 
 export function clientCases(current: () => Fleet): void {
-  /** Runs a cell that waits at the gate `name`, queues `more`, and disconnects. */
-  async function leave(t: TestContext, name: string, ...more: readonly string[]): Promise<Notebook> {
-    const sources = [`print("early", flush=True)\n${gate(name)}\nprint("late")`, ...more];
+  /** Runs a cell that waits at the gate `name`, queues `more`, and disconnects. A function among `more` first changes the file's cells. */
+  async function leave(t: TestContext, name: string, ...more: readonly (string | ((cells: object[]) => void))[]): Promise<Notebook> {
+    const sources = [`print("early", flush=True)\n${gate(name)}\nprint("late")`, ...more.filter((one) => typeof one === 'string')];
     const notebook = await Notebook.create(current(), `${name}.ipynb`, sources);
+    for (const change of more.filter((one) => typeof one === 'function')) {
+      const content = JSON.parse(notebook.text) as { cells: object[] };
+      change(content.cells);
+      writeFileSync(notebook.file, JSON.stringify(content));
+    }
     const client = await KernelClient.start(current(), notebook.path);
     t.after(() => shutDownKernels(current()));
     for (const [k, source] of sources.entries()) client.execute(source, `c${k}`);
@@ -24,24 +29,34 @@ export function clientCases(current: () => Fleet): void {
   const merges = (notebook: Notebook, ...printed: readonly string[]): Promise<void> =>
     becomes(() => notebook.read().then(() => notebook.printed), printed);
 
-  test('outputs follow a rename, spare an edited cell, and do not return after a checkout', async (t) => {
-    const notebook = await leave(t, 'moved', 'print("stale")', 'print("last")');
-    await merges(notebook, 'early\n', '', '');
+  test('outputs follow a rename, wait while another program has changed the file, and do not return after a checkout', async (t) => {
+    const notebook = await leave(t, 'moved', 'print("second")');
+    await merges(notebook, 'early\n', '');
     await current().api('PATCH', 'contents/moved.ipynb', { path: (notebook.path = 'renamed.ipynb') });
     const successor = await Notebook.create(current(), 'moved.ipynb', notebook.sources);
-    const committed = successor.text;
-    writeFileSync(notebook.file, notebook.text.replace('stale', 'newer'));
+    const [committed, renamed] = [successor.text, notebook.text];
+    const edited = renamed.replace('second', 'newer');
+    writeFileSync(notebook.file, edited);
     notebook.pass('moved');
-    await becomes(() => notebook.read().then(() => notebook.counts), [1, null, 3]);
-    assert.deepEqual([notebook.sources[1], ...notebook.printed], ['print("newer")', 'early\nlate\n', '', 'last\n']);
+    await untilIdle(current());
+    await notebook.read();
+    assert.equal(notebook.text, edited);
+    assert.deepEqual(await notebook.reportedSources(), successor.sources);
+    writeFileSync(notebook.file, renamed);
+    await merges(notebook, 'early\nlate\n', 'second\n');
+    await becomes(() => notebook.read().then(() => notebook.counts), [1, 2]);
     writeFileSync(notebook.file, committed);
     await Promise.all([notebook.read(), successor.read()]);
     assert.deepEqual([notebook.text, successor.text], [committed, committed]);
+    await becomes(() => isInJournals(current(), 'second'), false);
   });
 
   test('a read-only or damaged file is left alone, an untrusted one stays so, and a purge erases the journal', async (t) => {
-    const notebook = await leave(t, 'guarded', 'print("confidential".upper())');
-    await merges(notebook, 'early\n', '');
+    const foreign = { output_type: 'display_data', data: { 'text/html': 'x' }, metadata: {} };
+    const notebook = await leave(t, 'guarded', 'print("confidential".upper())', (cells) => {
+      cells.push({ cell_type: 'code', id: 'foreign', source: '', metadata: {}, execution_count: null, outputs: [foreign] });
+    });
+    await merges(notebook, 'early\n', '', '');
     const before = notebook.text;
     chmodSync(notebook.file, 0o444);
     notebook.pass('guarded');
@@ -56,13 +71,7 @@ export function clientCases(current: () => Fleet): void {
     await assert.rejects(notebook.read(), /Unreadable Notebook/);
     assert.equal(notebook.text, `<<<<<<< HEAD\n${before}`);
 
-    const content = JSON.parse(before) as { cells: object[] };
-    content.cells.push({
-      ...content.cells[1],
-      id: 'foreign',
-      outputs: [{ output_type: 'display_data', data: { 'text/html': 'x' }, metadata: {} }],
-    });
-    writeFileSync(notebook.file, JSON.stringify(content));
+    writeFileSync(notebook.file, before);
     await merges(notebook, 'early\nlate\n', 'CONFIDENTIAL\n', '');
     assert.equal((await notebook.read())[2]?.metadata.trusted, false);
     await current().api('DELETE', 'regent/versions?path=guarded.ipynb');
@@ -70,22 +79,16 @@ export function clientCases(current: () => Fleet): void {
     await assert.rejects(current().api('POST', 'regent/outputs/follow', { path: 7 }), / 400 /);
   });
 
-  test('unsaved code of a client without the plugin is written, unless a page has saved since that client connected', async (t) => {
-    const notebook = await Notebook.create(current(), 'stale.ipynb', ['print(1)', 'print(2)']);
+  test('unsaved code of a client without the plugin is offered, together with the results that may depend on it', async (t) => {
+    const notebook = await Notebook.create(current(), 'stale.ipynb', ['print(0)', 'n = 1', 'print(n)']);
     const client = await KernelClient.start(current(), notebook.path);
     t.after(() => shutDownKernels(current()));
-    await client.result(client.execute('print(10)', 'c0'));
-    await client.result(client.execute('print(3)', 'added'));
+    const cells = { added: 'print(3)', c0: 'print(0)', c1: 'n = 2', c2: 'print(n)' };
+    for (const [id, source] of Object.entries(cells)) await client.result(client.execute(source, id));
     client.disconnect();
-    await merges(notebook, '10\n', '', '3\n');
-    const content: unknown = JSON.parse(notebook.text.replace('print(2)', 'newer'));
-    await current().api('PUT', 'contents/stale.ipynb', { type: 'notebook', content, regent_outputs: {} });
-    await client.connect();
-    await client.result(client.execute('print(2)', 'c1'));
-    await client.result(client.execute('print(3)', 'added'));
-    client.disconnect();
-    await becomes(() => notebook.read().then(() => notebook.counts), [1, null, 4]);
-    assert.deepEqual(notebook.sources, ['print(10)', 'newer', 'print(3)']);
+    await merges(notebook, '0\n', '', '');
+    assert.deepEqual(notebook.sources, ['print(0)', 'n = 1', 'print(n)']);
+    assert.deepEqual(await notebook.reportedSources(), ['print(3)', 'n = 2', 'print(n)']);
   });
 
   test('the outputs of a kernel that is not IPython are kept and trusted', async (t) => {

@@ -11,7 +11,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from regent_outputs import journals, store
-from regent_outputs.merge import merge
+from regent_outputs.merge import File, merge
 from regent_outputs.notebook_file import ChangedError, NotebookFile
 from regent_outputs.runs import Piece, Run, Runs, stream
 
@@ -56,12 +56,28 @@ def test_a_merge_waits_for_git_but_not_for_a_stale_lock():
     assert is_merged(path)
 
 
-def test_a_client_with_cell_ids_of_its_own_duplicates_no_cell():
-    notebook = NOTEBOOK
-    for count, (cell_id, source) in enumerate([("editor:/a#0", "old"), ("editor:/a#1", "new"), ("editor:/a#1", "newer")]):
-        run = Run(f"r{count}", "a", cell_id, source, 2, connected_at=1, state="ended", count=count, is_attended=False, content_revision=1)
-        notebook = merge(notebook, [run], {}, 0, 0).notebook
-    assert [(cell["source"], cell["execution_count"]) for cell in notebook["cells"]] == [("old", 0), ("newer", 2)]
+def test_a_merge_waits_for_git_in_a_worktree():
+    path = create("tree/a.ipynb")
+    (path.parent / ".git").write_text(f"gitdir: {create('main/worktrees/tree/index.lock').parent}\n")
+    assert not is_merged(path)
+
+
+def ended(name, cell_id, source):
+    return Run(name, "a", cell_id, source, 2, state="ended", count=1, is_attended=False, content_revision=1)
+
+
+def test_a_client_with_cell_ids_of_its_own_gets_outputs_only_in_a_cell_that_is_unique():
+    for twins, counts in ((1, [1]), (2, [None, None])):
+        file = File({**NOTEBOOK, "cells": [{**CELL, "id": f"c{n}"} for n in range(twins)]}, "hash")
+        merged = merge(file, [ended("r", "editor:/a#0", "old"), ended("s", "editor:/a#1", "new")], {})
+        assert [cell["execution_count"] for cell in merged.notebook["cells"]] == counts
+        assert merged.entries["s"].status == "conflict"
+
+
+def test_new_output_does_not_carry_the_times_of_an_earlier_run():
+    cell = {**CELL, "metadata": {"tags": ["slow"], "execution": {"iopub.status.busy": "2020-01-01T00:00:00Z"}}}
+    merged = merge(File({**NOTEBOOK, "cells": [cell]}, "hash"), [ended("r", "c", "old")], {})
+    assert merged.notebook["cells"][0]["metadata"] == {"tags": ["slow"]}
 
 
 def test_the_oldest_journals_that_cannot_be_merged_give_way():

@@ -1,14 +1,17 @@
 """The journal and its file, fed with protocol messages such as a kernel of any language may send."""
 
+import asyncio
 import json
 import os
 import random
 import tempfile
+from pathlib import Path
 
 import nbformat
 
 from regent_outputs import store
 from regent_outputs.area import NOTICE
+from regent_outputs.flusher import Flusher
 from regent_outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, MOST_RUNS, Journal
 from regent_outputs.notebook_file import normalized, serialized
 from regent_outputs.runs import stream
@@ -22,7 +25,7 @@ class Cell:
     def __init__(self, journal=None, name="a", hint=None):
         self.journal = journal or Journal(lambda: None)
         request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": name}, {"cellId": name, "regent": hint})
-        self.journal.on_request("page", 0, request, [["s", "n.ipynb", "n", "notebook"]])
+        self.journal.on_request("page", request, [["s", "n.ipynb", "n", "notebook"]])
         self.run = self.journal.runs.by_id[name]
 
     def send(self, kind, **content):
@@ -132,6 +135,37 @@ def test_a_password_for_an_unrecorded_request_is_not_stored():
     cell.journal.on_message("input_request", "console", parts({"password": True}))
     cell.journal.on_input_reply(parts({"value": "swordfish"}))
     assert "swordfish" not in str(cell.run)
+
+
+def test_a_request_that_is_no_cell_of_a_file_is_not_recorded():
+    journal, sessions = Journal(lambda: None), [["s", "n.ipynb", "n", "notebook"]]
+    for hint, fileless in (({"path": None}, []), (None, ["n.ipynb"])):
+        request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": "a"}, {"cellId": "a", "regent": hint})
+        journal.on_request("page", request, sessions, fileless)
+    assert not journal.runs.by_id and not journal.paths
+
+
+def test_cleared_output_is_erased_and_later_output_stays():
+    cell = Cell()
+    cell.print("secret\n")
+    mark = cell.run.end
+    cell.print("a")
+    for text in "bc":
+        cell.journal.clear("a", mark)
+        cell.print(text)
+    assert cell.run.outputs() == cell.run.outputs(mark) == [stream("stdout", "abc")]
+
+
+def test_the_file_forgets_a_run_that_was_replaced():
+    async def run_twice():
+        flusher = Flusher("kernel", lambda: None)
+        for text in ("secret", "public"):
+            Cell(flusher.journal).print(text)
+            await flusher.flush()
+        return Path(store.FOLDER, flusher.summary()["id"] + store.SUFFIX).read_text()
+
+    stored = asyncio.run(run_twice())
+    assert "public" in stored and "secret" not in stored
 
 
 def test_a_path_is_recorded_as_locks_and_purges_spell_it():

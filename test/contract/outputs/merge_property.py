@@ -1,30 +1,46 @@
 """
-A page edits, runs and saves cells and loses its connection, a kernel prints, and another program edits the file, in a seeded order.
-Every source and every line is unique, so a merge's result shows where each came from. `merge_property.py SEED` replays one sequence.
+A page edits, runs, clears and saves cells and loses its connection, a console shares its kernel, and another program edits the file, checks
+out another branch and returns, in a seeded order. Every source and every line is unique, so a merge's result shows where each came from.
+`merge_property.py SEED` replays one sequence.
 """
 
 import copy
+import hashlib
+import json
 import random
 import sys
 from collections import Counter
+from dataclasses import replace
 
-from regent_outputs.merge import merge, saved_entries
+from regent_outputs.ledger import Record
+from regent_outputs.merge import DROPPED, Entry, File, code_checksum, is_behind, merge, saved_entries
 from regent_outputs.runs import Piece, Run, stream
 
-SEEDS, STEPS = 1000, 50
+SEEDS, STEPS = 600, 50
 covered = Counter()
 
 
-def text_of(cell):
-    return "".join(output["text"] for output in cell["outputs"])
+def lines_of(cells):
+    return [line for cell in cells for output in cell["outputs"] for line in output["text"].splitlines()]
+
+
+def sources_of(cells):
+    return [cell["source"] for cell in cells]
+
+
+def without_outputs(cells):
+    return [{key: value for key, value in cell.items() if key not in ("outputs", "execution_count")} for cell in cells]
 
 
 class Simulation:
     def __init__(self, seed):
         self.rng = random.Random(seed)
         self.has_ids, self.has_other_writer = seed % 2 == 0, seed % 3 > 0
-        self.now = self.edited_at = self.names = 0
-        self.runs, self.entries, self.parents = {}, {}, {}
+        self.now = self.names = 0
+        self.record, self.runs, self.console = Record(), {}, []
+        # The model's own account: the one content of the file into which each run may be written, or None.
+        self.allowed = {}
+        self.removed, self.stash, self.base = set(), None, None
         self.page = [self.new_cell() for _ in range(3)]
         self.save()
         self.committed = copy.deepcopy(self.file)
@@ -34,19 +50,23 @@ class Simulation:
         return f"{prefix}{self.names}"
 
     def new_cell(self):
-        return {"id": self.name("c"), "cell_type": "code", "source": self.name("s"), "outputs": [], "execution_count": None}
+        cell = {"id": self.name("c"), "cell_type": "code", "metadata": {}, "source": self.name("s")}
+        return {**cell, "outputs": [], "execution_count": None}
 
     def stored(self, cell):
         return {key: value for key, value in cell.items() if self.has_ids or key != "id"}
 
-    def notebook(self):
-        return {"nbformat_minor": 5 if self.has_ids else 4, "cells": self.file}
+    @property
+    def hash(self):
+        return hashlib.sha256(json.dumps(self.file).encode()).hexdigest()
+
+    def state(self):
+        return File({"cells": self.file}, self.hash, self.record.bases_of(self.hash), self.record.edited_at)
 
     def change(self, cells, new):
         action, at = self.rng.choice(["edit", "edit", "insert", "delete", "move"]), self.rng.randrange(len(cells))
         if action == "edit":
-            self.parents[source := self.name("s")] = cells[at]["source"]
-            cells[at]["source"] = source
+            cells[at]["source"] = self.name("s")
         elif action == "insert":
             cells.insert(at, new)
         elif action == "move":
@@ -54,93 +74,147 @@ class Simulation:
         elif len(cells) > 1:
             del cells[at]
 
+    def discard(self, cell_id):
+        run = self.runs[cell_id]
+        self.record.entries[run.id] = DROPPED
+        self.removed.add(run.id)
+
     def edit(self):
         self.change(self.page, self.new_cell())
+        sources = {cell["id"]: cell["source"] for cell in self.page}
+        for cell_id, run in self.runs.items():
+            if cell_id not in sources or (run.state == "ended" and sources[cell_id] != run.source):
+                self.discard(cell_id)
+
+    def clear(self):
+        for cell in self.page:
+            cell.update(outputs=[], execution_count=None)
+        for cell_id, run in self.runs.items():
+            self.removed.update(lines_of([{"outputs": run.outputs()}]))
+            if run.state == "ended":
+                self.discard(cell_id)
+            else:
+                self.record.entries[run.id] = replace(self.entry(run), cleared=run.end)
+                run.content_revision = self.now
 
     def run(self):
-        cell = self.page[at := self.rng.randrange(len(self.page))]
-        after = next((one["id"] for one in reversed(self.page[:at]) if one["id"] in self.saved), None)
-        earlier = self.earlier.setdefault(cell["id"], [])
-        hint = {"saved": self.saved.get(cell["id"]), "earlier": earlier[:], "after": after and {"id": after, **self.saved[after]}}
-        earlier.insert(0, cell["source"])
+        cell = self.page[slot := self.rng.randrange(len(self.page))]
+        hint = {"base": self.base, "code": code_checksum({"cells": self.page}), "slot": slot}
         self.runs.pop(cell["id"], None)
-        self.runs[cell["id"]] = Run(self.name("r"), "n", cell["id"], cell["source"], self.now, hint, content_revision=self.now)
-        self.expected[cell["id"]] = cell["source"]
+        run = self.runs[cell["id"]] = Run(self.name("r"), "n", cell["id"], cell["source"], self.now, hint, content_revision=self.now)
+        self.allowed[run.id] = self.known if sources_of(self.page) == sources_of(self.known) else None
         self.connect(True)
+
+    def use_console(self):
+        run = Run(self.name("r"), "n", self.name("console"), self.name("s"), self.now, state="ended", count=1, content_revision=self.now)
+        self.console.append(run)
+        self.allowed[run.id] = None
 
     def compute(self):
         if run := next((run for run in self.runs.values() if run.state != "ended"), None):
             run.state, run.content_revision = self.rng.choice(["running", "ended"]), self.now
-            run.pieces[self.now] = Piece(self.now, stream("stdout", f"<{run.id} {self.now}>\n"))
-            if run.state == "ended":
-                run.count, run.delivered_at = self.now, self.now if run.is_attended else None
+            run.pieces[self.now] = Piece(self.now, stream("stdout", f"{run.id} {self.now}\n"))
+            run.count = self.now if run.state == "ended" else None
 
     def connect(self, is_attended=False):
-        for run in self.runs.values():
+        for run in self.all_runs():
             run.is_attended = is_attended
 
+    def all_runs(self):
+        return sorted([*self.runs.values(), *self.console], key=lambda run: run.requested_at)
+
+    def entry(self, run):
+        return self.record.entries.get(run.id, Entry())
+
     def save(self):
-        shown = {run.id: None for run in self.runs.values()}
+        shown = {}
         for at, cell in enumerate(self.page):
-            if run := self.runs.get(cell["id"]):
-                cell.update(outputs=run.outputs(), execution_count=run.count)
+            if (run := self.runs.get(cell["id"])) and run.id not in self.removed:
+                cell.update(outputs=run.outputs(self.entry(run).cleared), execution_count=run.count)
                 shown[run.id] = [at, run.content_revision]
-        self.file = list(map(self.stored, self.page))
-        self.entries = saved_entries(self.notebook(), shown, self.entries)
-        self.saved = {cell["id"]: {"source": cell["source"], "ordinal": 0, "type": "code"} for cell in self.page}
-        self.expected = {cell["id"]: cell["source"] for cell in self.page}
-        self.earlier, self.removed_lines, self.saved_at = {}, set(), self.now
+        self.file = copy.deepcopy(list(map(self.stored, self.page)))
+        entries = saved_entries(self.state(), shown, self.record.entries)
+        self.record, self.base = Record(entries, None, self.now, [self.base, self.hash]), self.hash
+        self.known = copy.deepcopy(self.file)
+        self.allowed.update(dict.fromkeys(shown, self.known))
 
     def write_elsewhere(self):
         if not self.has_other_writer:
             return
-        self.edited_at, action = self.now, self.rng.random()
-        before = self.lines()
-        if action < 0.2:
-            self.file = copy.deepcopy(self.committed)
-        elif action < 0.5:
+        action = self.rng.random()
+        if self.stash and action < 0.6:
+            self.file, self.stash = self.stash, None
+        elif action < 0.7:
+            self.stash, self.file = self.stash or self.file, copy.deepcopy(self.committed)
+            if self.rng.random() < 0.5:
+                self.file[0]["source"] = self.name("s")
+        elif action < 0.85:
             self.rng.choice(self.file).update(outputs=[], execution_count=None)
         else:
             self.change(self.file, self.stored(self.new_cell()))
-        self.removed_lines |= set(before) - set(self.lines())
+        self.record.edited_at = self.now
 
-    def lines(self):
-        return [line for cell in self.file for line in text_of(cell).splitlines()]
-
-    def descends(self, source, ancestor):
-        return source == ancestor or (source in self.parents and self.descends(self.parents[source], ancestor))
+    def visit_branch(self):
+        """The page closes, and the user leaves the branch and returns while a cell runs."""
+        if self.has_other_writer:
+            self.connect()
+            stash, self.file = self.file, copy.deepcopy(self.committed)
+            self.compute()
+            self.merge()
+            self.file, self.record.edited_at = stash, self.now
 
     def merge(self):
-        before, entries = copy.deepcopy(self.file), self.entries
-        merged = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at, self.saved_at)
+        before, state, runs = copy.deepcopy(self.file), self.state(), self.all_runs()
+        was_held = {run.id for run in runs if self.entry(run).status == "conflict"}
+        merged = merge(state, runs, self.record.entries)
         assert self.file == before, "the input is unchanged"
-        self.file, self.entries = merged.notebook["cells"], merged.entries
+        self.file = copy.deepcopy(merged.notebook["cells"])
+        origin, self.record.entries = self.record.origin_of(state.hash), merged.entries_in(self.hash)
+        if merged.written:
+            self.record.lineage = {"origin": origin, "hash": self.hash}
+
+        assert without_outputs(self.file) == without_outputs(before), "only outputs are written, never code"
         assert bool(merged.written) == (self.file != before), "a change is reported"
         assert not any(run.is_attended for run in merged.written), "an open page does its own saving"
-        rest = iter(self.file)
-        assert all(any(self.descends(new["source"], old["source"]) for new in rest) for old in before), "cells keep edits and order"
-        new_sources = {cell["source"] for cell in self.file} - {cell["source"] for cell in before}
-        unmerged = {run.source for run in self.runs.values() if run.id not in entries or entries[run.id].status == "new"}
-        assert new_sources <= unmerged, "code is written once"
-        assert all(("id" in cell) == self.has_ids for cell in self.file), "the format stays"
-        assert len(self.lines()) == len(set(self.lines())), "no output is repeated"
-        assert self.removed_lines.isdisjoint(self.lines()), "removed output stays removed"
-        again = merge(self.notebook(), self.runs.values(), self.entries, self.edited_at, self.saved_at)
-        assert again.notebook["cells"] == self.file, "a second merge changes nothing"
-        covered.update({"code": len(new_sources), "cells": len(self.file) - len(before), "removed": len(self.removed_lines)})
-        covered.update(entry.status for entry in self.entries.values())
+        assert all(self.may_write(run, before) for run in merged.written), "only the notebook that ran is written"
+        added = set(lines_of(self.file)) - set(lines_of(before))
+        assert not any(line in self.removed or line.split()[0] in self.removed for line in added), "what the user removed stays removed"
+        assert len(lines_of(self.file)) == len(set(lines_of(self.file))), "no output is repeated"
+        for run in runs:
+            if self.entry(run).status == "dropped" and run.id not in self.removed:
+                assert run.state == "ended" and not is_behind(self.stored_entry(run), run), "nothing is dropped that no file has had"
+        assert merge(self.state(), runs, self.record.entries).notebook["cells"] == self.file, "a second merge changes nothing"
+
+        after = copy.deepcopy(self.file)
+        placed = {run.id for run in runs if self.entry(run).status == "placed"}
+        self.allowed = {name: after if name in placed else content for name, content in self.allowed.items()}
+        self.history.setdefault(json.dumps(after), []).extend([before, *self.history.get(json.dumps(before), [])] if merged.written else [])
+        covered.update({"written": len(merged.written), "resumed": len(was_held & {run.id for run in merged.written})})
+        covered.update(self.entry(run).status for run in runs)
+
+    def stored_entry(self, run):
+        return self.last_entries.get(run.id, Entry())
+
+    def may_write(self, run, content):
+        """Merges of other runs do not make it another notebook."""
+        return self.allowed[run.id] in [content, *self.history.get(json.dumps(content), [])]
 
     def play(self):
-        steps = [self.edit, self.run, self.compute, self.connect, self.merge, self.save, self.write_elsewhere]
-        for step in [*self.rng.choices(steps, [3, 3, 6, 3, 3, 1, 1], k=STEPS), self.connect, self.merge]:
+        self.history, self.last_entries = {}, {}
+        weights = {self.edit: 1.5, self.run: 3, self.compute: 6, self.connect: 3, self.merge: 4, self.save: 1.5}
+        weights |= {self.write_elsewhere: 1.5, self.visit_branch: 1, self.clear: 0.3, self.use_console: 0.3}
+        for step in [*self.rng.choices(list(weights), list(weights.values()), k=STEPS), self.connect, self.merge]:
             self.now += 1
             step()
-        if not self.has_other_writer:
-            cells = {cell["source"]: cell for cell in self.file}
-            assert sorted(cell["source"] for cell in self.file) == sorted(self.expected.values()), "the file has what was saved or run"
-            for cell_id in self.expected.keys() & self.runs.keys():
-                cell, run = cells[self.expected[cell_id]], self.runs[cell_id]
-                assert (cell["outputs"], cell["execution_count"]) == (run.outputs(), run.count), "every output arrives"
+            self.last_entries.update({name: entry for name, entry in self.record.entries.items() if entry.status != "dropped"})
+        for run in self.runs.values():
+            entry = self.entry(run)
+            if entry.status == "placed":
+                cell = self.file[entry.index]
+                assert (cell["outputs"], cell["execution_count"]) == (run.outputs(entry.cleared), run.count), "every output arrives"
+            assert entry.status != "new", "a run is written, offered or dropped"
+            if not self.has_other_writer and self.allowed[run.id] and run.id not in self.removed:
+                assert entry.status == "placed", "saved code gets its output"
 
 
 for seed in map(int, sys.argv[1:] or range(SEEDS)):
@@ -149,5 +223,5 @@ for seed in map(int, sys.argv[1:] or range(SEEDS)):
     except Exception as error:
         error.add_note(f"seed {seed}")
         raise
-assert sys.argv[1:] or all(covered[name] > 100 for name in ("code", "cells", "removed", "conflict", "dropped")), covered
+assert sys.argv[1:] or all(covered[name] > 100 for name in ("written", "resumed", "conflict", "dropped")), covered
 print("ok")

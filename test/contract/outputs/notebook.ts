@@ -75,6 +75,13 @@ export class Notebook {
     return (await this.fleet.api<{ content: { cells: Cell[] } }>('GET', `contents/${this.path}`)).content.cells;
   }
 
+  /** The code of the runs that a new page would show or offer. */
+  async reportedSources(): Promise<readonly string[]> {
+    type Report = { runs: { source: string; isUnsaved?: boolean; isConflict: boolean }[] };
+    const { runs } = await this.fleet.api<Report>('POST', 'regent/outputs/follow', { path: this.path, cursors: {} });
+    return runs.filter((run) => run.isUnsaved === true || run.isConflict).map(({ source }) => source);
+  }
+
   async reaches(gateName: string): Promise<void> {
     await until(`a cell reaches ${gateName}`, () => existsSync(this.#onShare(`${gateName}.reached`)), 90_000, 20);
   }

@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
-import { openBrowser } from '../../browser/visitor.ts';
 import { slowTest } from '../../extent.ts';
 import { skipUnless } from '../../prerequisites.ts';
 import type { Fleet, Member } from '../kernels/fleet.ts';
 import { LossyProxy } from '../kernels/lossy-proxy.ts';
-import { becomes, gate, isInJournals, Notebook, shutDownKernels, untilIdle, type Cell } from './notebook.ts';
-import { Tab } from './tab.ts';
+import { becomes, gate, isInJournals, Notebook, untilIdle, type Cell } from './notebook.ts';
+import { startBrowser, Tab } from './tab.ts';
 
 const analysis = [
   'import sys\nfrom IPython.display import HTML, clear_output\nfrom tqdm import tqdm\nstate = display(HTML("<b>started</b>"), display_id=True)',
@@ -26,12 +25,6 @@ const analysis = [
 export function pageCases(current: () => Fleet): void {
   const options = { skip: skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing') };
   let undisturbed: readonly Cell[] | undefined;
-
-  async function startBrowser(t: TestContext): Promise<BrowserContext> {
-    const browser = await openBrowser();
-    t.after(() => browser.close().then(() => shutDownKernels(current())));
-    return browser.newContext({ viewport: { width: 1100, height: 1400 } });
-  }
 
   async function kill(member: Member): Promise<void> {
     const fleet = current();
@@ -69,7 +62,7 @@ export function pageCases(current: () => Fleet): void {
   }
 
   test('after Run All, a closed browser and a killed leader, the file is that of an undisturbed run, and trusted', options, async (t) => {
-    const browser = await startBrowser(t);
+    const browser = await startBrowser(t, current());
     const expected = await reference(browser);
     const [notebook] = await startAnalysis(browser, 'closed.ipynb');
     await browser.browser()?.close();
@@ -80,7 +73,7 @@ export function pageCases(current: () => Fleet): void {
     await becomes(() => notebook.cells, expected);
     assert.ok((await notebook.read()).every(({ metadata }) => metadata.trusted));
 
-    const tab = await Tab.open(await startBrowser(t), notebook);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook);
     await tab.showsCounts('123456 ');
     await tab.cell(4).locator('img').waitFor();
     await tab.save();
@@ -88,7 +81,7 @@ export function pageCases(current: () => Fleet): void {
   });
 
   test('a second tab and a page that reloads in mid-cell continue live through a failover, with the same file', options, async (t) => {
-    const browser = await startBrowser(t);
+    const browser = await startBrowser(t, current());
     const expected = await reference(browser);
     const proxy = await LossyProxy.to(current().leader.address);
     t.after(() => proxy.close());
@@ -120,43 +113,48 @@ export function pageCases(current: () => Fleet): void {
 
   for (const minor of [4, 5]) {
     slowTest(
-      `unsaved code that was run is kept, and another page answers its requests for input, in format 4.${minor}`,
+      `unsaved code that was run is offered, and another page answers its requests for input, in format 4.${minor}`,
       options,
       async (t) => {
-        const browser = await startBrowser(t);
+        const browser = await startBrowser(t, current());
         const twin = 'n = globals().get("n", 0) + 1; print(n)';
         const asking = 'import getpass; print(input("Name?"), len(getpass.getpass("Key?")))';
         const notebook = await Notebook.create(current(), `typed${minor}.ipynb`, [twin, 'print("saved")', twin], minor);
         const first = await Tab.open(browser, notebook);
         await first.edit(1, 'print("typed")');
-        await first.page.locator('.jp-NotebookPanel-toolbar [data-command="notebook:insert-cell-below"]').click();
-        await first.showsCounts('    ');
+        await first.insertBelow();
         await first.edit(2, asking);
         await first.runAll();
         await first.page.locator('.jp-Stdin').waitFor();
         await first.page.close();
-        await becomes(() => notebook.sources, [twin, 'print("typed")', asking, twin]);
 
         const second = await Tab.open(browser, notebook);
+        assert.deepEqual(
+          [notebook.sources, notebook.counts],
+          [
+            [twin, 'print("saved")', twin],
+            [null, null, null],
+          ],
+        );
+        await second.banner.getByText('4 cells').waitFor();
+        await second.banner.getByRole('button', { name: 'Restore' }).click();
         await second.answer('Name?', 'Ada');
         await second.answer('Key?', 'swordfish');
         const printed = ['1\n', 'typed\n', 'Name? Ada\nKey? ········\nAda 9\n', '2\n'];
-        await becomes(() => [notebook.printed, notebook.counts], [printed, [1, 2, 3, 4]]);
         await second.showsCounts('1234');
         await second.save();
-        assert.deepEqual(notebook.printed, printed);
+        assert.deepEqual([notebook.sources, notebook.printed], [[twin, 'print("typed")', asking, twin], printed]);
         await becomes(() => isInJournals(current(), 'Ada 9'), true);
         assert.equal(isInJournals(current(), 'swordfish'), false);
       },
     );
   }
 
-  slowTest('a second tab gets unsaved code and answers for the first, which can then go on', options, async (t) => {
-    const browser = await startBrowser(t);
-    const notebook = await Notebook.create(current(), 'both.ipynb', ['1', '2']);
+  slowTest('a second tab answers for the first, which can then go on, and is offered its unsaved code later', options, async (t) => {
+    const browser = await startBrowser(t, current());
+    const notebook = await Notebook.create(current(), 'both.ipynb', ['print(input("Name?"))', '2']);
     const [first, second] = [await Tab.open(browser, notebook), await Tab.open(browser, notebook)];
     await second.edit(1, '"mine"');
-    await first.edit(0, 'print(input("Name?"))');
     await first.runAll();
     await second.answer('Name?', 'Ada');
     await first.shows(0, 'Name? Ada\nAda\n');
@@ -168,7 +166,8 @@ export function pageCases(current: () => Fleet): void {
     await first.page.close();
     await second.reload();
     assert.deepEqual(notebook.sources, ['print(input("Name?"))', '"mine"']);
-    await second.banner.getByRole('button', { name: 'Add it at the end' }).click();
+    await second.banner.getByRole('button', { name: 'Restore' }).click();
+    await second.shows(2, '3');
     await second.save();
     assert.deepEqual(notebook.sources, ['print(input("Name?"))', '"mine"', '3']);
   });
@@ -179,7 +178,7 @@ export function pageCases(current: () => Fleet): void {
     t.after(() => proxy.close());
     const notebook = await Notebook.create(fleet, 'asleep.ipynb', [`print(1, flush=True)\n${gate('night')}\nprint(2)`, '0']);
     const committed = notebook.text;
-    const tab = await Tab.open(await startBrowser(t), notebook, `localhost:${proxy.port}`);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook, `localhost:${proxy.port}`);
     await tab.runAll();
     await tab.shows(0, '1\n');
     await tab.edit(1, '"not run"');
@@ -201,7 +200,7 @@ export function pageCases(current: () => Fleet): void {
   slowTest('cleared output stays cleared, and a cell that is edited and moved while it runs gets the rest', options, async (t) => {
     const sources = ['print("old")', `print("early", flush=True)\n${gate('clear')}\nprint("late")`];
     const notebook = await Notebook.create(current(), 'cleared.ipynb', sources);
-    const tab = await Tab.open(await startBrowser(t), notebook);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook);
     await tab.runAll();
     await tab.shows(1, 'early\n');
     await Promise.all([tab.page.waitForResponse(/outputs\/clear/), tab.menu('Edit', 'editmenu:clear-all')]);
@@ -216,7 +215,7 @@ export function pageCases(current: () => Fleet): void {
 
   slowTest('a new notebook that is closed with Save while it prints gets the rest', options, async (t) => {
     const notebook = await Notebook.create(current(), 'new.ipynb', []);
-    const tab = await Tab.open(await startBrowser(t), notebook);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook);
     await tab.edit(
       0,
       'import os, time\nwhile not os.path.exists("saved"): print(end="\\r" + str(time.time())[-3:], flush=True); time.sleep(0.05)\nprint("\\rend")',
@@ -233,12 +232,12 @@ export function pageCases(current: () => Fleet): void {
   slowTest('Discard leaves the file as it was saved', options, async (t) => {
     const notebook = await Notebook.create(current(), 'discarded.ipynb', ['1', `${gate('discard')}\nprint(2)`]);
     const saved = notebook.text;
-    const tab = await Tab.open(await startBrowser(t), notebook);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook);
     await tab.edit(0, '"regretted"');
     await tab.runAll();
     await becomes(() => isInJournals(current(), 'regretted'), true);
     await tab.menu('File', 'application:close');
-    await tab.page.getByRole('button', { name: 'Discard' }).click();
+    await tab.page.locator('.jp-Dialog').getByRole('button', { name: 'Discard' }).click();
     await becomes(() => isInJournals(current(), 'regretted'), false);
     notebook.pass('discard');
     await untilIdle(current());
@@ -250,7 +249,7 @@ export function pageCases(current: () => Fleet): void {
     const title = `if the container dies, ${isOpen ? 'an open' : 'a reopened'} page has the output, and offers to run the lost cells`;
     slowTest(title, options, async (t) => {
       await restoreFollower();
-      const [fleet, browser, name] = [current(), await startBrowser(t), isOpen ? 'tuning' : 'training'];
+      const [fleet, browser, name] = [current(), await startBrowser(t, current()), isOpen ? 'tuning' : 'training'];
       const train = `def train():\n${`print("${name}: epoch 1, loss 0.42", flush=True)\n${gate(name)}`.replaceAll(/^/gm, '    ')}`;
       writeFileSync(join(fleet.share, `notebooks/${name}.py`), train);
       const sources = ['print("loaded")', `from ${name} import train\ntrain()`, 'print("evaluated")', 'print("exported")'];

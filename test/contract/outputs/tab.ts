@@ -1,10 +1,19 @@
 /** One browser tab with a notebook in JupyterLab. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
-import { token } from '../kernels/fleet.ts';
-import { becomes, type Notebook } from './notebook.ts';
+import { openBrowser } from '../../browser/visitor.ts';
+import { token, type Fleet } from '../kernels/fleet.ts';
+import { becomes, shutDownKernels, type Notebook } from './notebook.ts';
 
 let workspaces = 0;
+
+/** The browser and all kernels end with the test. */
+export async function startBrowser(t: TestContext, fleet: Fleet): Promise<BrowserContext> {
+  const browser = await openBrowser();
+  t.after(() => browser.close().then(() => shutDownKernels(fleet)));
+  return browser.newContext({ viewport: { width: 1100, height: 1400 } });
+}
 
 export class Tab {
   readonly page: Page;
@@ -13,11 +22,15 @@ export class Tab {
     this.page = page;
   }
 
-  static async open(browser: BrowserContext, { fleet, path }: Notebook, host = fleet.host): Promise<Tab> {
+  static open(browser: BrowserContext, { fleet, path }: Notebook, host = fleet.host): Promise<Tab> {
+    return Tab.at(browser, host, path, token);
+  }
+
+  static async at(browser: BrowserContext, host: string, path: string, secret: string): Promise<Tab> {
     const tab = new Tab(await browser.newPage());
     tab.page.setDefaultTimeout(120_000);
     tab.page.on('dialog', (dialog) => void dialog.accept());
-    await tab.page.goto(`http://${host}/lab/workspaces/w${++workspaces}/tree/${path}?token=${token}`, { waitUntil: 'commit' });
+    await tab.page.goto(`http://${host}/lab/workspaces/w${++workspaces}/tree/${path}?token=${secret}`, { waitUntil: 'commit' });
     await tab.#untilConnected();
     return tab;
   }
@@ -48,6 +61,13 @@ export class Tab {
     await this.cell(index).locator('.cm-content').click();
     await this.page.keyboard.press('Control+a');
     await this.page.keyboard.insertText(source);
+  }
+
+  /** Adds an empty cell below the active one. */
+  async insertBelow(): Promise<void> {
+    const count = await this.page.locator('.jp-Notebook .jp-Cell').count();
+    await this.page.locator('.jp-NotebookPanel-toolbar [data-command="notebook:insert-cell-below"]').click();
+    await this.cell(count).waitFor();
   }
 
   async answer(prompt: string, value: string): Promise<void> {

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +16,8 @@ from .runs import Json
 FLUSH_S = 2
 # The file is rewritten when its updates exceed its first line by this much.
 SLACK_BYTES = 4 << 20
+# It is also rewritten to erase what the user has removed, but a large one less often.
+ERASING_BYTES_PER_S = 2 << 20
 log = logging.getLogger("kernels")
 # A share that hangs must not occupy the threads that start kernels.
 _threads = ThreadPoolExecutor(2)
@@ -26,23 +29,23 @@ class Flusher:
         self.journal = Journal(self._schedule)
         self._id = f"{kernel_id}.{uuid.uuid4().hex[:12]}"
         self._report = report
-        self._is_scheduled = self._has_failed = self._must_rewrite = False
-        self._flushed = self._room_bytes = self._due = 0
+        self._is_scheduled = self._has_failed = False
+        self._flushed = self._room_bytes = self._due = self._erasures = 0
+        self._next_erasure_at = 0.0
         self._task: asyncio.Task[None] | None = None
 
     def summary(self) -> Json | None:
         """`due` grows when there is something to merge."""
         return {"id": self._id, "paths": list(self.journal.paths), "due": self._due} if self.journal.paths else None
 
-    def erase(self, run_ids: list[str]) -> bool:
-        """The next flush also removes them from the file's earlier lines. Returns whether it has any to remove."""
-        self._must_rewrite |= any(run_id in self.journal.runs.by_id for run_id in run_ids)
-        self.journal.forget(run_ids)
-        return self._must_rewrite
+    @property
+    def has_erasures(self) -> bool:
+        """Whether the file's earlier lines may have something that the journal has forgotten."""
+        return self._erasures != self.journal.erasures
 
-    def flush(self) -> asyncio.Task[None]:
+    def flush(self, erases: bool = True) -> asyncio.Task[None]:
         """The task ends when the share has the present state, or has failed."""
-        self._task = spawn(self._write(self._task))
+        self._task = spawn(self._write(self._task, erases))
         return self._task
 
     def _schedule(self) -> None:
@@ -56,16 +59,19 @@ class Flusher:
             self._due = self.journal.unattended_revision
             self._report()
         if self._task is None or self._task.done():
-            self.flush()
+            self.flush(erases=time.monotonic() >= self._next_erasure_at)
         else:
             self._schedule()
 
-    async def _write(self, previous: asyncio.Task[None] | None) -> None:
+    async def _write(self, previous: asyncio.Task[None] | None, erases: bool) -> None:
         if previous:
             await asyncio.wait([previous])
-        if self._flushed == self.journal.runs.revision:
+        if self.has_erasures and not erases:
+            self._schedule()
+        erases, erasures = erases and self.has_erasures, self.journal.erasures
+        if self._flushed == self.journal.runs.revision and not erases:
             return
-        rewrites, self._must_rewrite = self._must_rewrite or self._has_failed or self._room_bytes <= 0, False
+        rewrites = erases or self._has_failed or self._room_bytes <= 0
         update = self.journal.runs.update_since(0 if rewrites else self._flushed)
         try:
             size = await asyncio.wrap_future(_threads.submit(store.replace if rewrites else store.append, self._id, update))
@@ -77,3 +83,5 @@ class Flusher:
             return
         self._flushed, self._has_failed = update["revision"], False
         self._room_bytes = size + SLACK_BYTES if rewrites else self._room_bytes - size
+        if rewrites:
+            self._erasures, self._next_erasure_at = erasures, time.monotonic() + size / ERASING_BYTES_PER_S

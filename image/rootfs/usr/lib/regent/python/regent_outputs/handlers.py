@@ -1,6 +1,8 @@
 """The API of the page's plugin (api.ts): `POST /api/regent/outputs/ACTION`, with the notebook's `path` in the body."""
 
 import json
+import posixpath
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -12,30 +14,38 @@ from tornado.web import HTTPError, authenticated
 
 from regent_kernels.tasks import spawn
 
-from .merge import DROPPED, Entry
+from .merge import DROPPED, Entry, is_behind
 from .reconciler import WAIT_S, Reconciler
 from .runs import Json, Run, key_of
 
 
-def _view(run: Run, entry: Entry, cursor: Any) -> Json | None:
+def _is_unsaved(run: Run, entry: Entry) -> bool:
+    """Whether it has, or will have, something that no file has and no page will save."""
+    return entry.status != "dropped" and not run.is_attended and (run.state != "ended" or is_behind(entry, run))
+
+
+def _view(path: str, run: Run, entry: Entry, cursor: Any) -> Json | None:
     """A cursor is the content revision that the page shows, and that of the pieces that it holds. It is None if it needs no output."""
     match cursor:
-        case [int(shown), int(held)] if shown < run.content_revision and entry.status != "conflict":
+        case [int(shown), int(held)] if shown < run.content_revision:
             pieces = run.update_since(held, entry.cleared)["pieces"]
         case _:
             pieces = None
     lost = None if entry.is_dismissed or run.state != "ended" else run.lost
-    if entry.status == "dropped" or (pieces is None and run.state == "ended" and not lost and entry.status != "conflict"):
+    is_unsaved = _is_unsaved(run, entry)
+    if entry.status == "dropped" or (pieces is None and run.state == "ended" and not lost and not is_unsaved):
         return None
     return {
         "id": run.id,
+        "path": path,
         "cellId": run.cell_id,
         "source": run.source,
         "hint": run.hint,
         "state": run.state,
         "lost": lost,
         "isConflict": entry.status == "conflict",
-        "count": None if entry.hides_count else run.count,
+        "isUnsaved": is_unsaved,
+        "count": run.count,
         "prompt": run.prompt,
         "revision": run.content_revision,
         "pieces": pieces,
@@ -56,8 +66,8 @@ class OutputsHandler(APIHandler):
             raise HTTPError(503, "Kept outputs are not available, because the shared storage does not respond.")
         result = None
         match action, self.get_json_body():
-            case "follow", {"path": str(path), "cursors": dict(cursors)}:
-                result = await self._follow(key_of(path), cursors)
+            case "follow", {"path": str(path), "cursors": dict(cursors), **options}:
+                result = await self._follow(key_of(path), cursors, options.get("elsewhere") is True)
             case "answer", {"run": str(run_id), "prompt": str(prompt_id), "value": str(value)}:
                 await self._answer({"run": run_id, "prompt": prompt_id, "value": value})
             case "clear" | "discard" | "dismiss", {"path": str(path), "runs": list(run_ids)}:
@@ -66,13 +76,31 @@ class OutputsHandler(APIHandler):
                 raise HTTPError(400, "Unknown action, or a missing or invalid field")
         await self.finish(json.dumps(result))
 
-    async def _follow(self, path: str, cursors: Json) -> Json:
-        is_current = await self._reconciler.journals.refresh(path, WAIT_S)
-        entries = self._reconciler.ledger.entries()
-        runs = self._reconciler.journals.runs(path)
-        latest = {run.cell_id: run for run in runs}
-        views = (_view(run, entries.get(run.id, Entry()), cursors.get(run.id, [0, 0])) for run in runs if latest[run.cell_id] is run)
+    async def _follow(self, path: str, cursors: Json, includes_elsewhere: bool) -> Json:
+        journals, views = self._reconciler.journals, []
+        is_current = await journals.refresh(path, WAIT_S)
+        for source in [path, *(await self._possible_origins(path) if includes_elsewhere else [])]:
+            if source != path and any(run.id in cursors for run in journals.runs(source)):
+                is_current &= await journals.refresh(source, WAIT_S)
+            entries, runs = journals.ledger.entries(), journals.runs(source)
+            latest = {run.cell_id: run for run in runs}
+            for run in (run for run in runs if latest[run.cell_id] is run):
+                entry = entries.get(run.id, Entry())
+                # The output of a run that is held back is sent only after the user has restored it.
+                default = [0, 0] if source == path and entry.status != "conflict" else None
+                views.append(_view(source, run, entry, cursors.get(run.id, default)))
         return {"runs": list(filter(None, views)), "isCurrent": is_current}
+
+    async def _possible_origins(self, path: str) -> list[str]:
+        """The notebooks with unsaved runs that may be this one: those whose file is gone, and the other half of a Jupytext pair."""
+        journals, origins = self._reconciler.journals, []
+        entries = journals.ledger.entries()
+        for other in journals.paths_below(""):
+            if other != path and any(_is_unsaved(run, entries.get(run.id, Entry())) for run in journals.runs(other)):
+                with suppress(HTTPError):
+                    if _is_other_format(other, path) or not await self.settings["contents_manager"].file_exists(other):
+                        origins.append(other)
+        return origins
 
     async def _answer(self, request: Json) -> None:
         if (mirror := self._reconciler.journals.mirror_of(request["run"])) is None:
@@ -82,22 +110,29 @@ class OutputsHandler(APIHandler):
         except OSError:
             raise HTTPError(503, "The kernel is not reachable") from None
 
-    async def _change(self, action: str, path: str, run_ids: set[str]) -> None:
+    async def _change(self, action: str, page_path: str, run_ids: set[str]) -> None:
         journals = self._reconciler.journals
-        async with self._reconciler.lock(path):
-            await journals.refresh(path, WAIT_S)
-            entries = journals.ledger.of(path).entries
-            runs = {run.id: run for run in journals.runs(path)}
-            for run_id in run_ids:
-                entry, run = entries.get(run_id, Entry()), runs.get(run_id)
-                if action == "dismiss":
-                    entries[run_id] = replace(entry, is_dismissed=True)
-                elif action == "clear" and run:
-                    entries[run_id] = replace(entry, cleared=run.end, hides_count=run.state == "ended")
-                else:
-                    entries[run_id] = DROPPED
-        await self._reconciler.save_ledger()
-        spawn(journals.refresh(path, WAIT_S))
+        await journals.refresh(page_path, WAIT_S)
+        paths = journals.paths_of(run_ids)
+        for path in {paths.get(run_id, page_path) for run_id in run_ids}:
+            async with self._reconciler.lock(path):
+                entries = journals.ledger.of(path).entries
+                runs = {run.id: run for run in journals.runs(path)}
+                for run_id in (run_id for run_id in run_ids if paths.get(run_id, page_path) == path):
+                    entry, run = entries.get(run_id, Entry()), runs.get(run_id)
+                    if action == "dismiss":
+                        entries[run_id] = replace(entry, is_dismissed=True)
+                    elif action == "clear" and run and run.state != "ended":
+                        entries[run_id] = replace(entry, cleared=run.end)
+                    else:
+                        entries[run_id] = DROPPED
+            await self._reconciler.save_ledger()
+            spawn(journals.refresh(path, WAIT_S))
+
+
+def _is_other_format(one: str, other: str) -> bool:
+    (name, extension), (other_name, other_extension) = (posixpath.splitext(posixpath.basename(path)) for path in (one, other))
+    return extension != other_extension and name.partition(".")[0] == other_name.partition(".")[0]
 
 
 def install(app: ServerApp) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .area import FIELDS, Area, count_of, output_of, text_of
-from .runs import Json, Run, Runs, key_of
+from .runs import Json, Mark, Run, Runs, key_of
 
 CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES = 16 << 20, 64 << 20, 256 << 10
 # Above this number, runs that are in their file are forgotten.
@@ -33,14 +33,9 @@ def _parse(part: bytes) -> Json:
 
 
 def _hint(metadata: Json) -> Json | None:
-    """The page's side is saved-cells.ts."""
+    """The page's side is `Hint` in api.ts. The path is None for a request that is no cell of a notebook, such as a console's."""
     match hint := metadata.get("regent"):
-        case {
-            "path": str(),
-            "earlier": list(),
-            "saved": None | {"source": str(), "ordinal": int(), "type": str()},
-            "after": None | {"id": str(), "source": str(), "ordinal": int()},
-        }:
+        case {"path": None | str()}:
             return _dict(hint)
     return None
 
@@ -62,6 +57,8 @@ class Journal:
         # The last revision that changed a run without a client.
         self.unattended_revision = 0
         self.paths: set[str] = set()
+        # Counts the removals that the earlier lines of the journal's file do not reflect.
+        self.erasures = 0
         self._on_change = on_change
         self._recordings: dict[str, Recording] = {}
         self._latest: dict[tuple[str, str], str] = {}
@@ -71,16 +68,17 @@ class Journal:
         self._asking: Recording | None = None
         self._size = 0
 
-    def on_request(self, owner: str, connected_at: float, parts: list[bytes], sessions: list[list[Any]]) -> None:
-        """Takes a client's message on the shell channel. A session is its id, path, name and type."""
+    def on_request(self, owner: str, parts: list[bytes], sessions: list[list[Any]], fileless: Collection[str] = ()) -> None:
+        """Takes a client's message on the shell channel. A session is its id, path, name and type. `fileless` are paths without a file."""
         if b'"cellId"' not in parts[2]:
             return
         header, metadata, content = _parse(parts[0]), _parse(parts[2]), _parse(parts[3])
         hint = _hint(metadata)
-        path = hint["path"] if hint else next((session[1] for session in sessions if session[3] == "notebook"), None)
+        notebooks = (path for _, path, _, kind in sessions if kind == "notebook" and path not in fileless)
+        path = hint["path"] if hint else next(notebooks, None)
         match header.get("msg_type"), header.get("msg_id"), path, metadata.get("cellId"), content.get("code"):
             case "execute_request", str(run_id), str(path), str(cell_id), str(source) if not content.get("silent"):
-                run = Run(run_id, key_of(path), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1, connected_at)
+                run = Run(run_id, key_of(path), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1)
                 self.forget([run_id, self._latest.get((run.path, cell_id), "")])
                 self.runs.by_id[run_id], self._recordings[run_id] = run, Recording(run, Area(run), owner)
                 self._latest[run.path, cell_id] = run_id
@@ -148,7 +146,22 @@ class Journal:
                 del self.runs.by_id[run_id], self._latest[recording.run.path, recording.run.cell_id]
                 self._size -= recording.area.size
                 self.runs.revision += 1
+                self.erasures += 1
                 self._on_change()
+
+    def clear(self, run_id: str, mark: Mark) -> None:
+        """Removes the output up to `mark`. The rest gets higher numbers, so the mark stays valid and a repeated call does nothing."""
+        if (recording := self._recordings.get(run_id)) and any(number <= mark[0] for number in recording.run.pieces):
+            area, rest, before = recording.area, recording.run.outputs(mark), recording.area.size
+            self.erasures += 1
+            self._touch(recording.run, changes_content=True)
+            area.clear(waits=False)
+            for output in rest:
+                if "name" in output:
+                    area.write(output["name"], output["text"])
+                else:
+                    area.add(output, len(str(output)))
+            self._limit(area, before)
 
     def _unfinished(self, held: Collection[str]) -> list[Run]:
         return [run for run in self.runs.by_id.values() if run.state != "ended" and run.id not in held]

@@ -10,7 +10,7 @@ from regent_kernels.tasks import spawn
 
 from . import store
 from .ledger import Ledger
-from .merge import COMPLETE, Entry, is_behind
+from .merge import COMPLETE, Entry, is_behind, is_needed
 from .mirror import Mirror, live_journal_ids
 from .runs import Run
 
@@ -52,13 +52,17 @@ class Journals:
         found = {paths.get(run.id, run.path) for mirror in self._mirrors.values() for run in mirror.runs()}
         return sorted(path for path in found | self.ledger.records.keys() if is_below(path, top))
 
+    def paths_of(self, run_ids: set[str]) -> dict[str, str]:
+        paths = self.ledger.paths()
+        return {run.id: paths.get(run.id, run.path) for mirror in self._mirrors.values() for run in mirror.runs() if run.id in run_ids}
+
     def mirror_of(self, run_id: str) -> Mirror | None:
         return next((mirror for mirror in self._mirrors.values() if run_id in mirror), None)
 
     def may_have(self, run_id: str) -> bool:
         return any(not mirror.is_loaded or run_id in mirror for mirror in self._mirrors.values())
 
-    async def refresh(self, top: str, timeout_s: float) -> bool:
+    async def refresh(self, top: str, timeout_s: float, is_purge: bool = False) -> bool:
         """Updates the journals of a notebook or folder. Returns whether all have answered in time."""
         self.discover()
         paths = self.ledger.paths()
@@ -66,7 +70,7 @@ class Journals:
         for mirror in self._mirrors.values():
             concerned = {*(paths.get(run.id, run.path) for run in mirror.runs()), *(mirror.summary or {}).get("paths", [])}
             if not mirror.is_loaded or any(is_below(path, top) for path in concerned):
-                tasks.append(spawn(self._refresh(mirror)))
+                tasks.append(spawn(self._refresh(mirror, is_purge)))
         if tasks:
             await asyncio.wait(tasks, timeout=timeout_s)
         return all(task.done() and task.result() for task in tasks)
@@ -87,8 +91,8 @@ class Journals:
             if mirror.ended_at is None or now - mirror.ended_at < LINGER_S:
                 continue
             entries = self.ledger.entries()
-            is_needed = any(_is_needed(run, entries.get(run.id, Entry())) for run in mirror.runs())
-            if is_needed and now - mirror.written_at <= EXPIRY_S and mirror.stored_bytes <= room_bytes:
+            has_needed_run = any(is_needed(entries.get(run.id, Entry()), run) for run in mirror.runs())
+            if has_needed_run and now - mirror.written_at <= EXPIRY_S and mirror.stored_bytes <= room_bytes:
                 room_bytes -= mirror.stored_bytes
             else:
                 await asyncio.to_thread(store.remove, mirror.id)
@@ -103,16 +107,17 @@ class Journals:
         for path, record in list(self.ledger.records.items()):
             for run_id in gone & record.entries.keys():
                 del record.entries[run_id]
-            if not (record.entries or record.intent or (record.lineage and record.stamp and now - record.stamp[0] < EXPIRY_S)):
+            is_recent = record.stamp and now - record.stamp[0] < (EXPIRY_S if record.lineage else LINGER_S)
+            if not (record.entries or record.intent or is_recent or self.runs(path)):
                 del self.ledger.records[path]
 
     def _add(self, journal_ids: set[str]) -> None:
         for journal_id in journal_ids - self._mirrors.keys():
             self._mirrors[journal_id] = Mirror(journal_id)
 
-    async def _refresh(self, mirror: Mirror) -> bool:
+    async def _refresh(self, mirror: Mirror, is_purge: bool = False) -> bool:
         try:
-            await mirror.refresh(self.ledger.entries())
+            await mirror.refresh(self.ledger.entries(), is_purge)
         except (OSError, RefusedError) as error:
             if not mirror.has_failed:
                 self._log.warning("Cannot read the output journal %s: %r", mirror.id, error)
@@ -124,10 +129,6 @@ class Journals:
             path, entry = paths.get(run.id, run.path), entries.get(run.id, Entry())
             if entry.revision == COMPLETE and run.state == "ended":
                 self.ledger.of(path).entries[run.id] = replace(entry, revision=run.content_revision)
-            elif not run.is_attended and is_behind(entry, run):
+            elif not run.is_attended and is_behind(entry, run) and entry.status != "conflict":
                 self.due.add(path)
         return True
-
-
-def _is_needed(run: Run, entry: Entry) -> bool:
-    return is_behind(entry, run) or entry.status == "conflict" or bool(run.lost and entry.status == "placed" and not entry.is_dismissed)

@@ -1,41 +1,42 @@
 """
-The merge of runs into a notebook, as a pure function. It never removes or moves a cell. It replaces a source only with one that was derived
-from it, and only once. Whatever else has changed in a cell since the last merge or save wins over the run.
+The merge of runs into a notebook, as a pure function. It writes outputs and execution counts, never code, and only into the notebook that
+ran: the file as the run's page read or saved it, with the code that the page had, and changed since by nothing but merges. Every other run
+is held back, until the file returns to that state or a page restores or discards the run.
 """
 
 import hashlib
 import json
 import re
-from collections import Counter
-from collections.abc import Iterable
+import zlib
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
 from .runs import Json, Mark, Run
 
 VALID_CELL_ID = re.compile(r"[a-zA-Z0-9_-]{1,64}")
-# The file has an unknown part of the output; or all of it, according to the page that saved it.
+# In place of a revision: the file has an unknown part of the output; or all of it, according to the page that saved it.
 PARTIAL, COMPLETE = 0, -1
+# Cell metadata in which JupyterLab and its extensions record the times of a run.
+TIMING_KEYS = ("execution", "ExecuteTime")
 
 
 @dataclass(frozen=True)
 class Entry:
     """What a notebook's file has of one run."""
 
-    # new: nothing yet. placed: it has a cell. conflict: the file has other code, so the user decides. dropped: it is to be forgotten.
+    # new: nothing yet. placed: it has a cell. conflict: it is held back. dropped: it is to be erased from its journal.
     status: str = "new"
-    # The cell: its index, its id, the digest of its source, and how many cells with that source precede it.
+    # The hash of the file and the checksum of its code, after the last merge or save that included the run. 0.4.0 recorded neither.
+    file: str | None = None
+    code: int | None = None
+    # The cell's index in that file, and the digest of its source.
     index: int = 0
-    cell_id: str | None = None
     source: str = ""
-    ordinal: int = 0
-    # The digest of its outputs and count, and the run's content revision and end that these stand for.
-    outputs: str = ""
+    # The content revision of the run that the cell has.
     revision: int = PARTIAL
-    end: Mark | None = None
-    # The user has cleared the output up to here, and the count too if the run had ended.
+    # The user has cleared the output up to here.
     cleared: Mark | None = None
-    hides_count: bool = False
-    # The outputs came from the user's kernel.
+    # A merge wrote the cell's outputs, so they came from the user's kernel.
     is_trusted: bool = False
     # The user has seen that the run was lost.
     is_dismissed: bool = False
@@ -45,198 +46,161 @@ DROPPED = Entry("dropped")
 
 
 @dataclass(frozen=True)
+class File:
+    notebook: Json
+    hash: str
+    # The hashes of earlier states from which only merges, or one save of the same page, lead to this one.
+    bases: Collection[str] = ()
+    # The time of the last write that was not a merge.
+    edited_at: float = 0
+
+
+@dataclass(frozen=True)
 class Merged:
     notebook: Json
     entries: dict[str, Entry]
     # The runs that changed the notebook.
     written: list[Run]
-    # The indices of the cells whose outputs came from the user's kernel.
-    own_cells: set[int]
+
+    def entries_in(self, file_hash: str) -> dict[str, Entry]:
+        """The entries once the notebook is stored with this hash."""
+        return {run_id: replace(entry, file=file_hash) if entry.status == "placed" else entry for run_id, entry in self.entries.items()}
 
 
-def _digest(value: object) -> str:
-    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]
+def _digest(source: str) -> str:
+    return hashlib.sha256(json.dumps(source).encode()).hexdigest()[:16]
 
 
-def _outputs_digest(cell: Json) -> str:
-    return _digest([cell.get("outputs"), cell.get("execution_count")])
+def _code_indices(cells: list[Json]) -> list[int]:
+    """Empty cells do not count, because JupyterLab adds one after the last cell has run."""
+    return [index for index, cell in enumerate(cells) if cell["cell_type"] == "code" and cell["source"].strip()]
 
 
-def _stored_id(run: Run) -> str:
-    return run.cell_id if VALID_CELL_ID.fullmatch(run.cell_id) else _digest(run.cell_id)
-
-
-def _places(cells: list[Json]) -> list[Json]:
-    """For each cell, the fields of an entry that find it again."""
-    seen: Counter[str] = Counter()
-    found = []
-    for index, cell in enumerate(cells):
-        source = _digest(cell["source"])
-        found.append({"status": "placed", "index": index, "cell_id": cell.get("id"), "source": source, "ordinal": seen[source]})
-        seen[source] += 1
-    return found
+def code_checksum(notebook: Json) -> int:
+    """The page computes the same value (checksum.ts)."""
+    cells = notebook["cells"]
+    return zlib.crc32("\0".join(cells[index]["source"].strip() for index in _code_indices(cells)).encode(errors="replace"))
 
 
 def is_behind(entry: Entry, run: Run) -> bool:
-    return entry.status == "new" or (entry.status == "placed" and COMPLETE != entry.revision < run.content_revision)
+    """Whether the run has something that no file has received."""
+    return entry.status != "dropped" and COMPLETE != entry.revision < run.content_revision
 
 
-def is_in_place(entry: Entry, notebook: Json) -> bool:
-    """A merge that could not write leaves the indices as they were before the last edit."""
-    cells = notebook["cells"]
-    cell = cells[entry.index] if entry.status == "placed" and entry.index < len(cells) else {}
-    return _digest(cell.get("source")) == entry.source and entry.cell_id in (None, cell.get("id"))
+def is_needed(entry: Entry, run: Run) -> bool:
+    """Whether forgetting the run would lose output, or the news that its kernel was lost."""
+    return entry.status != "dropped" and (run.state != "ended" or is_behind(entry, run) or bool(run.lost and not entry.is_dismissed))
 
 
-def saved_entries(notebook: Json, shown: Json, entries: dict[str, Entry]) -> dict[str, Entry]:
-    """The entries after a page's save. `shown` has the index and revision of each run in the page, or None if its cell is gone."""
-    cells, saved = notebook["cells"], dict(entries)
-    found = _places(cells)
+def positions(file: File, entries: dict[str, Entry]) -> dict[str, list[int]]:
+    """The cell index and the revision of each run of which the file has a part."""
+    places = _Places(file)
+    found = {run_id: places.of_entry(entry) for run_id, entry in entries.items() if entry.status != "dropped"}
+    return {run_id: [index, entries[run_id].revision] for run_id, index in found.items() if index is not None}
+
+
+def saved_entries(file: File, shown: Json, entries: dict[str, Entry]) -> dict[str, Entry]:
+    """The entries after a page's save. `shown` has the index and revision of each run in the page, or None if the user has removed it."""
+    cells, code, saved = file.notebook["cells"], code_checksum(file.notebook), dict(entries)
     for run_id, position in shown.items():
         entry = entries.get(run_id, Entry())
         match position:
             case [int(index), int(revision)] if 0 <= index < len(cells) and entry.status != "dropped":
-                outputs = _outputs_digest(cells[index])
-                is_trusted = entry.is_trusted and entry.outputs == outputs
-                saved[run_id] = replace(entry, **found[index], outputs=outputs, revision=revision, end=None, is_trusted=is_trusted)
+                source = _digest(cells[index]["source"].strip())
+                saved[run_id] = Entry("placed", file.hash, code, index, source, revision, entry.cleared, is_dismissed=entry.is_dismissed)
             case _:
                 saved[run_id] = DROPPED
     return saved
 
 
-def merge(notebook: Json, runs: Iterable[Run], entries: dict[str, Entry], edited_at: float, saved_at: float) -> Merged:
-    """
-    `runs` are in the order of their requests. Attended ones are checked but not written. `saved_at` is the time of the last save by a
-    page that named its runs, and `edited_at` that of the last write by anything else but a merge.
-    """
-    return _Merge(notebook, entries, edited_at, saved_at).apply(list(runs))
+def merge(file: File, runs: Iterable[Run], entries: dict[str, Entry]) -> Merged:
+    """`runs` are in the order of their requests. Attended ones are not written, because their page saves them."""
+    runs, places, cells = list(runs), _Places(file), list(file.notebook["cells"])
+    merged = {run.id: Entry() for run in runs} | entries
+    latest = {run.cell_id: run for run in runs}
+    claims: dict[int, Run] = {}
+    for run in runs:
+        entry = merged[run.id]
+        if entry.status == "dropped" or latest[run.cell_id] is not run:
+            merged[run.id] = DROPPED
+        elif (index := places.of_run(run, entry)) is None:
+            # An unknown cell may be that of a console which shares the kernel.
+            is_offered = is_needed(entry, run) and (run.is_in_notebook or entry.source)
+            merged[run.id] = replace(entry, status="conflict") if is_offered else DROPPED
+        else:
+            if earlier := claims.get(index):
+                merged[earlier.id] = DROPPED
+            claims[index] = run
+    written = []
+    for index, run in claims.items():
+        entry, cell = merged[run.id], cells[index]
+        # The file has nothing of this run, and its hint will still find the cell.
+        if run.is_attended and run.hint and not entry.source:
+            merged[run.id] = replace(entry, status="new")
+            continue
+        entry = replace(entry, status="placed", file=file.hash, code=places.code, index=index, source=_digest(cell["source"].strip()))
+        if not run.is_attended and is_behind(entry, run):
+            cells[index] = _with_outputs(cell, run, merged[run.id])
+            entry = replace(entry, revision=run.content_revision, is_trusted=entry.is_trusted or cells[index] is not cell)
+            written += [] if cells[index] is cell else [run]
+        merged[run.id] = entry
+    return Merged({**file.notebook, "cells": cells}, merged, written)
 
 
-class _Merge:
-    def __init__(self, notebook: Json, entries: dict[str, Entry], edited_at: float, saved_at: float) -> None:
-        self._notebook = notebook
-        self._entries = dict(entries)
-        self._edited_at = edited_at
-        self._changed_at = max(edited_at, saved_at)
-        self._cells: list[Json] = [dict(cell) for cell in notebook["cells"]]
-        self._by_id = {cell["id"]: cell for cell in reversed(self._cells) if "id" in cell}
-        # Cells without ids are found by the sources that they had before this merge.
-        self._by_source: dict[str, list[Json]] = {}
-        for cell in self._cells:
-            self._by_source.setdefault(_digest(cell["source"]), []).append(cell)
-        # The run of each cell, by the cell's identity.
-        self._claims: dict[int, Run] = {}
-        self._written: dict[str, Run] = {}
+def _with_outputs(cell: Json, run: Run, entry: Entry) -> Json:
+    """Returns `cell` itself if nothing changes."""
+    content = {"outputs": run.outputs(entry.cleared), "execution_count": run.count}
+    # A page may have saved the last seconds before a container died, which the journal lacks.
+    was_saved_by_page = entry.source and not entry.is_trusted
+    if cell | content == cell or (run.lost and was_saved_by_page and len(str(cell.get("outputs"))) > len(str(content["outputs"]))):
+        return cell
+    return {**cell, **content, "metadata": {key: value for key, value in cell.get("metadata", {}).items() if key not in TIMING_KEYS}}
 
-    def apply(self, runs: list[Run]) -> Merged:
-        latest = {run.cell_id: run for run in runs}
-        missing = []
-        for run in runs:
-            entry = self._entries.setdefault(run.id, Entry())
-            if latest[run.cell_id] is not run:
-                self._entries[run.id] = DROPPED
-            elif entry.status == "placed":
-                self._check(run, entry)
-            elif entry.status == "new" and (cell := self._find_new(run)):
-                self._place(run, cell)
-            elif entry.status == "new":
-                missing.append(run)
-        while missing:
-            # A new cell may follow another new cell that was run later.
-            waiting = {run.cell_id for run in missing}
-            ready = (at for at, run in enumerate(missing) if ((run.hint or {}).get("after") or {}).get("id") not in waiting)
-            self._insert(missing.pop(next(ready, 0)))
-        for cell, place in zip(self._cells, _places(self._cells), strict=True):
-            if run := self._claims.get(id(cell)):
-                self._entries[run.id] = replace(self._entries[run.id], **place)
-                self._write(run, cell)
-        own_cells = {self._entries[run.id].index for run in self._claims.values() if self._entries[run.id].is_trusted}
-        return Merged({**self._notebook, "cells": self._cells}, self._entries, list(self._written.values()), own_cells)
 
-    def _find(self, cell_id: str | None, source: str, ordinal: int) -> Json | None:
-        twins = self._by_source.get(source, [])
-        twin = twins[ordinal] if 0 <= ordinal < len(twins) else None
-        return self._by_id.get(cell_id) or (twin if twin and (cell_id is None or "id" not in twin) else None)
+class _Places:
+    """Finds the cell of a run. The result is None unless the file is the notebook that ran."""
 
-    def _find_new(self, run: Run) -> Json | None:
-        if cell := self._by_id.get(run.cell_id) or self._by_id.get(_stored_id(run)):
-            return cell
-        saved = run.hint and run.hint["saved"]
-        if saved and (cell := self._find(run.cell_id, _digest(saved["source"]), saved["ordinal"])):
-            return cell
-        # An earlier merge may have written a source that this page ran before.
-        sources = run.hint["earlier"] if run.hint else [run.source] if run.is_in_notebook else []
-        has_foreign_id = _stored_id(run) != run.cell_id
-        twins = [cell for source in sources for cell in self._by_source.get(_digest(source), []) if has_foreign_id or "id" not in cell]
-        return next((cell for cell in twins if id(cell) not in self._claims), twins[0] if twins and not run.hint else None)
+    def __init__(self, file: File) -> None:
+        self.code = code_checksum(file.notebook)
+        self._file = file
+        self._cells: list[Json] = file.notebook["cells"]
+        self._code_indices = _code_indices(self._cells)
+        self._by_id = {cell["id"]: index for index, cell in enumerate(self._cells) if isinstance(cell.get("id"), str)}
+        self._has_other_code_run = False
 
-    def _check(self, run: Run, entry: Entry) -> None:
-        """Keeps a run in its cell, unless another writer has taken the cell over."""
-        cell = self._find(entry.cell_id, entry.source, entry.ordinal)
-        if cell is None or cell["cell_type"] != "code" or _digest(cell["source"]) != entry.source:
-            self._entries[run.id] = DROPPED
-            return
-        if (outputs := _outputs_digest(cell)) != entry.outputs:
-            if cell.get("execution_count") is not None or (run.state == "ended" and not is_behind(entry, run)):
-                self._entries[run.id] = DROPPED
-                return
-            # Outputs without a count are an earlier state of this run, which a client has read and saved again.
-            cleared = entry.cleared if cell.get("outputs") else entry.end or run.end
-            self._entries[run.id] = replace(entry, outputs=outputs, revision=PARTIAL, cleared=cleared, is_trusted=False)
-        self._claim(run, cell)
+    def of_entry(self, entry: Entry) -> int | None:
+        return entry.index if (entry.file, entry.code) == (self._file.hash, self.code) and self._has_source(entry) else None
 
-    def _place(self, run: Run, cell: Json) -> None:
-        has_code = cell["cell_type"] == "code" and cell["source"] == run.source
-        if self._was_overruled(run) or not (has_code or self._is_derived(run, cell)):
-            self._entries[run.id] = DROPPED if has_code else Entry("conflict")
-        elif not run.is_attended:
-            if not has_code:
-                cell.update(cell_type="code", source=run.source)
-                self._written[run.id] = run
-            self._claim(run, cell)
+    def of_run(self, run: Run, entry: Entry) -> int | None:
+        """Call this in the order of the requests."""
+        if entry.file:
+            return self.of_entry(entry)
+        match run.hint:
+            case {"base": str(base), "code": int(code), "slot": int(slot)}:
+                is_same = base in (self._file.hash, *self._file.bases) and code == self.code and 0 <= slot < len(self._code_indices)
+                index = self._code_indices[slot] if is_same else None
+            case _ if self._file.edited_at > run.requested_at:
+                index = None
+            case _ if entry.source:
+                return entry.index if self._has_source(entry) else None
+            case _:
+                index = self._of_undescribed(run)
+        return index if index is not None and self._has_code(index, run) else None
 
-    def _was_overruled(self, run: Run) -> bool:
-        """The user had the whole result, and then wrote the file."""
-        return run.delivered_at is not None and run.delivered_at < self._edited_at
+    def _of_undescribed(self, run: Run) -> int | None:
+        """For a client that sends only the cell's id. Once it has run an edited cell, its later results may depend on that edit."""
+        index = self._by_id.get(run.cell_id)
+        if index is not None and not self._has_code(index, run):
+            self._has_other_code_run = True
+        elif index is None and run.is_in_notebook and not (self._by_id and VALID_CELL_ID.fullmatch(run.cell_id)):
+            twins = [index for index in self._code_indices if self._has_code(index, run)]
+            index = twins[0] if len(twins) == 1 else None
+        return None if self._has_other_code_run else index
 
-    def _is_derived(self, run: Run, cell: Json) -> bool:
-        if run.hint is None:
-            return cell["cell_type"] == "code" and self._changed_at < run.connected_at
-        if (saved := run.hint["saved"]) and (saved["type"], saved["source"]) == (cell["cell_type"], cell["source"]):
-            return "attachments" not in cell
-        return cell["cell_type"] == "code" and cell["source"] in run.hint["earlier"]
+    def _has_code(self, index: int, run: Run) -> bool:
+        return self._cells[index]["cell_type"] == "code" and self._cells[index]["source"].strip() == run.source.strip()
 
-    def _insert(self, run: Run) -> None:
-        after = run.hint and run.hint["after"]
-        anchor = after and self._find(after["id"], _digest(after["source"]), after["ordinal"])
-        was_deleted = run.hint["saved"] if run.hint else self._changed_at > run.connected_at
-        if not run.is_in_notebook:
-            self._entries[run.id] = DROPPED
-        elif was_deleted or self._was_overruled(run) or (self._edited_at > run.requested_at and not anchor):
-            self._entries[run.id] = Entry("conflict")
-        elif not run.is_attended:
-            cell: Json = {"cell_type": "code", "metadata": {}, "source": run.source}
-            if self._notebook.get("nbformat_minor", 0) >= 5:
-                cell["id"] = _stored_id(run)
-            default = 0 if run.hint and not after else len(self._cells)
-            self._cells.insert(next((at + 1 for at, other in enumerate(self._cells) if other is anchor), default), cell)
-            self._claim(run, cell)
-
-    def _claim(self, run: Run, cell: Json) -> None:
-        if earlier := self._claims.get(id(cell)):
-            self._entries[earlier.id] = DROPPED
-        self._claims[id(cell)], self._by_id[run.cell_id] = run, cell
-
-    def _write(self, run: Run, cell: Json) -> None:
-        entry = self._entries[run.id]
-        if run.is_attended or not is_behind(entry, run):
-            return
-        content = {"outputs": run.outputs(entry.cleared), "execution_count": None if entry.hides_count else run.count}
-        # A page may have saved the last seconds before a container died, which the journal lacks.
-        if run.lost and entry.outputs and entry.end is None and len(str(cell.get("outputs"))) > len(str(content["outputs"])):
-            self._entries[run.id] = replace(entry, revision=run.content_revision)
-            return
-        if cell | content != cell:
-            cell.update(content)
-            self._written[run.id] = run
-        self._entries[run.id] = replace(entry, outputs=_outputs_digest(cell), revision=run.content_revision, end=run.end, is_trusted=True)
+    def _has_source(self, entry: Entry) -> bool:
+        """0.4.0 took the digest of the source with its surrounding whitespace."""
+        cell = self._cells[entry.index] if entry.index < len(self._cells) else {}
+        return cell.get("cell_type") == "code" and entry.source in (_digest(cell["source"].strip()), _digest(cell["source"]))

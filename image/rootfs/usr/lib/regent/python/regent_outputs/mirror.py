@@ -65,13 +65,16 @@ class Mirror:
         runs = list(self._runs.by_id.values())
         return runs if self.ended_at is None else list(map(_without_kernel, runs))
 
-    async def refresh(self, entries: dict[str, Entry]) -> None:
-        """Also erases the dropped runs from the journal. Raises OSError."""
+    async def refresh(self, entries: dict[str, Entry], is_purge: bool) -> None:
+        """Also erases dropped runs and cleared output from the journal. Only a purge waits until the share lacks them. Raises OSError."""
         async with self._lock:
             dropped = [run_id for run_id, entry in entries.items() if entry.status == "dropped"]
             if self.summary:
-                stored = {run_id: entries[run_id].revision for run_id in self._runs.by_id if run_id in entries}
-                update = await self.call("journal", {"since": self._runs.revision, "dropped": dropped, "stored": stored})
+                own = {run_id: entries[run_id] for run_id in self._runs.by_id if run_id in entries}
+                stored = {run_id: entry.revision for run_id, entry in own.items()}
+                cleared = {run_id: entry.cleared for run_id, entry in own.items() if entry.cleared}
+                request = {"since": self._runs.revision, "dropped": dropped, "stored": stored, "cleared": cleared, "canWait": not is_purge}
+                update = await self.call("journal", request)
                 if update:
                     self._runs, self.is_loaded, self.ended_at = self._runs.updated(update), True, None
             elif self.has_ended:

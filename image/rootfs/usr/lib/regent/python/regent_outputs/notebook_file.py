@@ -8,6 +8,7 @@ from collections.abc import Collection, Generator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import cast
 
 from nbformat import from_dict, v4
 from nbformat.sign import NotebookNotary
@@ -32,6 +33,12 @@ def _stamp(status: os.stat_result) -> list[float]:
     return stamp_of(datetime.fromtimestamp(status.st_mtime, UTC), status.st_size)
 
 
+def present_stamp(os_path: str) -> list[float] | None:
+    with suppress(FileNotFoundError, NotADirectoryError):
+        return _stamp(os.stat(os_path))
+    return None
+
+
 def hash_of(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
@@ -54,14 +61,17 @@ def serialized(notebook: Json) -> bytes:
 def _is_git_busy(path: str) -> bool:
     """Git takes this lock before it replaces a file."""
     for folder in Path(path).parents:
-        with suppress(OSError):
-            return abs(time.time() - (folder / ".git/index.lock").stat().st_mtime) < GIT_LOCK_S
+        with suppress(OSError, ValueError):
+            git = folder / ".git"
+            # In a worktree or a submodule, `.git` is a file that names the folder.
+            git = folder / git.read_text().removeprefix("gitdir:").strip() if git.is_file() else git
+            return abs(time.time() - (git / "index.lock").stat().st_mtime) < GIT_LOCK_S
     return False
 
 
 class NotebookFile:
     def __init__(self, os_path: str) -> None:
-        self._path = os_path
+        self.path = os_path
         with open(os_path, "rb") as file:
             self.status = os.fstat(file.fileno())
             self._content = file.read()
@@ -70,28 +80,29 @@ class NotebookFile:
         self.is_writable = os.access(os_path, os.W_OK)
         self.notebook = normalized(json.loads(self._content))
 
-    def pass_on_trust(self, notary: NotebookNotary, content: bytes, own_cells: Collection[int]) -> None:
-        """Signs the new content by the rule of a save: every rich output was trusted before, or came from the user's kernel."""
-        notebook = normalized(json.loads(content))
-        others = (output for index, cell in enumerate(notebook["cells"]) if index not in own_cells for output in cell.get("outputs", []))
-        if all(output.get("output_type") in ("stream", "error") for output in others) or notary.check_signature(self.notebook):
-            notary.sign(notebook)
+    def with_trust(self, notary: NotebookNotary, merged: Json, own_cells: Collection[int]) -> Json:
+        """A copy of `merged` whose cells are marked as a page would mark them: trusted if they were before, or ran in the user's kernel."""
+        notebook, was_trusted = cast(Json, from_dict(merged)), notary.check_signature(self.notebook)
+        for index, cell in enumerate(notebook["cells"]):
+            if cell["cell_type"] == "code":
+                cell.setdefault("metadata", {})["trusted"] = was_trusted or index in own_cells
+        return notebook
 
     def replace(self, content: bytes, keep: KeepPrevious | None) -> list[float]:
         """Returns the new stamp. Raises ChangedError."""
-        with self._undoing_if_written(content), replacement_file(self._path, keep=keep, check=self._check_status) as file:
+        with self._undoing_if_written(content), replacement_file(self.path, keep=keep, check=self._check_status) as file:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())
             stamp = _stamp(os.fstat(file.fileno()))
-            if Path(self._path).read_bytes() != self._content:
+            if Path(self.path).read_bytes() != self._content:
                 raise ChangedError
         return stamp
 
     @contextmanager
     def _undoing_if_written(self, content: bytes) -> Generator[None]:
         """Puts the replaced file back if it was written after the last check. It is the same inode, so its writer can go on."""
-        target = writable_target(self._path)
+        target = writable_target(self.path)
         with staged_path(target, self.status.st_dev) as replaced:
             # Not every file system has hard links.
             with suppress(OSError):
@@ -105,10 +116,10 @@ class NotebookFile:
                 os.unlink(replaced)
 
     def _check_status(self) -> None:
-        if _is_git_busy(self._path):
+        if _is_git_busy(self.path):
             raise ChangedError
         # A stat by path may be answered from the cache.
-        with open(self._path, "rb") as file:
+        with open(self.path, "rb") as file:
             status = os.fstat(file.fileno())
         if (status.st_ino, _stamp(status)) != (self.status.st_ino, self.stamp):
             raise ChangedError

@@ -3,19 +3,24 @@
 import asyncio
 import itertools
 import time
-from contextlib import suppress
+from collections.abc import Iterable
+from contextlib import nullcontext, suppress
+from dataclasses import replace
 from typing import Any
 from weakref import WeakValueDictionary
 
 from regent_kernels.server.registry import registry
 from regent_kernels.tasks import spawn
+from regent_versions.interim import without_versions
 
 from .journals import Journals
 from .ledger import Record
-from .merge import Merged, merge
-from .notebook_file import ChangedError, NotebookFile, hash_of, serialized
+from .merge import Entry, File, Merged, code_checksum, merge
+from .notebook_file import ChangedError, NotebookFile, hash_of, present_stamp
+from .runs import Run
+from .writes import MergeWrite, merging
 
-TICK_S, TICKS_PER_SWEEP = 0.5, 120
+TICK_S, TICKS_PER_CHECK, TICKS_PER_SWEEP = 0.5, 10, 120
 # After a failover, pages get this long to reconnect, and the share is left to their requests.
 FIRST_MERGE_S = 3
 # A large notebook is written less often.
@@ -86,6 +91,8 @@ class Reconciler:
             self.journals.refresh_due()
             if tick % TICKS_PER_SWEEP == 0 and (sweep is None or sweep.done()):
                 sweep = spawn(self._sweep())
+            if tick % TICKS_PER_CHECK == 0:
+                await self._check_files("conflict")
             await asyncio.sleep(TICK_S)
             self._not_before = {path: at for path, at in self._not_before.items() if at > time.monotonic()}
             for path in self.journals.due - self._not_before.keys():
@@ -98,43 +105,78 @@ class Reconciler:
         with suppress(OSError):
             await self.journals.sweep()
             await self.ledger.save()
+            # Output that another program has removed from a file also leaves the journal.
+            await self._check_files("placed")
+
+    async def _check_files(self, status: str) -> None:
+        """Schedules a merge of each notebook that has changed, and has a run with this status."""
+        for path, record in list(self.ledger.records.items()):
+            if any(entry.status == status for entry in record.entries.values()):
+                with suppress(OSError):
+                    if await asyncio.to_thread(present_stamp, self._contents._get_os_path(path)) != record.stamp:
+                        self.journals.due.add(path)
 
     async def _merge(self, path: str) -> None:
         entries = self.ledger.entries()
-        runs = self.journals.runs(path)
-        if all(run.id in entries and entries[run.id].status == "dropped" for run in runs):
+        runs = [run for run in self.journals.runs(path) if entries.get(run.id, Entry()).status != "dropped"]
+        if not runs:
             return
-        os_path = self._contents._get_os_path(path)
-        file = await asyncio.to_thread(NotebookFile, os_path)
-        record = self.ledger.of(path)
+        os_path, record = self._contents._get_os_path(path), self.ledger.of(path)
+        stamp = await asyncio.to_thread(present_stamp, os_path)
+        try:
+            file = await asyncio.to_thread(NotebookFile, os_path)
+        except (FileNotFoundError, NotADirectoryError, IsADirectoryError, ValueError):
+            _hold(record, runs, stamp)
+        else:
+            await self._merge_file(path, file, record, runs)
+        # A sweep may have removed the record while it had no entry.
+        self.ledger.records[path] = record
+        await self.ledger.save()
+
+    async def _merge_file(self, path: str, file: NotebookFile, record: Record, runs: list[Run]) -> None:
         record.resolve_intent(file.hash)
         _note_other_writers(record, file)
-        merged = await asyncio.to_thread(merge, file.notebook, runs, dict(record.entries), record.edited_at, record.saved_at)
-        self.ledger.records[path] = record
+        state = File(file.notebook, file.hash, record.bases_of(file.hash), record.edited_at)
+        merged = await asyncio.to_thread(merge, state, runs, dict(record.entries))
         if merged.written:
-            await self._write(os_path, file, record, merged, is_final=all(run.state == "ended" for run in runs))
+            await self._write(path, file, record, merged, is_final=all(run.state == "ended" for run in runs))
             self._not_before[path] = time.monotonic() + PAUSE_S + file.status.st_size / BYTES_PER_S
         else:
             record.entries = merged.entries
-        await self.ledger.save()
+        if any(record.entries.get(run.id, Entry()).status == "dropped" for run in runs):
+            spawn(self.journals.refresh(path, WAIT_S))
 
-    async def _write(self, os_path: str, file: NotebookFile, record: Record, merged: Merged, is_final: bool) -> None:
+    async def _write(self, path: str, file: NotebookFile, record: Record, merged: Merged, is_final: bool) -> None:
+        contents = self._contents
         if not file.is_writable:
             raise PermissionError("the file is read-only")
-        content = await asyncio.to_thread(serialized, merged.notebook)
+        # Jupytext takes the code from the text half of a pair, which git or an editor may have changed.
+        if contents.is_extended and code_checksum(await contents.read_unmerged(path)) != code_checksum(file.notebook):
+            raise ValueError("a paired file has other code")
         before = record.lineage or {"origin": file.hash, "modified": file.stamp[0], "runs": {}, "isFinal": True}
         runs = before["runs"] | {run.cell_id: [run.id, run.content_revision] for run in merged.written}
-        lineage = before | {"hash": hash_of(content), "runs": runs, "isFinal": is_final}
-        record.intent = Record(merged.entries, lineage=lineage)
-        await self.ledger.save()
-        notary = self._contents.notary
-        await asyncio.to_thread(file.pass_on_trust, notary, content, merged.own_cells)
+
+        async def replace_file(content: bytes) -> None:
+            lineage = before | {"hash": hash_of(content), "runs": runs, "isFinal": is_final}
+            record.intent = Record(merged.entries_in(lineage["hash"]), lineage=lineage)
+            await self.ledger.save()
+            record.stamp = await asyncio.to_thread(file.replace, content, contents._keep_previous(file.path))
+            record.resolve_intent(lineage["hash"])
+
+        own_cells = {entry.index for entry in merged.entries.values() if entry.status == "placed" and entry.is_trusted}
+        notebook = await asyncio.to_thread(file.with_trust, contents.notary, merged.notebook, own_cells)
         # The states in the middle of a run would push others out of the history and of the signature store.
-        keep = self._contents._keep_previous(os_path) if before["isFinal"] else None
-        record.stamp = await asyncio.to_thread(file.replace, content, keep)
-        record.resolve_intent(lineage["hash"])
-        if not before["isFinal"]:
-            await asyncio.to_thread(notary.unsign, file.notebook)
+        with merging(MergeWrite(file.path, replace_file)), nullcontext() if is_final else without_versions():
+            await contents.save_merged(notebook, path)
+        if not before["isFinal"] and record.lineage and record.lineage["hash"] != file.hash:
+            await asyncio.to_thread(contents.notary.unsign, file.notebook)
+
+
+def _hold(record: Record, runs: Iterable[Run], stamp: list[float] | None) -> None:
+    """The file is missing, damaged, or a text notebook, which cannot store outputs."""
+    record.stamp = stamp
+    for run in runs:
+        record.entries[run.id] = replace(record.entries.get(run.id, Entry()), status="conflict")
 
 
 def _note_other_writers(record: Record, file: NotebookFile) -> None:

@@ -25,11 +25,11 @@ class Run:
     cell_id: str
     source: str
     requested_at: float
-    # What the page knew of the cell's place in the file. Other clients send none.
+    # The page's description of the notebook that ran (`Hint` in api.ts). Other clients send none.
     hint: Json | None = None
     # If a console shares the kernel, an unknown cell may be one of the console's.
     is_in_notebook: bool = True
-    # When its client first connected. Without a hint, the client is assumed to know the file of that time.
+    # Unused, but a server of 0.4.0 cannot read a run without it.
     connected_at: float = 0
     # queued, running or ended
     state: str = "queued"

@@ -53,7 +53,8 @@ class SupervisedProvisioner(KernelProvisionerBase):
                 env["REGENT_RESTORE"] = "1"
         request = {"command": cmd, "cwd": cwd, "env": env, "isRecovery": self.is_recovery}
         self.is_recovery = False
-        await registry.start(kernel_record(self._id, manager.kernel_name, cwd, kwargs["own_env"], sessions), request)
+        record = kernel_record(self._id, manager.kernel_name, cwd, kwargs["own_env"], sessions)
+        await registry.start(registry.records.get(self._id, {}) | record, request)
         return {}
 
     async def poll(self) -> int | None:

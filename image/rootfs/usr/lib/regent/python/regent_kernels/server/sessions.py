@@ -1,9 +1,11 @@
 """Keeps each kernel's sessions in its record, so that the next Jupyter has them."""
 
+from contextlib import suppress
 from typing import Any
 
 from jupyter_core.utils import ensure_async
 from jupyter_server.services.sessions.sessionmanager import SessionManager
+from tornado.web import HTTPError
 
 from ..link import Json
 from .provisioner import additions
@@ -42,4 +44,13 @@ class SessionsManager(SessionManager):
 
     async def _record(self, kernel_id: str, fields: Json) -> None:
         rows = self.cursor.execute("SELECT session_id, path, name, type FROM session WHERE kernel_id=?", (kernel_id,)).fetchall()
+        # VS Code invents a path for its session. Its cells belong to no file, so their outputs are not kept.
+        fileless = [path for _, path, _, kind in rows if kind == "notebook" and await self._lacks_file(path)]
+        if fileless or "fileless" in registry.records.get(kernel_id, {}):
+            fields = {**fields, "fileless": fileless}
         await registry.describe(kernel_id, {"sessions": list(map(list, rows)), **fields})
+
+    async def _lacks_file(self, path: str | None) -> bool:
+        with suppress(HTTPError):
+            return not await ensure_async(self.contents_manager.file_exists(path or ""))
+        return False

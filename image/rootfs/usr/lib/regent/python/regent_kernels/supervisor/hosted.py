@@ -5,7 +5,7 @@ import uuid
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from ..link import Json, Link
 from ..tasks import Changes, spawn
@@ -26,7 +26,6 @@ class Client:
     position: int
     received: int = 0
     link: Link | None = None
-    first_seen_at: float = field(default_factory=time.time)
     left_at: float = 0
     size: tuple[int, int] | None = None
     # It is a page that can update the text of a widget without drawing the widget again.

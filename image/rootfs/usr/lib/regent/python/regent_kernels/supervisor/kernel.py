@@ -104,7 +104,7 @@ class Kernel(Hosted):
             if header["channel"] == "stdin":
                 self.journal.on_input_reply(parts)
             elif header["channel"] == "shell" and regent_settings.keeps_outputs():
-                self.journal.on_request(client.owner, client.first_seen_at, parts, self.record["sessions"])
+                self.journal.on_request(client.owner, parts, self.record["sessions"], self.record.get("fileless", ()))
 
     def answer(self, run_id: str, prompt_id: str, value: str) -> None:
         """Answers a request for input that went to another client, unless it has been answered."""
@@ -117,7 +117,7 @@ class Kernel(Hosted):
     def leave_runs_to_pages(self) -> None:
         """After a shutdown by the user, a page that is open decides whether its results are saved."""
         if self._is_exit_requested:
-            self.flusher.erase([run.id for run in self.journal.runs.by_id.values() if run.is_attended])
+            self.journal.forget([run.id for run in self.journal.runs.by_id.values() if run.is_attended])
 
     def client_joined(self) -> None:
         self._update_attendance()

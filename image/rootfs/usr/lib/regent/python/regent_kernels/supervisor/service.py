@@ -108,7 +108,10 @@ class Service:
                 hosted.control(parts)
             case "journal" if isinstance(hosted, Kernel):
                 hosted.journal.set_stored(call["stored"])
-                if hosted.flusher.erase(call["dropped"]):
+                hosted.journal.forget(call["dropped"])
+                for run_id, mark in call.get("cleared", {}).items():
+                    hosted.journal.clear(run_id, mark)
+                if hosted.flusher.has_erasures and not call.get("canWait"):
                     await asyncio.wait([hosted.flusher.flush()], timeout=FLUSH_TIMEOUT_S)
                 return hosted.journal.runs.update_since(call["since"])
             case "answer" if isinstance(hosted, Kernel):
