@@ -19,6 +19,10 @@ export const limits = {
   'servers.killedLeader': { unit: '× local', released: 1.8, goal: 1.5, guard: 2.5 },
   'failover.leader': { unit: '× Swarm', released: 0.17, goal: 0.25, guard: 0.25 },
   'failover.spread': { unit: '× Swarm', released: 0.12, goal: 0.15, guard: 0.15 },
+  'release.save': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
+  'release.cell': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
+  'release.print': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
+  'release.failover': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
   // The baseline takes only 4 to 9 ms, so this ratio is the noisiest.
   'everyday.save': { unit: '× plain', released: 5, goal: 3, guard: 8 },
   'everyday.open': { unit: '× plain', released: 2, goal: 3, guard: 3.5 },

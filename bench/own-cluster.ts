@@ -10,7 +10,11 @@ const launcher = join(import.meta.dirname, '../regent');
 
 /** Runs a command and returns its standard output. Its progress goes to the terminal. */
 export function regent(...args: readonly string[]): string {
-  return execFileSync(launcher, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  return launch(launcher, args);
+}
+
+export function launch(program: string, args: readonly string[]): string {
+  return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
 export interface OwnCluster {

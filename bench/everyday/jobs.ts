@@ -68,14 +68,19 @@ export async function timeJobs(client: JupyterClient, idleMs?: number): Promise<
   return samples;
 }
 
-async function timeRequest(client: JupyterClient, method: string, path: string, body?: object): Promise<{ ms: number; body: string }> {
+export async function timeRequest(
+  client: JupyterClient,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<{ ms: number; body: string }> {
   const startMs = performance.now();
   const answer = await client.request(method, `/api/contents/${path}`, body);
   return { ms: performance.now() - startMs, body: answer ?? assert.fail(`${path} is missing`) };
 }
 
 /** Each version has a new signature, as after an edit. */
-function notebook(version: string): object {
+export function notebook(version: string): object {
   const cells = Array.from({ length: 20 }, (_, k) => ({
     id: `cell-${k}`,
     cell_type: 'code',

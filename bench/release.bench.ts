@@ -1,0 +1,84 @@
+/** Saves, cells and failovers against the last release. Both have a local cluster on this machine, and they take turns. */
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { prepareRelease } from '../test/hosts/releases.ts';
+import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
+import { thisCheckout } from '../test/hosts/test-host.ts';
+import { deferCleanup } from './cleanup.ts';
+import { cellsPerSample, printedLines, timeCells } from './everyday/cells.ts';
+import { notebook, timeRequest } from './everyday/jobs.ts';
+import { freePort } from './free-port.ts';
+import { median } from './median.ts';
+import { launch, spread, type OwnCluster } from './own-cluster.ts';
+import type { Row } from './run.ts';
+import { docker } from './swarm.ts';
+import { untilCellRuns } from './until-cell-runs.ts';
+
+const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 8);
+const savesPerRound = 15;
+/** A cluster does some of its work after a save or a failover, which must not slow the other one. */
+const settleMs = 4_000;
+const subjects = {
+  save: 'A save',
+  cell: `${cellsPerSample} cells`,
+  print: `A cell that prints ${printedLines.toLocaleString('en')} lines`,
+  failover: 'A killed leader, until a cell runs',
+};
+type Subject = keyof typeof subjects;
+
+interface Contestant extends OwnCluster {
+  readonly regent: (command: string, ...args: readonly string[]) => string;
+  readonly samples: Record<Subject, number[]>;
+}
+
+export default async function measure(): Promise<readonly Row[]> {
+  using cleanup = new DisposableStack();
+  const previous = await start(cleanup, 'a', await prepareRelease('48c385b3'));
+  const current = await start(cleanup, 'b', thisCheckout);
+  for (const time of [timeWork, timeFailover]) {
+    for (let round = 0; round < rounds; round += 1) {
+      for (const contestant of round % 2 === 0 ? [previous, current] : [current, previous]) {
+        await pause(settleMs);
+        await time(contestant);
+      }
+    }
+  }
+  return (Object.keys(subjects) as Subject[]).flatMap((subject): Row[] => {
+    const [before, now] = [previous.samples[subject], current.samples[subject]];
+    const slowdown = median(now) / median(before);
+    return [
+      { what: `${subjects[subject]}: 0.4.0`, measured: spread(before).text },
+      { what: 'The same now', measured: spread(now).text, ratio: 1 / slowdown, figure: [`release.${subject}`, slowdown] },
+    ];
+  });
+}
+
+async function start(cleanup: DisposableStack, suffix: string, checkout: string): Promise<Contestant> {
+  const name = `bench${process.pid.toString(36)}${suffix}`;
+  const regent: Contestant['regent'] = (command, ...args) => launch(join(checkout, 'regent'), [command, '--name', name, ...args]);
+  cleanup.use(deferCleanup(() => regent('down', '--purge', '--quiet')));
+  const up = JSON.parse(regent('up', '--listen', `127.0.0.1:${await freePort()}`, '--json', '--quiet')) as Omit<OwnCluster, 'name'>;
+  return { name, ...up, regent, samples: { save: [], cell: [], print: [], failover: [] } };
+}
+
+async function timeWork({ jupyterUrl, samples }: Contestant): Promise<void> {
+  await using client = await JupyterClient.open(process.pid, jupyterUrl);
+  for (let k = 0; k < savesPerRound; k += 1) {
+    // A page's plugin adds this field.
+    const model = { ...notebook(`version ${samples.save.length}`), regent_outputs: {} };
+    samples.save.push((await timeRequest(client, 'PUT', 'release.ipynb', model)).ms);
+  }
+  await pause(settleMs);
+  const { cell, print } = await timeCells(client, 'release.ipynb', 1);
+  samples.cell.push(...cell);
+  samples.print.push(...print);
+}
+
+async function timeFailover({ name, jupyterUrl, token, dockerHost, regent, samples }: Contestant): Promise<void> {
+  const { containers } = JSON.parse(regent('status', '--json')) as { containers: readonly { name: string; containerId: string }[] };
+  const leader = containers.find((container) => container.name === `${name}-0`)?.containerId ?? '';
+  samples.failover.push(await untilCellRuns(new URL(jupyterUrl).origin, token, () => void docker(dockerHost, 'kill', leader)));
+  // This waits until the cluster is healthy again.
+  regent('up', '--json', '--quiet');
+  await pause(settleMs);
+}
