@@ -19,11 +19,12 @@ try:
 except OSError:
     pass
 
-c.KernelProvisionerFactory.default_provisioner_name = "regent"
-c.ServerApp.contents_manager_class = "regent_outputs.contents.OutputsContentsManager"
-# regent_versions keeps deleted files. A desktop trash would be invisible, and would never expire.
-c.FileContentsManager.delete_to_trash = False
-c.FileContentsManager.always_delete_dir = True
+# A server that the user has installed keeps its own contents manager.
+if sys.prefix == "/opt/jupyter":
+    c.ServerApp.contents_manager_class = "regent_outputs.contents.OutputsContentsManager"
+    # regent_versions keeps deleted files. A desktop trash would be invisible, and would never expire.
+    c.FileContentsManager.delete_to_trash = False
+    c.FileContentsManager.always_delete_dir = True
 # A terminal that is opened for no folder begins where the notebooks are: what is written elsewhere ends with the container.
 in_notebooks = '[ "$PWD" != /home/regent ] || cd /shared/notebooks; exec /bin/bash -l'
 c.ServerApp.terminado_settings = {"shell_command": ["/usr/lib/regent/expendable", "/bin/sh", "-c", in_notebooks]}

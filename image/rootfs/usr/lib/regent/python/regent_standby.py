@@ -20,6 +20,7 @@ import sys
 from contextlib import suppress
 
 import regent_sessions
+from regent_kernels.user_python import USER_PYTHON
 
 CONTROL = "/run/regent/jupyter/control"
 # Tells runit's finish script that it was asked to end.
@@ -63,6 +64,8 @@ def main():
     logging.setLogRecordFactory(LogRecord)
     # Before all else: a request that comes while the server is being built waits at the socket.
     control = listen(CONTROL)
+    # Extensions start language servers, jobs and kernels with this path, and those need the notebook's packages.
+    sys.executable = USER_PYTHON
 
     import asyncio
 

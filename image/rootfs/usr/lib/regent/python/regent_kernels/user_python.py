@@ -1,7 +1,6 @@
 """Kernels use the Python that has the user's packages, and are first in line for the OOM killer."""
 
 import os
-import sys
 
 from regent_packages import layout
 
@@ -10,5 +9,7 @@ EXPENDABLE = "/usr/lib/regent/expendable"
 
 
 def user_command(command: list[str]) -> list[str]:
-    is_default = command[0] in (sys.executable, f"{layout.OLD_VENV}/bin/python")
-    return [USER_PYTHON, *command[1:]] if is_default and os.access(USER_PYTHON, os.X_OK) else command
+    """A Jupyter or a kernelspec of an earlier release names the default Python by another path."""
+    if command[0] not in (USER_PYTHON, layout.IMAGE_PYTHON, f"{layout.OLD_VENV}/bin/python"):
+        return command
+    return [USER_PYTHON if os.access(USER_PYTHON, os.X_OK) else layout.IMAGE_PYTHON, *command[1:]]

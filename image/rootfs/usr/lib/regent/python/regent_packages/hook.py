@@ -15,6 +15,8 @@ _PACKAGES = f"{layout.VENV}/{layout.SITE_PACKAGES}"
 _RETRY_S = 30
 # `site` lists the .pth files before this module runs, so it may have missed one that is younger.
 _STARTUP_NS = 2 * 10**9
+_OOM_SCORE = "/proc/self/oom_score_adj"
+_SERVER_OOM_SCORE = b"500\n"
 
 
 def _path_files() -> dict[str, int]:
@@ -90,7 +92,19 @@ def _use_old_packages() -> None:
         pass
 
 
+def _yield_to_jupyter() -> None:
+    """A job that a server extension starts has inherited the server's priority. It gets a kernel's, as from `expendable`."""
+    try:
+        if layout.read(_OOM_SCORE) == _SERVER_OOM_SCORE:
+            os.nice(10)
+            with open(_OOM_SCORE, "wb", buffering=0) as file:
+                file.write(b"1000")
+    except OSError:
+        pass
+
+
 def _start() -> None:
+    _yield_to_jupyter()
     regent_bytecode.install()
     regent_import_hooks.install()
     if layout.INSTALLING in os.environ:

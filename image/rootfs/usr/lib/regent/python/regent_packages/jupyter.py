@@ -1,4 +1,6 @@
-"""Jupyter runs on the image's Python, so it must be told where packages install their data and configuration."""
+"""Jupyter's libraries search only the environment of the Python that runs them. These functions add the other one."""
+
+from types import ModuleType
 
 from jupyter_core import paths
 
@@ -11,10 +13,18 @@ def _prepend(folders: list[str], folder: str) -> None:
 
 
 def find_data() -> None:
-    """Kernelspecs, prebuilt extensions and templates."""
+    """The user's kernelspecs, prebuilt extensions and templates, for the image's Python."""
     _prepend(paths.ENV_JUPYTER_PATH, f"{layout.VENV}/share/jupyter")
 
 
 def find_config() -> None:
     """The server calls this only after it has started, so that a package cannot keep it from starting in every container."""
     _prepend(paths.ENV_CONFIG_PATH, f"{layout.VENV}/etc/jupyter")
+
+
+def find_image(_paths: ModuleType) -> None:
+    """The image's data and configuration, for the notebook's Python. The order of the folders is the same as in the server."""
+    _prepend(paths.SYSTEM_JUPYTER_PATH, f"{layout.IMAGE}/share/jupyter")
+    _prepend(paths.SYSTEM_CONFIG_PATH, f"{layout.IMAGE}/etc/jupyter")
+    # Otherwise a package's python3 kernelspec would hide one that the user has installed from another environment.
+    paths.prefer_environment_over_user = lambda: bool(paths.envset("JUPYTER_PREFER_ENV_PATH"))

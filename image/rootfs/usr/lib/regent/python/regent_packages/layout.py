@@ -8,7 +8,9 @@ import sys
 # Lets a folder stand for a container's root.
 ROOT = os.environ.get("REGENT_PACKAGES_ROOT", "")
 SITE_PACKAGES = f"lib/python3.{sys.version_info.minor}/site-packages"
-IMAGE_PACKAGES = f"{ROOT}/opt/jupyter/{SITE_PACKAGES}"
+IMAGE = f"{ROOT}/opt/jupyter"
+IMAGE_PYTHON = f"{IMAGE}/bin/python"
+IMAGE_PACKAGES = f"{IMAGE}/{SITE_PACKAGES}"
 MODULES = os.path.dirname(os.path.dirname(__file__))
 PROGRAMS = f"{os.path.dirname(MODULES)}/bin"
 
