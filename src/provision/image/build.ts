@@ -30,6 +30,7 @@ import {
 } from './image.ts';
 import { resolvePackages } from './packages.ts';
 import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
+import { refuseUnsupported } from './unsupported.ts';
 import { fetchWheels } from './wheels.ts';
 
 /**
@@ -48,6 +49,7 @@ export async function buildImage(
   const { addedLock } = nodeImage(cache, packages, renewed);
   if (packages.requirements.trim() !== '' && !existsSync(addedLock))
     await timed(log, 'versions of your packages', () => resolvePackages(cache, packages, addedLock));
+  await refuseUnsupported(cache, packages, addedLock);
   const image = nodeImage(cache, packages, renewed);
   await mkdir(dirname(image.path), { recursive: true });
   await provideEtcd(cache, image.etcdPath, log, renewed !== undefined);

@@ -23,16 +23,23 @@ export interface NotebookPackages {
   readonly kind: 'full' | 'minimal';
   /** The text of the user's pip requirements; may be empty. */
   readonly requirements: string;
+  /** The requirements that the cluster has had so far, whose unsupported packages are tolerated. They do not affect the image. */
+  readonly previous?: string;
   /** Names of extra Debian packages. Default: none. */
   readonly debian?: readonly string[];
 }
 
-/** @param requirements the text of the `requirements` file */
+/**
+ * @param requirements the text of the `requirements` file
+ * @param previous its text as the cluster has had it so far
+ */
 export function packagesOf(
   { notebook, debianPackages }: Pick<Settings, 'notebook' | 'debianPackages'>,
   requirements = '',
+  previous?: string,
 ): NotebookPackages {
-  return { kind: notebook, requirements, ...(debianPackages && { debian: [...new Set(debianPackages)].toSorted() }) };
+  const debian = debianPackages && [...new Set(debianPackages)].toSorted();
+  return { kind: notebook, requirements, ...(debian && { debian }), ...(previous !== undefined && { previous }) };
 }
 
 export const defaultPackages: NotebookPackages = { kind: 'full', requirements: '' };

@@ -7,12 +7,15 @@ import { withLock } from '../../util/lock.ts';
 import type { Phase } from '../../util/phase.ts';
 import { isCommandInCopy } from '../versions/manifest.ts';
 import { cacheDirectory, nodeImage, type NodeImage, type NotebookPackages } from './image.ts';
+import { refuseUnsupported } from './unsupported.ts';
 
 /** How long to wait for a concurrent image build, whose result is then reused. */
 const buildLockWaitMs = 15 * 60_000;
 
 export async function provideImage(image: string | undefined, packages: NotebookPackages, phase: Phase): Promise<NodeImage> {
   const built = nodeImage(cacheDirectory(), packages);
+  // The image may have been built for another cluster.
+  if (built.exists) await refuseUnsupported(cacheDirectory(), packages, built.addedLock);
   if (existsSync(join(cacheDirectory(), 'bin/etcdutl')) && (built.exists || image !== undefined)) return built;
   if (isCommandInCopy())
     throw new UsageError('a versioned copy of Regent cannot build images', { next: 'Use a checkout or the installed package.' });

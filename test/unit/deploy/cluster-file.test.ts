@@ -89,6 +89,23 @@ test('a second workstation without the named files resolves the same deployment'
   assert.deepEqual([second.deployment, second.secrets, warnings.length], [first.deployment, first.secrets, 2]);
 });
 
+test('a deployed cluster or a backup that lists an unsupported package gets a warning', async () => {
+  const warnings: string[] = [];
+  const file = read(`${minimal}requirements: list.txt\n`);
+  writeFileSync(join(file.path, '../list.txt'), 'Jupyter_Collaboration>=4\nsix\n');
+  const secrets = { 'file/requirements': btoa('jupyter-collaboration\n') };
+  const { packages } = await resolveTarget({
+    file,
+    record: null,
+    secrets,
+    prefersLocalImage: false,
+    warn: (line) => void warnings.push(line),
+  });
+  assert.match(warnings.join(), /^jupyter-collaboration is disabled, because it cannot work in a cluster: real-time collaboration/);
+  // A host that builds the image needs this to tolerate the package.
+  assert.equal(packages?.previous, 'jupyter-collaboration\n');
+});
+
 test('requirements over a limit are refused, unless the cluster or the backup has a copy', async () => {
   const warnings: string[] = [];
   const file = read(`${minimal}requirements: list.txt\n`);

@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { MachineError, UsageError } from '../../../src/domain/errors.ts';
-import { cacheDirectory } from '../../../src/provision/image/image.ts';
+import { buildImage } from '../../../src/provision/image/build.ts';
+import { cacheDirectory, nodeImage } from '../../../src/provision/image/image.ts';
 import { resolvePackages, explainPipFailure } from '../../../src/provision/image/packages.ts';
 import { readRequirements } from '../../../src/provision/image/requirements-file.ts';
+import { refuseUnsupported, warnOfUnsupported } from '../../../src/provision/image/unsupported.ts';
 import { fetchWheels, pythonOf } from '../../../src/provision/image/wheels.ts';
 import { skipUnless } from '../../prerequisites.ts';
 
@@ -129,5 +131,33 @@ describe('packages from a local directory', { skip: skipUnless(hasPip, 'pip is m
       }
       rmSync(folder, { recursive: true });
     }
+  });
+
+  test('are refused if they cannot work in a cluster, also as a dependency, unless the cluster already has them', async (t) => {
+    const cache = mkdtempSync(join(tmpdir(), 'regent-packages-'));
+    t.after(() => rmSync(cache, { recursive: true }));
+    symlinkSync(join(cacheDirectory(), 'python'), join(cache, 'python'));
+    execFileSync(python, ['-c', makeWheel, cache, 'jupyter_server_ydoc', '1.0', 'py3-none-any', '']);
+    execFileSync(python, ['-c', makeWheel, cache, 'chat', '1.0', 'py3-none-any', 'jupyter-server-ydoc']);
+    const packages = (list: string, previous?: string) => {
+      const local = `--no-index\n--find-links ${cache}\n`;
+      return { kind: 'minimal', requirements: local + list, ...(previous !== undefined && { previous: local + previous }) } as const;
+    };
+    const build = (list: string): Promise<unknown> => buildImage(cache, () => undefined, packages(list));
+    await assert.rejects(build('Jupyter.Server_ydoc'), {
+      code: 'REGENT_USAGE',
+      message: /^--requirements: jupyter-server-ydoc cannot work in a cluster: real-time collaboration/,
+    });
+    await assert.rejects(build('chat'), /jupyter-server-ydoc, which one of the listed packages requires, cannot work/);
+
+    const { addedLock } = nodeImage(cache, packages('chat'));
+    // The second one has never been resolved in this cache.
+    for (const previous of ['chat', 'chat==1.0']) {
+      await refuseUnsupported(cache, packages('chat', previous), addedLock);
+      const warnings: string[] = [];
+      warnOfUnsupported(cache, packages('chat', previous), (line) => warnings.push(line));
+      assert.match(warnings.join(), /^jupyter-server-ydoc is disabled/);
+    }
+    await assert.rejects(refuseUnsupported(cache, packages('chat', 'gone'), addedLock), /cannot work in a cluster/);
   });
 });

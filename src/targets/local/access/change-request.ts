@@ -66,7 +66,8 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
 
   async function loadImage(): Promise<string> {
     const phase = phasesOf(output);
-    const { imageTag: tag, imagePath } = await localSettings({ settings, imageInputs, runningImage: null }, phase, warn);
+    const plan = { settings, imageInputs, runningImage: null, previousRequirements: saved.imageInputs['requirements'] };
+    const { imageTag: tag, imagePath } = await localSettings(plan, phase, warn);
     if (tag === cluster.image) return tag;
     // An interrupted attempt may have left other content under this tag.
     rmSync(savedArchivePath(name, tag), { force: true });

@@ -32,6 +32,8 @@ export interface StartPlan extends MergedSettings, Pick<SavedSettings, 'addresse
   readonly runningImage: string | null;
   /** Set if a stopped cluster starts with the image that it last ran, whatever has happened to the image's inputs. */
   readonly lastImage?: string;
+  /** The text of the requirements that the cluster last had. */
+  readonly previousRequirements: string | undefined;
 }
 
 /**
@@ -51,10 +53,11 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const runningImage = config?.['image'] ?? null;
+  const previousRequirements = saved.imageInputs['requirements'];
 
   if (runningImage !== null) {
     refuseOtherImage(merged, saved, runningImage, warn);
-    return { ...saved, ...merged, runningImage };
+    return { ...saved, ...merged, runningImage, previousRequirements };
   }
   const inherited = asOptions(merged.inherited);
   if (inherited !== '' && !output.quiet && !output.json) warn(`using saved settings: ${inherited} (--unset NAME or --reset forgets them)`);
@@ -65,7 +68,7 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const addresses = Object.entries(saved.addresses).filter(
     ([flag]) => options['reset'] !== true && saved.settings[flag] === merged.explicit[flag],
   );
-  const plan = { ...merged, runningImage, addresses: Object.fromEntries(addresses) };
+  const plan = { ...merged, runningImage, previousRequirements, addresses: Object.fromEntries(addresses) };
   const isSameImage = imageFlags.every((flag) => saved.settings[flag] === merged.explicit[flag]);
   if (cluster?.isVersioned === true && isSameImage && isCommandInCopy())
     return { ...plan, imageInputs: saved.imageInputs, lastImage: cluster.image };

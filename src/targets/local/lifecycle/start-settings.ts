@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { UsageError } from '../../../domain/errors.ts';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { embeddedCalico, isEmbeddedCalico } from '../../../provision/calico.ts';
-import { cacheDirectory, nodeImage, packagesOf, type NodeImage } from '../../../provision/image/image.ts';
+import { cacheDirectory, nodeImage, packagesOf, type NodeImage, type NotebookPackages } from '../../../provision/image/image.ts';
 import { savedArchivePath } from '../image-archives.ts';
 import type { Phase } from '../../../util/phase.ts';
 import type { SavedSettings } from '../saved-settings.ts';
@@ -13,11 +13,13 @@ import { etcdOf, nodeOf } from '../../../provision/versions/contents.ts';
 import { commandVersion, isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { versions } from '../versions/store.ts';
 import { imageArchive, provideImage } from '../../../provision/image/provide.ts';
+import { warnOfUnsupported } from '../../../provision/image/unsupported.ts';
 
 interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
   readonly settings: Settings;
   readonly runningImage: string | null;
   readonly lastImage?: string;
+  readonly previousRequirements?: string | undefined;
 }
 
 /**
@@ -29,7 +31,9 @@ interface ImagePlan extends Pick<SavedSettings, 'imageInputs'> {
  */
 export async function localSettings(plan: ImagePlan, phase: Phase, warn: (message: string) => void): Promise<LocalSettings> {
   const { settings } = plan;
-  const image = await chooseImage(plan, phase, warn);
+  const packages = packagesOf(settings, plan.imageInputs['requirements'], plan.previousRequirements);
+  const image = await chooseImage(plan, packages, phase, warn);
+  warnOfUnsupported(cacheDirectory(), packages, warn);
   const sourceDir = versions.path(commandVersion());
   const machineMib = totalmem() / 1024 ** 2;
   return {
@@ -63,12 +67,12 @@ function calicoFolder({ calicoBinDir }: Settings, sourceDir: string): string {
 
 /** A running cluster keeps its image, also after `image --renew`, so that its containers never differ. */
 async function chooseImage(
-  { settings, imageInputs, runningImage, lastImage }: ImagePlan,
+  { settings, runningImage, lastImage }: ImagePlan,
+  packages: NotebookPackages,
   phase: Phase,
   warn: (message: string) => void,
 ): Promise<Pick<NodeImage, 'path' | 'tag'>> {
   const { image } = settings;
-  const packages = packagesOf(settings, imageInputs['requirements']);
   if (lastImage !== undefined) return { tag: lastImage, path: savedArchivePath(settings.name, lastImage) };
   if (runningImage === null) {
     const built = await provideImage(image, packages, phase);

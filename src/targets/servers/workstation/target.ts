@@ -23,6 +23,7 @@ import { chooseStrategy, etcdMinorOf } from '../../../provision/versions/compati
 import { commandVersion } from '../../../provision/versions/manifest.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
+import { refuseUnsupported, warnOfUnsupported } from '../../../provision/image/unsupported.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
 import { absentArtifact, etcdArtifact, imageArtifact, localBuilder, programArtifacts } from './artifacts.ts';
 import { refuse } from './cluster-file.ts';
@@ -45,7 +46,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const release = { formats, etcdMinor: etcdMinorOf(installationRoot) };
   requireCompatible(request, release);
   const secrets = readNamedFiles(request);
-  const { tag, artifact, ...image } = chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
+  const { tag, artifact, ...image } = await chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
   const [mesos, calico] = [await chooseEngine(request, 'mesos'), await chooseEngine(request, 'calico')];
   const values = Object.entries(file.values)
     .filter(([flag]) => !workstationOnly.includes(flag))
@@ -141,13 +142,16 @@ async function chooseEngine(request: TargetRequest, name: 'mesos' | 'calico'): P
 
 type ImageChoice = Pick<Target, 'imageInputs' | 'packages'> & { readonly tag: string; readonly artifact: Artifact };
 
-function chooseImage(request: TargetRequest, requirements: string): ImageChoice {
+async function chooseImage(request: TargetRequest, requirements: string): Promise<ImageChoice> {
   const { file, record, prefersLocalImage } = request;
   if (file.settings.image !== undefined) return ownImage(request, file.settings.image);
-  const packages = packagesOf(file.settings, requirements);
+  const packages = packagesOf(file.settings, requirements, fromBase64(request.secrets['file/requirements'] ?? ''));
   // Without a cache, the tag depends neither on resolved versions nor on a renewal.
   const imageInputs = nodeImage('/nonexistent', packages).tag;
   const local = nodeImage(cacheDirectory(), packages);
+  // Otherwise the build checks this.
+  if (local.exists) await refuseUnsupported(cacheDirectory(), packages, local.addedLock);
+  warnOfUnsupported(cacheDirectory(), packages, request.warn);
   const keepsDeployed = record?.imageInputs === imageInputs && !(prefersLocalImage && local.exists);
   const tag = keepsDeployed ? record.deployment.image.tag : local.tag;
   const artifact = local.exists && tag === local.tag ? imageArtifact(tag, local.path) : absentArtifact(imageArtifactPath(tag));

@@ -12,6 +12,7 @@ from jupyter_server.serverapp import ServerApp
 from jupyter_server.services.contents.manager import ContentsManager
 
 from regent_kernels.tasks import spawn
+from regent_packages import unsupported
 
 # These do nothing without a request, and a standby needs them to prepare its first page.
 BUILT_IN = ("jupyter_server_terminals", "jupyterlab", "notebook_shim")
@@ -19,6 +20,14 @@ BUILT_IN = ("jupyter_server_terminals", "jupyterlab", "notebook_shim")
 
 class DeferringServerApp(ServerApp):
     _promotion: asyncio.Future[None] | None = None
+
+    @override
+    def init_server_extensions(self) -> None:
+        # The image has these if a cluster listed their packages before that was refused.
+        for name in unsupported.SERVER_EXTENSIONS.keys() & self.jpserver_extensions.keys():
+            self.log.warning("The server extension %s is disabled: %s", name, unsupported.SERVER_EXTENSIONS[name])
+            self.jpserver_extensions[name] = False
+        super().init_server_extensions()
 
     @override
     def load_server_extensions(self) -> None:
