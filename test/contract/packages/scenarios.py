@@ -260,6 +260,13 @@ def test_an_install_says_once_that_a_server_extension_is_not_loaded(world):
     assert (first.install("touch a.py"), first.log) == (0, "")
 
 
+def test_an_install_for_the_user_is_refused_and_changes_nothing(world):
+    first = world.container("first")
+    status, output = first.attempt(f"pip install --no-index --user {world.wheel('a', 1)}")
+    assert status == 1 and "Can not perform a '--user' install" in output, output
+    assert first.packages() == {} and not (world.home / ".local").exists()
+
+
 def test_an_install_says_that_an_exporter_is_not_loaded(world):
     first = world.container("first")
     entry = "[nbconvert.exporters]\\nours = ours:Exporter\\n"

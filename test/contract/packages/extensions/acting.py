@@ -2,6 +2,8 @@
 
 import asyncio
 import socket
+import subprocess
+import sys
 import threading
 
 from jupyter_server.base.handlers import APIHandler
@@ -26,6 +28,13 @@ class ReportHandler(APIHandler):
         self.finish(report)
 
 
+class JobHandler(APIHandler):
+    @authenticated
+    def get(self):
+        job = "import library; print(library.name, open('/proc/self/oom_score_adj').read(), end='')"
+        self.finish(subprocess.check_output([sys.executable, "-c", job]))
+
+
 def module_of(thread):
     return getattr(getattr(thread, "_target", None), "__module__", None)
 
@@ -41,7 +50,7 @@ def _load_jupyter_server_extension(app):
     settings["replaced"] = app.contents_manager
     settings["contents_manager"] = type("Derived", (app.contents_manager_class,), {})(parent=app, log=app.log)
     # JupyterLab, whose name comes later, has a route for everything below /lab.
-    app.web_app.add_handlers(".*", [("/lab/report", ReportHandler)])
+    app.web_app.add_handlers(".*", [("/lab/report", ReportHandler), ("/lab/job", JobHandler)])
 
 
 async def _start_jupyter_server_extension(app):

@@ -86,7 +86,7 @@ def main():
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
     from regent_outputs import handlers as outputs_handlers
-    from regent_packages import lab
+    from regent_packages import lab, lab_page
     from regent_packages.jupyter import find_config
     from regent_server_extensions import DeferringServerApp
 
@@ -100,7 +100,7 @@ def main():
             super().stop(*args, **kwargs)
 
         def init_server_extensions(self):
-            self.update_config(Config(setup.CONFIG))
+            self.update_config(Config(setup.CONFIG | lab_page.server_config()))
             super().init_server_extensions()
 
         def init_httpserver(self):
@@ -174,6 +174,8 @@ def main():
                 contents = self.web_app.settings["contents_manager"]
                 contents.reconciler.start()
                 contents.history.start_upkeep()
+                # Open pages load further scripts without a reload.
+                self.io_loop.run_in_executor(None, lab_page.update_links)
             return "serving"
 
     regent_lab_state.install()

@@ -5,7 +5,6 @@ import os
 import signal
 import subprocess
 from contextlib import suppress
-from pathlib import Path
 
 from regent_sessions import sessions_of
 
@@ -38,13 +37,16 @@ def save() -> None:
 
 def run(command: list[str]) -> int:
     """Returns the command's exit status."""
+    # An import waits for `sync`, which does not need this module.
+    from . import advice
+
     with store.locked() as shared:
         migration.migrate(shared)
         with replica.locked() as local:
             local.sync()
             # A rollback must not discard earlier changes.
             local.save(shared)
-            known = _server_extensions()
+            unloaded = advice.Unloaded()
             try:
                 with local.changing():
                     _run_installer(command)
@@ -53,19 +55,8 @@ def run(command: list[str]) -> int:
                 return failure.status
             finally:
                 _roll_back(local)
-            if added := ", ".join(sorted(_server_extensions() - known)):
-                warn(f"JupyterLab loads the server extensions or exporters of {added} only if you add them to the `requirements` setting")
+            advice.report(unloaded)
     return 0
-
-
-def _server_extensions() -> set[str]:
-    """The packages with code that Jupyter's server would have to import. It has its own nbconvert."""
-    names = {path.stem for path in Path(layout.VENV).glob("etc/jupyter/jupyter_server_config.d/*.json")}
-    for file in Path(layout.VENV, layout.SITE_PACKAGES).glob("*-info/entry_points.txt"):
-        with suppress(OSError):
-            if b"[nbconvert.exporters]" in file.read_bytes():
-                names.add(file.parent.name.partition("-")[0])
-    return names - {"nbconvert"}
 
 
 def _roll_back(local: replica.Replica) -> None:

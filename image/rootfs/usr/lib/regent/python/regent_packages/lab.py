@@ -9,10 +9,11 @@ from importlib.metadata import PathDistribution
 from pathlib import Path
 from typing import Any
 
+from jsonschema import Draft7Validator
 from jupyter_server.config_manager import recursive_update
 from jupyterlab_server import settings_utils, translation_utils
 
-from . import layout
+from . import lab_page, layout
 
 _PACKAGES = Path(layout.VENV, layout.SITE_PACKAGES)
 _SETTINGS = f"{layout.VENV}/share/jupyter/lab/settings"
@@ -62,6 +63,22 @@ def _translate_schemas() -> None:
     translation_utils.TranslationBundle.update_locale = update_from_packages
 
 
+def _valid_defaults(handler: settings_utils.SchemaHandler, plugin: str, defaults: dict[str, Any]) -> dict[str, Any]:
+    """A default that does not fit its schema would fail the request for all settings, or the plugin in the page."""
+    valid = {}
+    # The plugin may be missing.
+    with suppress(Exception):
+        schema, _ = settings_utils._get_schema(handler.schemas_dir, plugin, {}, handler.labextensions_path)
+        for key, value in defaults.items():
+            try:
+                changed = settings_utils._override(plugin, deepcopy(schema), {plugin: {key: value}})
+                Draft7Validator(changed | {"required": []}).validate({key: changed["properties"][key]["default"]})
+                valid[key] = value
+            except Exception:
+                handler.log.warning("Ignoring a package's invalid default for %s of %s", key, plugin)
+    return valid
+
+
 def _find_default_settings() -> None:
     """JupyterLab reads them only at its start, which users cannot repeat."""
     initialize = settings_utils.SchemaHandler.initialize
@@ -71,7 +88,7 @@ def _find_default_settings() -> None:
         try:
             additions, problem = settings_utils._get_overrides(_SETTINGS)
             self.overrides = deepcopy(self.overrides)
-            recursive_update(self.overrides, additions)
+            recursive_update(self.overrides, {plugin: _valid_defaults(self, plugin, each) for plugin, each in additions.items()})
         except Exception as error:
             problem = error
         if problem:
@@ -81,6 +98,7 @@ def _find_default_settings() -> None:
 
 
 def install() -> None:
+    lab_page.install()
     _find_translations()
     _translate_schemas()
     _find_default_settings()
