@@ -262,6 +262,32 @@ async def other_writers(_):
 
 
 @scenario
+async def store_of_release_0_4(server):
+    """a store without copies opens, with the first checkpoint that release 0.4.0 left in incoming"""
+    sh(f"mkdir -p {FOLDER}/incoming; printf first > {FOLDER}/incoming/{int(time.time() * 1000)}+a.ipynb")
+    await server.write_notebook("a.ipynb", "saved")
+    sh("rm a.ipynb")
+    await server.restore("a.ipynb")
+    assert b"saved" in sh("cat a.ipynb")
+    same(await server.revert("a.ipynb"), b"first")
+
+
+@scenario
+async def saves_go_first(server):
+    """the store records nothing in the background during a save, until a request needs it"""
+    store = server.history.store
+    await server.write("a", b"1", b"2")
+    with patch("regent_versions.pace.MAX_PAUSE_S", 600), store.saves.running():
+        recording = asyncio.create_task(asyncio.to_thread(lambda: (store.saves.give_way(), store.expire())))
+        while not store.saves._changed._waiters:
+            assert not recording.done()
+            await asyncio.sleep(0)
+        same(os.path.exists(f"{FOLDER}/objects"), False)
+        same(await server.contents("a"), [b"1"])
+        await asyncio.wait_for(recording, 60)
+
+
+@scenario
 async def replaced_by_restore(_):
     """a restore leaves a copy beside the file if the history cannot hold what it replaces"""
     causes = {

@@ -1,4 +1,4 @@
-"""Comparisons of two versions. Other processes compute them, because difflib takes quadratic time and would hold the server's interpreter lock."""
+"""Compares two versions. Other processes do the work, because difflib takes quadratic time and would hold the interpreter lock."""
 
 import hashlib
 import json

@@ -111,7 +111,7 @@ def _records(log: str) -> Iterator[tuple[Copy, int, int, IO[bytes]]]:
         while True:
             try:
                 fields = json.loads(file.readline(MAX_HEADER_BYTES))
-                copy, size, crc = Copy(*(fields[name] for name in Copy._fields)), fields["size"], fields["crc"]
+                copy, size, crc = Copy(*(fields[name] for name in Copy._fields)), int(fields["size"]), fields["crc"]
             except (ValueError, TypeError, KeyError):
                 return
             if (end := file.tell() + size) > length:

@@ -20,7 +20,6 @@ from .files import status_of, stored_bytes, unless_full
 from .index import Index
 from .interim import InterimFiles
 from .objects import DamagedError, name_of_file
-from .pace import Saves
 from .store import SLACK_BYTES, Store, log, renamed, spare_bytes, undelete
 from .version import Version, is_within, now_ms
 
@@ -33,13 +32,12 @@ class History:
     def __init__(self, root: str) -> None:
         self.store = Store(root)
         self.interim = InterimFiles()
-        self.saves = Saves()
         self._root = root
         self._changed = threading.Event()
 
     def start_upkeep(self) -> None:
         """Only the serving Jupyter calls this, for the contents manager that is in place after its extensions have loaded."""
-        upkeep.start(self.store, self._changed, self.saves)
+        upkeep.start(self.store, self._changed)
 
     def keep_previous(self, path: str) -> KeepPrevious:
         """The hook for one save. It takes no lock, and never fails the save."""

@@ -18,7 +18,7 @@ from tornado.web import HTTPError
 from traitlets import default
 
 from regent_atomic import KeepPrevious, replacement_file
-from regent_contents import AtomicContentsManager, Model, decode_file, move
+from regent_contents import AtomicCheckpoints, AtomicContentsManager, Model, decode_file, move
 from regent_settings import versions_bytes
 from regent_uploads import LAST, Upload
 
@@ -60,7 +60,7 @@ class VersionedContentsManager(AtomicContentsManager):
 
     @default("checkpoints")
     def _checkpoints_default(self) -> VersionCheckpoints:
-        return VersionCheckpoints(self, self.checkpoints_class(**self.checkpoints_kwargs))
+        return VersionCheckpoints(self, cast(AtomicCheckpoints, self.checkpoints_class(**self.checkpoints_kwargs)))
 
     @property
     def _checkpoints(self) -> VersionCheckpoints:
@@ -89,7 +89,7 @@ class VersionedContentsManager(AtomicContentsManager):
         written = _Written(os_path := self._get_os_path(path))
         token = _written.set(written)
         try:
-            with self.history.saves.running():
+            with self.history.store.saves.running():
                 saved = await self.with_room(os_path, lambda: save(model, path), lambda: _needed_bytes(model, os_path))
                 if saved["type"] != "directory" and model.get("chunk") in (None, LAST):
                     await self._keep_saved(model, written.model or saved, written)
@@ -331,7 +331,10 @@ class VersionedContentsManager(AtomicContentsManager):
 
 
 def _serialized(notebook: Any, invalid: dict[str, Any] | None) -> bytes:
-    return f"{nbformat.writes(notebook, capture_validation_error=invalid)}\n".encode()
+    text = nbformat.writes(notebook, capture_validation_error=invalid)
+    # CPython extends an unshared string in place, which spares a large notebook one copy.
+    text += "\n"
+    return text.encode()
 
 
 def _is_file(os_path: str) -> bool:

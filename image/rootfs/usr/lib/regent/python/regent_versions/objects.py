@@ -6,13 +6,13 @@ of lookups on the share. There are no commits or packs, so removing a version fr
 import hashlib
 import os
 import zlib
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 from regent_atomic import replacement_file
 
 from .files import status_of, stored_bytes
-from .pace import Pause, no_pause
 
 STEP_BYTES = 1 << 20
 # No ref reaches the blobs, so `git gc` would remove them if they were not precious.
@@ -24,7 +24,9 @@ class DamagedError(Exception):
 
 
 class Objects:
-    def __init__(self, repository: str) -> None:
+    def __init__(self, repository: str, pause: Callable[[], None]) -> None:
+        """`pause` is called between the steps of a write."""
+        self._pause = pause
         self._repository = Path(repository)
         self._folder = self._repository / "objects"
 
@@ -36,7 +38,7 @@ class Objects:
                 with replacement_file(path, "ascii") as file:
                     file.write(text)
 
-    def write(self, content: bytes, pause: Pause = no_pause) -> tuple[str, int]:
+    def write(self, content: bytes) -> tuple[str, int]:
         """Returns the blob's name and its size on the share."""
         digest = hashlib.sha256(header := _header(len(content)))
         digest.update(content)
@@ -48,7 +50,7 @@ class Objects:
         with replacement_file(str(path)) as file:
             file.write(compressor.compress(header))
             for start in range(0, len(content), STEP_BYTES):
-                pause()
+                self._pause()
                 file.write(compressor.compress(memoryview(content)[start : start + STEP_BYTES]))
             file.write(compressor.flush())
             return blob, stored_bytes(file.tell())

@@ -2,45 +2,54 @@
 
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Generator
 from contextlib import contextmanager
 
-# Continuous saves must not keep the store locked.
-MAX_PAUSE_S = 10
-
-# Work that can wait calls this between its steps.
-Pause = Callable[[], None]
-
-
-def no_pause() -> None:
-    pass
+# Continuous saves must not put off the work forever.
+MAX_PAUSE_S = 60
+# The next save of a series is on its way for about this long before it starts.
+QUIET_S = 2
 
 
 class Saves:
     def __init__(self) -> None:
+        self._changed = threading.Condition()
         self._count = 0
-        self._ended = threading.Condition()
+        self._quiet_at = 0.0
+        # The thread whose work can wait, and until when.
+        self._background: threading.Thread | None = None
+        self._deadline = 0.0
 
     @contextmanager
     def running(self) -> Generator[None]:
-        with self._ended:
+        with self._changed:
             self._count += 1
         try:
             yield
         finally:
-            with self._ended:
+            with self._changed:
                 self._count -= 1
-                self._ended.notify_all()
+                self._quiet_at = time.monotonic() + QUIET_S
+                self._changed.notify_all()
 
-    def give_way(self) -> Pause:
-        """Returns a function that waits until no save runs, for at most MAX_PAUSE_S over all its calls."""
-        left_s = MAX_PAUSE_S
+    def give_way(self) -> None:
+        """Begins a round of background work in the calling thread, and pauses."""
+        with self._changed:
+            self._background, self._deadline = threading.current_thread(), time.monotonic() + MAX_PAUSE_S
+        self.pause()
 
-        def pause() -> None:
-            nonlocal left_s
-            start = time.monotonic()
-            with self._ended:
-                self._ended.wait_for(lambda: self._count == 0, left_s)
-            left_s -= time.monotonic() - start
+    def pause(self) -> None:
+        """Waits for the saves to stop, but only in the background thread."""
+        with self._changed:
+            while threading.current_thread() is self._background:
+                until = self._deadline if self._count else min(self._deadline, self._quiet_at)
+                if (left_s := until - time.monotonic()) <= 0:
+                    return
+                self._changed.wait(left_s)
 
-        return pause
+    def hurry(self) -> None:
+        """Ends the pauses of this round, if another thread is about to wait for the background work."""
+        with self._changed:
+            if threading.current_thread() is not self._background:
+                self._deadline = 0
+                self._changed.notify_all()

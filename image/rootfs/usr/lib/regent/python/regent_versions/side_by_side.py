@@ -65,8 +65,9 @@ def sections(name: str, old: bytes, new: bytes) -> list[Json] | None:
 
 
 def _notebook_sections(old: Json, new: Json) -> list[Json]:
-    cells = ([_read_cell(number, cell) for number, cell in enumerate(notebook["cells"], 1)] for notebook in (old, new))
-    pairs = _align(*cells, [lambda cell: cell.id or id(cell), lambda cell: (cell.type, cell.source)], lambda cell: cell.source)
+    old_cells, new_cells = ([_read_cell(number, cell) for number, cell in enumerate(notebook["cells"], 1)] for notebook in (old, new))
+    keys = [lambda cell: cell.id or id(cell), lambda cell: (cell.type, cell.source)]
+    pairs = _align(old_cells, new_cells, keys, lambda cell: cell.source)
     found: list[Json] = []
     for is_same, run in groupby(pairs, lambda pair: (pair[0] or NO_CELL)[2:] == (pair[1] or NO_CELL)[2:]):
         if not is_same:
@@ -148,9 +149,9 @@ def _text_rows(old: str, new: str) -> list[Json]:
     # A final line break shows as an empty line if only one side has it.
     if all(text.endswith("\n") for text in (old, new) if text):
         old, new = old.removesuffix("\n"), new.removesuffix("\n")
-    lines = ([Line(*each) for each in enumerate(text.split("\n"), 1)] if text else [] for text in (old, new))
+    old_lines, new_lines = ([Line(*each) for each in enumerate(text.split("\n"), 1)] if text else [] for text in (old, new))
     rows: list[Json] = []
-    for is_same, group in groupby(_align(*lines, [lambda line: line.text], lambda line: line.text), _is_same_line):
+    for is_same, group in groupby(_align(old_lines, new_lines, [lambda line: line.text], lambda line: line.text), _is_same_line):
         run = list(group)
         if is_same and len(run) > 2 * CONTEXT_LINES + 1:
             notice = {"notice": f"{len(run) - 2 * CONTEXT_LINES} unchanged lines"}
@@ -174,7 +175,7 @@ def _line_row(pair: Pair[Line]) -> Json:
     pieces = [[text] for text in texts]
     if not is_same and all(pair):
         words = [WORD.findall(text.replace("\r", "␍")) for text in texts]
-        if (matcher := SequenceMatcher(None, *words)).ratio() >= MIN_SIMILARITY:
+        if (matcher := SequenceMatcher(None, words[0], words[1])).ratio() >= MIN_SIMILARITY:
             pieces = [[""], [""]]
             for tag, *bounds in matcher.get_opcodes():
                 for side in (0, 1):
@@ -184,7 +185,9 @@ def _line_row(pair: Pair[Line]) -> Json:
     return {"old": old, "new": new, "isChanged": not is_same}
 
 
-def _align[T](old: Sequence[T], new: Sequence[T], keys: Sequence[Callable[[T], Hashable]], text: Callable[[T], str] | None) -> Iterator[Pair[T]]:
+def _align[T](
+    old: Sequence[T], new: Sequence[T], keys: Sequence[Callable[[T], Hashable]], text: Callable[[T], str] | None
+) -> Iterator[Pair[T]]:
     """Pairs the items that are equal by the first key, then those between them by the next key, and finally by their `text`."""
     if not (keys and old and new):
         yield from _align_similar(old, new, text)

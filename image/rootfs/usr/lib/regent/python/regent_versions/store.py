@@ -21,7 +21,7 @@ from .files import status_of, unless_full
 from .ids import Ids, time_of_id
 from .index import Index, read_last_id
 from .objects import Objects
-from .pace import Pause, no_pause
+from .pace import Saves
 from .version import Kind, Version, is_live_checkpoint, is_within, moved, now_ms
 
 FOLDER = "/shared/.jupyter/versions"
@@ -39,13 +39,16 @@ class Store:
         self.root = root
         self.copies = copies.Copies(f"{FOLDER}/copies")
         self.incoming = incoming.Incoming(f"{FOLDER}/incoming")
-        self.objects = Objects(FOLDER)
+        self.saves = Saves()
+        self.objects = Objects(FOLDER, self.saves.pause)
         self.trash = trash.Trash(f"{FOLDER}/trash")
         self.ids = Ids(self._find_last_id)
         self._lock = threading.Lock()
         self._index: Index | None = None
         # Entries of `incoming` that are in the index, with their times. They stay for RETAIN_S, for readers on other agents.
         self._recorded: dict[int, tuple[str, int]] = {}
+        # Recorded copies of a log that the share had no room to record in full. They must not return after they were removed.
+        self._recorded_copies: set[int] = set()
 
     def create(self) -> None:
         self.copies.forget_log()
@@ -53,8 +56,9 @@ class Store:
             os.makedirs(folder, mode=0o700, exist_ok=True)
 
     @contextmanager
-    def open(self, pause: Pause = no_pause) -> Generator[Index]:
+    def open(self) -> Generator[Index]:
         """Locks the index, which then includes every acknowledged save."""
+        self.saves.hurry()
         with self._lock:
             if self._index is None or not self._index.is_current():
                 self.create()
@@ -62,25 +66,19 @@ class Store:
                 self._index = Index(INDEX)
             with unless_full():
                 self._finish_rename(self._index)
-                self._record_saves(self._index, pause)
+                self._record_saves(self._index)
             yield self._index
-
-    def record_saves(self, pause: Pause) -> None:
-        """Opening the index would record them too, but without a pause."""
-        pause()
-        with self.open(pause):
-            pass
 
     def has_checkpoint(self, path: str) -> bool | None:
         """Answers from memory, without the lock. None until the index is loaded."""
         return self._index and any(each.path == path and is_live_checkpoint(each) for each in list(self._index.versions.values()))
 
-    def read_version(self, version_id: int, path: str, kind: Kind, file: str, pause: Pause = no_pause) -> Version:
+    def read_version(self, version_id: int, path: str, kind: Kind, file: str) -> Version:
         """Stores a file's content. The caller holds the index, and adds the result to it."""
         with open(file, "rb") as source:
             status = os.fstat(source.fileno())
             content = source.read(min(status.st_size, retention.MAX_FILE_BYTES))
-        blob, stored = self.objects.write(content, pause)
+        blob, stored = self.objects.write(content)
         mode = stat.S_IMODE(status.st_mode)
         return Version(version_id, time_of_id(version_id), path, kind, status.st_mtime, len(content), mode, blob=blob, stored=stored)
 
@@ -229,7 +227,7 @@ class Store:
             del self._recorded[each]
         return bool(released)
 
-    def _record_saves(self, index: Index, pause: Pause) -> None:
+    def _record_saves(self, index: Index) -> None:
         # A save adds its link before its copy, so in this order no copy is recorded ahead of an earlier link.
         logs = self.copies.close_logs()
         entries = {each: entry for each, entry in self.incoming.entries() if each not in self._recorded}
@@ -244,12 +242,12 @@ class Store:
                 with _unless_unreadable(entry):
                     with suppress(FileNotFoundError, PermissionError):
                         if version_id not in index.versions:
-                            pause()
-                            found.append(self.read_version(version_id, incoming.path_of(entry), incoming.kind_of(entry), entry, pause))
+                            self.saves.pause()
+                            found.append(self.read_version(version_id, incoming.path_of(entry), incoming.kind_of(entry), entry))
                     done[version_id] = (entry, time_of_id(version_id))
             for each in logs:
                 with _unless_unreadable(each):
-                    found.extend(self._read_copies(each, pause))
+                    found.extend(self._read_copies(each))
                     done_logs.append(each)
         batch = Batch(index.versions.values())
         for version in sorted(each for each in found if each.id not in index.versions):
@@ -259,12 +257,16 @@ class Store:
         self._recorded.update(done)
         for each in done_logs:
             copies.remove(each)
+        self._recorded_copies = set() if done_logs == logs else self._recorded_copies.union(each.id for each in found)
 
-    def _read_copies(self, log_file: str, pause: Pause) -> Iterator[Version]:
+    def _read_copies(self, log_file: str) -> Iterator[Version]:
         for copy, content in copies.read(log_file):
-            pause()
-            blob, stored = self.objects.write(content, pause)
-            version = Version(copy.id, time_of_id(copy.id), copy.path, "save", copy.modified_s, len(content), copy.mode, blob=blob, stored=stored)
+            if copy.id in self._recorded_copies:
+                continue
+            self.saves.pause()
+            blob, stored = self.objects.write(content)
+            at_ms, size = time_of_id(copy.id), len(content)
+            version = Version(copy.id, at_ms, copy.path, "save", copy.modified_s, size, copy.mode, blob=blob, stored=stored)
             yield version._replace(is_last_save=True)
             if copy.checkpoint_id:
                 yield version._replace(id=copy.checkpoint_id, kind="checkpoint")

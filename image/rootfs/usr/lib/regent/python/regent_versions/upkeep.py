@@ -6,7 +6,6 @@ import time
 from regent_atomic import RETAIN_S
 
 from .files import status_of
-from .pace import Saves
 from .store import FOLDER, Store, log
 
 INTERVAL_S = 30
@@ -16,11 +15,11 @@ REPAIR_INTERVAL_S = 3600
 WALK_PAUSE_FACTOR = 50
 
 
-def start(store: Store, changed: threading.Event, saves: Saves) -> None:
-    threading.Thread(target=_run, args=(store, changed, saves), daemon=True).start()
+def start(store: Store, changed: threading.Event) -> None:
+    threading.Thread(target=_run, args=(store, changed), daemon=True).start()
 
 
-def _run(store: Store, changed: threading.Event, saves: Saves) -> None:
+def _run(store: Store, changed: threading.Event) -> None:
     # Leaves the share to the requests that waited for a failover.
     repair_at = measure_at = time.monotonic() + INTERVAL_S
     while True:
@@ -32,7 +31,7 @@ def _run(store: Store, changed: threading.Event, saves: Saves) -> None:
             time.sleep(RETAIN_S)
         try:
             if status_of(FOLDER):
-                store.record_saves(saves.give_way())
+                store.saves.give_way()
                 if (start := time.monotonic()) >= measure_at:
                     store.measure_trash()
                     measure_at = start + min(max(INTERVAL_S, WALK_PAUSE_FACTOR * (time.monotonic() - start)), REPAIR_INTERVAL_S)
