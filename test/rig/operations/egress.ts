@@ -99,7 +99,7 @@ export function egressTests(): void {
     const root = new NodeRoot();
     t.after(() => root.remove());
     using git = await GitServer.startLinked(root);
-    const login = (k: number, script: string): Promise<string> => regent('ssh', `${name}-${k}`, '--', 'sh', '-ec', script);
+    const login = (k: number, script: string): Promise<string> => regent('ssh', `${name}-${k}`, '--', `set -e; ${script}`);
     await regent('apply', '--egress', `${git.address}:22`);
     try {
       git.authorize(await login(0, `echo | ssh-keygen -q -N '' >/dev/null; cat ~/.ssh/id_ed25519.pub`));
