@@ -20,7 +20,7 @@ function cases(): void {
   /** Returns the notebook and the path of its script. */
   async function createPair(name: string, sources: readonly string[]): Promise<[Notebook, string]> {
     const notebook = await Notebook.create(fleet, `${name}.ipynb`, sources);
-    const content = JSON.parse(notebook.text) as { metadata: object };
+    const { content } = await fleet.api<{ content: { metadata: object } }>('GET', `contents/${notebook.path}`);
     content.metadata = { ...content.metadata, jupytext: { formats: 'ipynb,py:percent' } };
     await fleet.api('PUT', `contents/${notebook.path}`, { type: 'notebook', content });
     return [notebook, notebook.file.replace(/ipynb$/, 'py')];
@@ -53,7 +53,8 @@ function cases(): void {
     const browser = await startBrowser(t, fleet);
     const [notebook, script] = await createPair('paired', ['LR = 0.1', '0']);
     const first = await Tab.open(browser, notebook);
-    await first.edit(1, `print("a", flush=True)\n${gate('pair1')}\nprint("b", flush=True)\n${gate('pair2')}\nprint(LR)`);
+    const steps = ['a', 'b', 'c'].map((letter, k) => `print("${letter}", flush=True)\n${gate(`pair${k + 1}`)}\n`);
+    await first.edit(1, `${steps.join('')}print(LR)`);
     await first.runAll();
     await first.shows(1, 'a\n');
     await first.save();
@@ -70,14 +71,19 @@ function cases(): void {
     await second.shows(1, 'a\nb\n');
     await second.save();
     await second.page.close();
+    notebook.pass('pair2');
+    await becomes(() => notebook.printed[1], 'a\nb\nc\n');
     const [saved, savedScript] = [notebook.text, readFileSync(script, 'utf8')];
     writeFileSync(script, savedScript.replace('0.1', '0.5'));
-    notebook.pass('pair2');
+    notebook.pass('pair3');
     await untilIdle(fleet);
     await opensBoth('paired');
     assert.deepEqual([notebook.text, readFileSync(script, 'utf8')], [saved, savedScript.replace('0.1', '0.5')]);
+    const third = await Tab.open(browser, notebook);
+    await third.banner.getByRole('button', { name: 'Restore' }).waitFor();
+    await third.page.close();
     writeFileSync(script, savedScript);
-    await becomes(() => notebook.printed[1], 'a\nb\n0.1\n');
+    await becomes(() => notebook.printed[1], 'a\nb\nc\n0.1\n');
   });
 
   test('the output of a script that was opened as a notebook is offered in its pair', async (t) => {

@@ -20,6 +20,8 @@ export type Hint = {
   readonly index?: number;
   /** The checksum of the cell's code as the page last read or saved it; null for a new cell. */
   readonly previous?: number | null;
+  /** The run that the cell showed before. */
+  readonly replaces?: string;
   /** The cell above it. Only `id` is read, but a supervisor of 0.4.0 requires this shape and the next two fields. */
   readonly after: { readonly id: string; readonly source: string; readonly ordinal: number } | null;
   /** In place of `previous`, 0.4.0 sent the code that the cell had earlier. */

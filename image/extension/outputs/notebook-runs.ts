@@ -1,4 +1,5 @@
 /** The runs of one open notebook: it describes its own to the journal, and shows those of other pages. */
+import { Notification } from '@jupyterlab/apputils';
 import type { ICellModel, ICodeCellModel } from '@jupyterlab/cells';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import type { INotebookModel } from '@jupyterlab/notebook';
@@ -44,8 +45,12 @@ export class NotebookRuns {
   /** By cell id. */
   readonly #shown = new Map<string, ShownRun>();
   readonly #own = new Set<string>();
-  /** Runs whose output this page does not need: it was in the file, or the cell has run again. */
+  /** Runs that this page has replaced or discarded. */
   readonly #past = new Set<string>();
+  /** Runs that the server had merged into the file when this page read it. */
+  #loaded: ReadonlySet<string> = new Set();
+  /** Discarded since the last save. The next save names them, in case the request to discard them has failed. */
+  readonly #discarded = new Set<ShownRun>();
   /** Runs of another state of the notebook. They are shown only if the user restores them. */
   readonly #skipped = new Set<string>();
   /** Own runs of which the supervisor's buffer has dropped messages. The journal has more. */
@@ -74,8 +79,14 @@ export class NotebookRuns {
     model.cells.changed.connect((_, { newValues }) => this.#onCellsChanged(newValues));
     let isDirty = false;
     model.stateChanged.connect(() => (isDirty = model.dirty));
-    // Closing the browser disposes nothing. A modified document is disposed only after Discard.
-    context.disposed.connect(() => isDirty && this.#discardOwn(() => true));
+    // Output that arrives during a save leaves the document modified. Closing with Save disposes it in the task in which the save ends.
+    let hasJustSaved = false;
+    context.saveState.connect((_, state) => {
+      hasJustSaved = state === 'completed';
+      setTimeout(() => (hasJustSaved = false));
+    });
+    // Closing the browser disposes nothing, so this is Discard.
+    context.disposed.connect(() => isDirty && !hasJustSaved && this.#discardOwn(() => true));
   }
 
   shownRun(runId: string): ShownRun | undefined {
@@ -85,9 +96,7 @@ export class NotebookRuns {
 
   /** The runs that the user can restore. */
   get offered(): readonly Run[] {
-    return this.reported.filter(
-      ({ id, isUnsaved, state }) => this.#skipped.has(id) && (isUnsaved || (this.#own.has(id) && state !== 'ended')),
-    );
+    return this.reported.filter(({ id, isUnsaved }) => this.#skipped.has(id) && (isUnsaved || this.#own.has(id)));
   }
 
   /** The indices of the cells that are running or queued. */
@@ -106,7 +115,7 @@ export class NotebookRuns {
     this.#base = state?.base;
     this.#pollsForOtherPaths = pollsForOtherPaths;
     for (const runs of [this.#shown, this.#past, this.#skipped]) runs.clear();
-    for (const id of Object.keys(state?.lineage?.runs ?? {})) this.#past.add(id);
+    this.#loaded = new Set(Object.keys(state?.lineage?.runs ?? {}));
     const cells = Array.from(this.context.model.cells);
     for (const [id, [index, revision]] of Object.entries(state?.placed ?? {})) {
       if (cells[index]) this.#show(new ShownRun(id, cells[index].id, sourceOf(cells[index]), revision));
@@ -119,13 +128,18 @@ export class NotebookRuns {
     const code = new Code(this.context.model);
     const position = ({ cellId, revision, source, isUnfinished }: ShownRun): Position | null =>
       code.source(cellId) === source || (isUnfinished && code.source(cellId) !== undefined) ? [code.ids.indexOf(cellId), revision] : null;
+    const discarded = Array.from(this.#discarded);
     return {
       path: this.context.path,
-      positions: Object.fromEntries(Array.from(this.#shown.values(), (run) => [run.id, position(run)])),
+      positions: Object.fromEntries([
+        ...discarded.map(({ id }) => [id, null] as const),
+        ...Array.from(this.#shown.values(), (run) => [run.id, position(run)] as const),
+      ]),
       base: this.#base,
       onDone: (base) => {
         this.#saved = code;
         this.#base = base;
+        for (const run of discarded) if (!run.isUnfinished || !run.isDirect) this.#discarded.delete(run);
       },
     };
   }
@@ -134,7 +148,7 @@ export class NotebookRuns {
   covers({ runs }: Lineage): boolean {
     return Object.entries(runs).every(([id, needed]) => {
       const shown = this.shownRun(id);
-      return shown ? shown.revision === complete || shown.revision >= needed : this.#past.has(id);
+      return shown ? shown.revision === complete || shown.revision >= needed : this.#past.has(id) || this.#loaded.has(id);
     });
   }
 
@@ -182,6 +196,11 @@ export class NotebookRuns {
   #onCellsChanged(added: readonly ICellModel[]): void {
     this.#code = undefined;
     for (const cell of added) cell.sharedModel.changed.connect((_, { sourceChange }) => sourceChange && this.#onEdited(cell));
+    // Undo reconnects a deleted cell to its run, but the journal has erased it.
+    if (Array.from(this.#discarded).some((run) => run.isDirect && run.isUnfinished && added.some(({ id }) => id === run.cellId)))
+      Notification.warning('This cell was deleted while it ran, so its output is kept only while the page stays open.', {
+        autoClose: false,
+      });
     // A move removes a cell and adds it again, and a reload replaces all cells.
     queueMicrotask(() => {
       if (this.context.isDisposed) return;
@@ -200,10 +219,11 @@ export class NotebookRuns {
     return (this.#code ??= new Code(this.context.model));
   }
 
-  #discard({ id, cellId }: ShownRun): void {
-    this.#shown.delete(cellId);
-    this.#past.add(id);
-    this.#queue('discard', id);
+  #discard(run: ShownRun): void {
+    this.#shown.delete(run.cellId);
+    this.#past.add(run.id);
+    this.#discarded.add(run);
+    this.#queue('discard', run.id);
   }
 
   #discardOwn(isDiscarded: (run: ShownRun) => boolean): void {
@@ -234,7 +254,7 @@ export class NotebookRuns {
   #hint(cellId: string): Hint | undefined {
     const code = this.#presentCode();
     const [index, saved] = [code.ids.indexOf(cellId), this.#saved.source(cellId)];
-    const above = code.ids[index - 1];
+    const [above, replaces] = [code.ids[index - 1], this.#shown.get(cellId)?.id];
     if (index < 0) return undefined;
     return {
       path: this.context.path,
@@ -243,6 +263,7 @@ export class NotebookRuns {
       slot: code.slots.indexOf(cellId),
       index,
       previous: saved === undefined ? null : checksum(saved),
+      ...(replaces !== undefined && { replaces }),
       after: above === undefined ? null : { id: above, source: '', ordinal: 0 },
       saved: null,
       earlier: [],
@@ -250,14 +271,12 @@ export class NotebookRuns {
   }
 
   async #track(run: ShownRun, done: Promise<unknown>): Promise<void> {
-    // The earlier run may be in another kernel's journal, or have another cell id, so the server cannot tell that this one replaces it.
     const previous = this.#shown.get(run.cellId);
-    if (previous && !previous.isDirect) this.#discard(previous);
     run.isDirect = true;
     this.#own.add(run.id);
     this.#show(run);
     this.#generation += 1;
-    if (this.offered.some(({ cellId }) => cellId === run.cellId)) this.#poller.wake();
+    if (this.reported.some(({ id, cellId }) => id === previous?.id || cellId === run.cellId)) this.#poller.wake();
     const [{ status }] = await Promise.allSettled([done]);
     const wasAsked = Array.from(this.#unanswered.values()).includes(run.id);
     if (wasAsked) this.context.sessionContext.session?.kernel?.removeInputGuard();
@@ -293,7 +312,10 @@ export class NotebookRuns {
     const runs = this.#ofThisNotebook(report.runs);
     this.#pollsForOtherPaths = runs.some((run) => this.#isOfOtherPath(run)) ? pollsForOtherPaths : this.#pollsForOtherPaths - 1;
     this.#apply(runs, report.isCurrent);
-    this.reported = runs;
+    // The server leaves a run that has ended to the page that sent it, but after a reload from disk this page does not show it.
+    const isReplaced = (cellId: string): boolean => this.#shown.get(cellId)?.isDirect === true;
+    const ended = this.offered.filter(({ id, cellId }) => this.#own.has(id) && !isReplaced(cellId) && !runs.some((run) => run.id === id));
+    this.reported = [...runs, ...ended];
     this.changed.emit();
     return !report.isCurrent || runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
   }
@@ -334,7 +356,7 @@ export class NotebookRuns {
     else this.#skipped.add(run.id);
   }
 
-  /** By the server's rule: undefined unless the file that this page has read is the notebook that ran. */
+  /** Undefined unless the file that this page has read is the notebook that ran. */
   #cellThatRan({ hint, cellId, isConflict }: Run): string | undefined {
     if (hint?.base === undefined) return isConflict ? undefined : cellId;
     return hint.base === this.#base && hint.code === this.#saved.checksum ? this.#saved.slots[hint.slot ?? -1] : undefined;

@@ -142,14 +142,14 @@ export function heldCases(current: () => Fleet): void {
       'c.FileContentsManager.pre_save_hook = redact',
       'c.FileContentsManager.post_save_hook = lambda os_path, **_: open(os_path + ".log", "a").write("saved ")',
     ];
-    const config = '/opt/jupyter/etc/jupyter/jupyter_server_config.py';
+    const config = '/opt/jupyter/etc/jupyter/jupyter_config.py';
     const [previous, next] = [fleet.leader, fleet.follower];
-    next.container.inside(`sv -w 20 force-stop jupyter; printf '%s\\n' '${hooks.join("' '")}' > ${config}`);
+    next.container.inside(`sv -w 20 force-stop jupyter; cp ${config} /tmp/config; printf '%s\\n' '${hooks.join("' '")}' >> ${config}`);
     await fleet.move(next);
     t.after(async () => {
       await shutDownKernels(fleet);
       await fleet.move(previous);
-      next.container.inside(`rm ${config}`);
+      next.container.inside(`cp /tmp/config ${config}`);
     });
     const source = ['one', 'two', 'three']
       .map((step) => `print("${step}", "hunter" + "2", flush=True)\n${gate(`hook-${step}`)}`)
@@ -163,7 +163,7 @@ export function heldCases(current: () => Fleet): void {
     await notebook.reaches('hook-one');
     client.disconnect();
     for (const step of ['one', 'two', 'three']) {
-      await becomes(() => notebook.printed[0]?.endsWith(`${step} ***\n`), true);
+      await becomes(() => notebook.printed[0]?.split('\n').at(-2), `${step} ***`);
       assert.equal(await versions(), before, `after ${step}`);
       notebook.pass(`hook-${step}`);
     }
@@ -186,6 +186,26 @@ export function heldCases(current: () => Fleet): void {
     await tab.page.close();
     notebook.pass('erased');
     await becomes(() => notebook.printed, ['', '', 'late\n']);
+  });
+
+  slowTest('a deleted cell does not return after a rename, a second run, or a request that failed', options, async (t) => {
+    const notebook = await Notebook.create(current(), 'before.ipynb', ['1']);
+    const tab = await Tab.open(await startBrowser(t, current()), notebook);
+    await tab.insertBelow();
+    await tab.edit(1, 'KEY = "sk-renamed"');
+    await tab.page.keyboard.press('Control+Enter');
+    await journalHas('sk-renamed');
+    await tab.menu('File', 'docmanager:rename');
+    await tab.page.locator('.jp-Dialog input').fill((notebook.path = 'after.ipynb'));
+    await tab.page.locator('.jp-Dialog .jp-mod-accept').click();
+    await tab.page.locator('.lm-TabBar-tab', { hasText: 'after.ipynb' }).waitFor();
+    await tab.cell(1).locator('.cm-content').click();
+    await tab.page.keyboard.press('Control+Enter');
+    await tab.showsCounts(' 2');
+    await tab.page.route(/outputs\/discard/, (route) => route.abort());
+    await tab.menu('Edit', 'notebook:delete-cell');
+    await tab.save();
+    await journalHas('sk-renamed', false);
   });
 
   slowTest('Save As and Discard warn only while a cell runs', options, async (t) => {

@@ -145,6 +145,14 @@ def test_a_request_that_is_no_cell_of_a_file_is_not_recorded():
     assert not journal.runs.by_id and not journal.paths
 
 
+def test_a_run_replaces_only_the_one_that_its_page_showed_or_one_of_the_same_file():
+    journal = Journal(lambda: None)
+    for name, hint in {"main": {"base": "1"}, "other": {"base": "2"}, "again": {"base": "2"}, "saved": {"replaces": "again"}}.items():
+        request = parts({"code": "x"}, {"msg_type": "execute_request", "msg_id": name}, {"cellId": "c", "regent": {"path": "n", **hint}})
+        journal.on_request("page", request, [])
+    assert list(journal.runs.by_id) == ["main", "saved"]
+
+
 def test_cleared_output_is_erased_and_later_output_stays():
     cell = Cell()
     cell.print("secret\n")

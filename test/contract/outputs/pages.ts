@@ -222,6 +222,13 @@ export function pageCases(current: () => Fleet): void {
     );
     await tab.runAll();
     await tab.cell(0).locator('.jp-OutputArea-output').waitFor();
+    // Output that arrives during the save leaves the document modified.
+    await tab.page.route(/contents\/new\.ipynb(\?\d+)?$/, async (route) => {
+      const text = (): Promise<string> => tab.cell(0).locator('.jp-OutputArea-output').innerText();
+      const before = await text();
+      await becomes(async () => (await text()) !== before, true);
+      await route.continue();
+    });
     await tab.menu('File', 'application:close');
     await tab.page.locator('.jp-Dialog').getByRole('button', { name: 'Save' }).click();
     await tab.cell(0).waitFor({ state: 'detached' });

@@ -73,7 +73,10 @@ export function widgetCases(current: () => Fleet): void {
     await tab.page.locator('.widget-output').getByText('epoch 1 epoch 2').waitFor();
     assert.doesNotMatch(await tab.cell(0).locator('.jp-Cell-outputArea').innerText(), /widget|inner/i);
     await tab.page.getByText('Python 3 (ipykernel) | Busy').waitFor();
-    await tab.cell(0).locator('.jp-OutputArea-output', { hasText: /^0\.7$/ }).waitFor();
+    await tab
+      .cell(0)
+      .locator('.jp-OutputArea-output', { hasText: /^0\.7$/ })
+      .waitFor();
     const view = await tab.page.locator('.widget-hprogress').elementHandle();
 
     notebook.pass('w-third');

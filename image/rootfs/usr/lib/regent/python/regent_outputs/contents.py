@@ -61,7 +61,6 @@ class OutputsContentsManager(MergeWritingContentsManager):
             for path in paths:
                 entries = {run.id: Entry() for run in self._journals.runs(path)}
                 record, target = self._ledger.records.pop(path, Record()), new + path.removeprefix(old)
-                self._drop_runs(target)
                 self._ledger.records[target] = replace(record, entries=self._ledger.of(target).entries | entries | record.entries)
                 self._journals.due.add(target)
 

@@ -83,8 +83,8 @@ class OutputsHandler(APIHandler):
             if source != path and any(run.id in cursors for run in journals.runs(source)):
                 is_current &= await journals.refresh(source, WAIT_S)
             entries, runs = journals.ledger.entries(), journals.runs(source)
-            latest = {run.cell_id: run for run in runs}
-            for run in (run for run in runs if latest[run.cell_id] is run):
+            latest = {run.cell_key: run for run in runs}
+            for run in (run for run in runs if latest[run.cell_key] is run):
                 entry = entries.get(run.id, Entry())
                 # The output of a run that is held back is sent only after the user has restored it.
                 default = [0, 0] if source == path and entry.status != "conflict" else None
@@ -95,8 +95,8 @@ class OutputsHandler(APIHandler):
         """The notebooks with unsaved runs that may be this one: those whose file is gone, and the other half of a Jupytext pair."""
         journals, origins = self._reconciler.journals, []
         entries = journals.ledger.entries()
-        for other in journals.paths_below(""):
-            if other != path and any(_is_unsaved(run, entries.get(run.id, Entry())) for run in journals.runs(other)):
+        for other, runs in journals.runs_by_path().items():
+            if other != path and any(_is_unsaved(run, entries.get(run.id, Entry())) for run in runs):
                 with suppress(HTTPError):
                     if _is_other_format(other, path) or not await self.settings["contents_manager"].file_exists(other):
                         origins.append(other)

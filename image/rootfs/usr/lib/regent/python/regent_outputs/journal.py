@@ -61,7 +61,7 @@ class Journal:
         self.erasures = 0
         self._on_change = on_change
         self._recordings: dict[str, Recording] = {}
-        self._latest: dict[tuple[str, str], str] = {}
+        self._latest: dict[tuple[str, tuple[str, str]], str] = {}
         self._stored: dict[str, int] = {}
         # The request whose output each Output widget captures.
         self._captures: dict[str, str] = {}
@@ -79,9 +79,9 @@ class Journal:
         match header.get("msg_type"), header.get("msg_id"), path, metadata.get("cellId"), content.get("code"):
             case "execute_request", str(run_id), str(path), str(cell_id), str(source) if not content.get("silent"):
                 run = Run(run_id, key_of(path), cell_id, source, time.time(), hint, hint is not None or len(sessions) == 1)
-                self.forget([run_id, self._latest.get((run.path, cell_id), "")])
+                self.forget([run_id, run.replaces, self._latest.get((run.path, run.cell_key), "")])
                 self.runs.by_id[run_id], self._recordings[run_id] = run, Recording(run, Area(run), owner)
-                self._latest[run.path, cell_id] = run_id
+                self._latest[run.path, run.cell_key] = run_id
                 self.paths.add(run.path)
                 self._touch(run, changes_content=True)
                 self._make_room()
@@ -143,7 +143,7 @@ class Journal:
     def forget(self, run_ids: Collection[str]) -> None:
         for run_id in run_ids:
             if recording := self._recordings.pop(run_id, None):
-                del self.runs.by_id[run_id], self._latest[recording.run.path, recording.run.cell_id]
+                del self.runs.by_id[run_id], self._latest[recording.run.path, recording.run.cell_key]
                 self._size -= recording.area.size
                 self.runs.revision += 1
                 self.erasures += 1
@@ -239,7 +239,7 @@ class Journal:
                 self.forget([run_id])
 
     def _forget_delivered(self) -> None:
-        """A console or a script has a new cell for each request, and never saves."""
+        """A script may use a new cell id for each request, and never save."""
         while self._size > 2 * KERNEL_BYTES or len(self._recordings) > 2 * MOST_RUNS:
             if (oldest := next((run for run in self.runs.by_id.values() if run.delivered_at), None)) is None:
                 return

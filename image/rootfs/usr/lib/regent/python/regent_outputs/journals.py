@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import time
+from collections import defaultdict
 from dataclasses import replace
 
 from regent_kernels.server.host import RefusedError
@@ -10,7 +11,7 @@ from regent_kernels.tasks import spawn
 
 from . import store
 from .ledger import Ledger
-from .merge import COMPLETE, Entry, is_behind, is_needed
+from .merge import COMPLETE, DROPPED, Entry, is_behind, is_needed
 from .mirror import Mirror, live_journal_ids
 from .runs import Run
 
@@ -43,18 +44,20 @@ class Journals:
         self._add(live_journal_ids())
 
     def runs(self, path: str) -> list[Run]:
-        paths = self.ledger.paths()
-        runs = (run for mirror in self._mirrors.values() for run in mirror.runs() if paths.get(run.id, run.path) == path)
-        return sorted(runs, key=lambda run: run.requested_at)
+        return sorted(self.runs_by_path().get(path, []), key=lambda run: run.requested_at)
+
+    def runs_by_path(self) -> dict[str, list[Run]]:
+        paths, found = self.ledger.paths(), defaultdict[str, list[Run]](list)
+        for mirror in self._mirrors.values():
+            for run in mirror.runs():
+                found[paths.get(run.id, run.path)].append(run)
+        return found
 
     def paths_below(self, top: str) -> list[str]:
-        paths = self.ledger.paths()
-        found = {paths.get(run.id, run.path) for mirror in self._mirrors.values() for run in mirror.runs()}
-        return sorted(path for path in found | self.ledger.records.keys() if is_below(path, top))
+        return sorted(path for path in self.runs_by_path().keys() | self.ledger.records.keys() if is_below(path, top))
 
     def paths_of(self, run_ids: set[str]) -> dict[str, str]:
-        paths = self.ledger.paths()
-        return {run.id: paths.get(run.id, run.path) for mirror in self._mirrors.values() for run in mirror.runs() if run.id in run_ids}
+        return {run.id: path for path, runs in self.runs_by_path().items() for run in runs if run.id in run_ids}
 
     def mirror_of(self, run_id: str) -> Mirror | None:
         return next((mirror for mirror in self._mirrors.values() if run_id in mirror), None)
@@ -104,11 +107,12 @@ class Journals:
         # A page can name a run before its journal does, so an entry goes only at the second sweep.
         unmatched = self.ledger.entries().keys() - {run.id for mirror in self._mirrors.values() for run in mirror.runs()}
         gone, self._unmatched = unmatched & self._unmatched, unmatched
+        with_runs = self.runs_by_path()
         for path, record in list(self.ledger.records.items()):
             for run_id in gone & record.entries.keys():
                 del record.entries[run_id]
             is_recent = record.stamp and now - record.stamp[0] < (EXPIRY_S if record.lineage else LINGER_S)
-            if not (record.entries or record.intent or is_recent or self.runs(path)):
+            if not (record.entries or record.intent or is_recent or path in with_runs):
                 del self.ledger.records[path]
 
     def _add(self, journal_ids: set[str]) -> None:
@@ -127,6 +131,9 @@ class Journals:
         paths, entries = self.ledger.paths(), self.ledger.entries()
         for run in mirror.runs():
             path, entry = paths.get(run.id, run.path), entries.get(run.id, Entry())
+            # The supervisor has forgotten a replaced run of its own, but that of another kernel or container is in another journal.
+            if self.mirror_of(run.replaces):
+                self.ledger.assign(path, {run.replaces: DROPPED})
             if entry.revision == COMPLETE and run.state == "ended":
                 self.ledger.of(path).entries[run.id] = replace(entry, revision=run.content_revision)
             elif not run.is_attended and is_behind(entry, run) and entry.status != "conflict":

@@ -22,8 +22,8 @@ class Record:
     edited_at: float = 0
     # The hashes of the file before and after the last save by a page. A cell that is run during a save still names the first.
     last_save: list[str] | None = None
-    # The merges since any other write: the file's hash before them (`origin`) and after them (`hash`), and in `runs` the id and revision
-    # that each cell received.
+    # The merges since any other write: the file's hash and time before them (`origin`, `modified`), its hash after them (`hash`), the run
+    # and revision that each cell received (`runs`), and whether all runs had ended (`isFinal`).
     lineage: Json | None = None
     # Written before a merge replaces the file. It counts if the file has the hash of its lineage.
     intent: "Record | None" = None

@@ -77,14 +77,14 @@ def _code_indices(cells: list[Json]) -> list[int]:
 
 
 def code_checksum(notebook: Json) -> int:
-    """The page computes the same value (checksum.ts)."""
+    """The page computes the same value (code.ts)."""
     cells = notebook["cells"]
     return zlib.crc32("\0".join(cells[index]["source"].strip() for index in _code_indices(cells)).encode(errors="replace"))
 
 
 def is_behind(entry: Entry, run: Run) -> bool:
     """Whether the run has something that no file has received."""
-    return entry.status != "dropped" and COMPLETE != entry.revision < run.content_revision
+    return entry.status != "dropped" and entry.revision != COMPLETE and entry.revision < run.content_revision
 
 
 def is_needed(entry: Entry, run: Run) -> bool:
@@ -117,11 +117,11 @@ def merge(file: File, runs: Iterable[Run], entries: dict[str, Entry]) -> Merged:
     """`runs` are in the order of their requests. Attended ones are not written, because their page saves them."""
     runs, places, cells = list(runs), _Places(file), list(file.notebook["cells"])
     merged = {run.id: Entry() for run in runs} | entries
-    latest = {run.cell_id: run for run in runs}
+    latest = {run.cell_key: run for run in runs}
     claims: dict[int, Run] = {}
     for run in runs:
         entry = merged[run.id]
-        if entry.status == "dropped" or latest[run.cell_id] is not run:
+        if entry.status == "dropped" or latest[run.cell_key] is not run:
             merged[run.id] = DROPPED
         elif (index := places.of_run(run, entry)) is None:
             # An unknown cell may be that of a console which shares the kernel.
@@ -134,7 +134,7 @@ def merge(file: File, runs: Iterable[Run], entries: dict[str, Entry]) -> Merged:
     written = []
     for index, run in claims.items():
         entry, cell = merged[run.id], cells[index]
-        # The file has nothing of this run, and its hint will still find the cell.
+        # A placed run counts as shown in the next page that loads the file. This one is not in the file, and its hint can place it later.
         if run.is_attended and run.hint and not entry.source:
             merged[run.id] = replace(entry, status="new")
             continue
@@ -181,6 +181,7 @@ class _Places:
                 index = self._code_indices[slot] if is_same else None
             case _ if self._file.edited_at > run.requested_at:
                 index = None
+            # An entry of 0.4.0 has a cell, but no hash.
             case _ if entry.source:
                 return entry.index if self._has_source(entry) else None
             case _:

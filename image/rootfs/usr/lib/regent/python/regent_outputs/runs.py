@@ -47,6 +47,16 @@ class Run:
     pieces: dict[int, Piece] = field(default_factory=dict)
 
     @property
+    def cell_key(self) -> tuple[str, str]:
+        """A run replaces an earlier one with the same key. The same cell of another state of the file, such as a branch, has another key."""
+        return self.cell_id, str((self.hint or {}).get("base"))
+
+    @property
+    def replaces(self) -> str:
+        """The id of the run that the cell showed before, if the page names one."""
+        return str((self.hint or {}).get("replaces"))
+
+    @property
     def end(self) -> Mark:
         last = max(self.pieces, default=0)
         return last, len(self.pieces[last].output.get("text", "")) if self.pieces else 0
