@@ -89,8 +89,9 @@ function cases(): void {
   test('the output of a script that was opened as a notebook is offered in its pair', async (t) => {
     const browser = await startBrowser(t, fleet);
     const [notebook, script] = await createPair('script', ['print("from the script")']);
-    const text = readFileSync(script, 'utf8');
     const first = await Tab.open(browser, notebook);
+    await first.save();
+    const text = readFileSync(script, 'utf8');
     await first.menu('File', 'application:close');
     await first.page.locator('.jp-DirListing-item', { hasText: 'script.py' }).click({ button: 'right' });
     await first.page.locator('.lm-Menu-item', { hasText: 'Open With' }).click();
