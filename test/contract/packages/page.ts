@@ -34,11 +34,17 @@ export async function runCell({ fleet, browser }: World, name: string, source: s
   const page = await browser.newPage();
   page.setDefaultTimeout(120_000);
   await page.goto(`http://${fleet.host}/lab/workspaces/${name}/tree/${name}.ipynb?token=${token}`);
-  await page.locator('.jp-Notebook-ExecutionIndicator[data-status=idle], .jp-Dialog').first().waitFor();
+  // A cell that is run before the kernel has connected is dropped.
+  await page
+    .getByText(/Python 3 \(ipykernel\) \| (Idle|Leerlauf)/)
+    .or(page.locator('.jp-Dialog'))
+    .first()
+    .waitFor();
   assert.deepEqual(await page.locator('.jp-Dialog').allInnerTexts(), []);
   await page.locator('.jp-Notebook .cm-content').first().click();
   await page.keyboard.press('Control+Enter');
-  await page.locator(`.jp-OutputArea-output ${selector}`).first().waitFor();
+  const output = page.locator(`.jp-OutputArea-output ${selector}`).first();
+  await output.waitFor({ timeout: 60_000 }).catch(async () => assert.fail(await page.locator('body').innerText()));
   assert.deepEqual(await page.locator('.jp-Dialog').allInnerTexts(), []);
   return page;
 }

@@ -33,8 +33,7 @@ export function realExtensionCases(world: () => World): void {
     assert.match(collaboration, /jupyter-collaboration, .* cannot work in a cluster/);
     assert.doesNotMatch(collaboration, /into the image/);
     const git = await kernel.run('%pip install -q --no-index -f /shared/wheels jupyterlab-git');
-    assert.match(git, /' jupyterlab-git >> requirements\.txt && \.\/regent apply --requirements requirements\.txt/);
-    t.diagnostic(`${collaboration}\n${git}`);
+    assert.match(git, /' jupyterlab-git nbdime >> requirements\.txt && \.\/regent apply --requirements requirements\.txt/);
     assert.deepEqual(await served(fleet), before);
     await assertNotebookRuns('installed');
     assert.equal(logIn(fleet, 'pip uninstall -qy jupyter-collaboration jupyterlab-git'), '');

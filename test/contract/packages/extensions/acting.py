@@ -18,12 +18,13 @@ def record(action):
 class ReportHandler(APIHandler):
     @authenticated
     async def get(self):
-        managers = [self.contents_manager, self.serverapp.contents_manager, self.session_manager.contents_manager]
-        upkeep = [thread._args[0] for thread in threading.enumerate() if "regent_versions.upkeep" == module_of(thread)]
+        contents = self.settings["contents_manager"]
+        managers = [contents, self.settings["serverapp"].contents_manager, self.session_manager.contents_manager]
+        upkeep = [vars(thread)["_args"][0] for thread in threading.enumerate() if module_of(thread) == "regent_versions.upkeep"]
         report = {
             "managers": [type(manager).__name__ for manager in managers],
-            "reconcilers": [await manager.reconciler.is_ready() for manager in (self.settings["replaced"], self.contents_manager)],
-            "upkeep": [store is self.contents_manager.history.store for store in upkeep],
+            "reconcilers": [await manager.reconciler.is_ready() for manager in (self.settings["replaced"], contents)],
+            "upkeep": [store is contents.history.store for store in upkeep],
         }
         self.finish(report)
 
