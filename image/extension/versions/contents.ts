@@ -1,7 +1,8 @@
 /** Adapts JupyterLab's own use of the contents API to the history. */
+import { Notification } from '@jupyterlab/apputils';
 import { PathExt } from '@jupyterlab/coreutils';
 import type { FileBrowserModel } from '@jupyterlab/filebrowser';
-import type { Contents } from '@jupyterlab/services';
+import type { Contents, Event } from '@jupyterlab/services';
 
 /** "Revert to Checkpoint" then offers each checkpoint once, and opening a file that has only saves creates one. */
 export function listOnlyCheckpoints(contents: Contents.IManager): void {
@@ -22,4 +23,12 @@ export function sendUploadSizes(contents: Contents.IManager, files: FileBrowserM
     const size = sizes.get(PathExt.join(path));
     return save(path, options?.chunk === undefined || size === undefined ? options : { ...options, size });
   };
+}
+
+/** "Revert to Checkpoint" leaves a visible copy of the replaced content if the history cannot hold it (aside.py). */
+export function reportReplacedCopies(events: Event.IManager): void {
+  events.stream.connect((_, { action, path }) => {
+    if (action === 'copy' && typeof path === 'string' && path.includes('-before-restore'))
+      Notification.warning(`The replaced content is now in ${path}`, { autoClose: false });
+  });
 }

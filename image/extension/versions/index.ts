@@ -6,7 +6,7 @@ import { IDefaultFileBrowser } from '@jupyterlab/filebrowser';
 import { IMainMenu } from '@jupyterlab/mainmenu';
 import { historyIcon } from '@jupyterlab/ui-components';
 import { Restorer } from './actions.ts';
-import { listOnlyCheckpoints, sendUploadSizes } from './contents.ts';
+import { listOnlyCheckpoints, reportReplacedCopies, sendUploadSizes } from './contents.ts';
 import { VersionsPanel } from './panel.ts';
 import './style.css';
 
@@ -20,6 +20,7 @@ function activate(
   menu: IMainMenu | null,
 ): void {
   listOnlyCheckpoints(app.serviceManager.contents);
+  reportReplacedCopies(app.serviceManager.events);
   sendUploadSizes(app.serviceManager.contents, browser.model);
   const restorer = new Restorer(documents, browser.model);
   const tabs = new Set<MainAreaWidget<VersionsPanel>>();

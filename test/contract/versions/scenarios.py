@@ -230,6 +230,40 @@ async def removed_outside(server):
 
 
 @scenario
+async def purged_last_save(server):
+    """purging a checkpoint also purges the unlisted last save with the same content"""
+    await server.write("a", b"secret")
+    await server.purge_version("a", (await server.create_checkpoint("a"))["id"])
+    sh("rm a")
+    same(await server.contents("a"), [])
+
+
+@scenario
+async def flood_of_uploads(server):
+    """copies of files that still exist displace neither earlier versions nor the only copy of a removed file"""
+    set_limit(4)
+    contents = [os.urandom(MIB // 4) for _ in range(12)]
+    await server.write("a", *contents, b"")
+    await server.write("removed", b"only copy")
+    sh("rm removed")
+    for name in range(80):
+        await server.write(f"upload{name}", os.urandom(MIB // 16))
+    server.maintain()
+    same((await server.contents("a") == contents, await server.contents("removed")), (True, [b"only copy"]))
+
+
+@scenario
+async def unreadable_path(server):
+    """a path that cannot be examined hides no other deleted file"""
+    sh("mkdir loop")
+    await server.write("loop/a", b"1")
+    await server.write("b", b"2")
+    sh("rm -r loop b; ln -s loop loop")
+    server.maintain()
+    same([each.path for each in server.history.deletions("")], ["b"])
+
+
+@scenario
 async def last_saves(server):
     """the last save is unlisted and stays while its file has it, follows a rename, and expires 30 days after it is lost"""
     await server.write("a", b"saved")

@@ -72,11 +72,15 @@ class VersionCheckpoints(AsyncGenericCheckpointsMixin, AsyncCheckpoints):
     async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
         manager, path = self._manager, path.strip("/")
         if not await self._is_jupyters(checkpoint_id, path):
-            await manager.restore_with_pair(path, checkpoint_id, path)
-            return
-        with http_errors(f"restore {path}"):
-            await manager.in_history_thread(manager.keep_replaced, path, await self._jupyters_file(checkpoint_id, path))
-            await self._files.restore_checkpoint(contents_mgr, checkpoint_id, path)
+            copy = await manager.restore_with_pair(path, checkpoint_id, path)
+        else:
+            with http_errors(f"restore {path}"):
+                copy = await manager.in_history_thread(manager.keep_replaced, path, await self._jupyters_file(checkpoint_id, path))
+                await self._files.restore_checkpoint(contents_mgr, checkpoint_id, path)
+        if copy:
+            # This route's response has no body, so the page learns of the copy from the event.
+            self.log.warning("The history cannot hold the replaced content of %r, so it is now in %r", path, copy)
+            manager.emit(data={"action": "copy", "path": copy, "source_path": path})
 
     @override
     async def delete_checkpoint(self, checkpoint_id: str, path: str) -> None:

@@ -39,7 +39,7 @@ def sections(path: str, old: bytes, new: bytes) -> list[Any] | None:
         command = [sys.executable, "-I", "-S", Path(__file__).with_name("side_by_side.py"), path, old_file.name, new_file.name]
         try:
             return json.loads(subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=True).stdout)
-        except subprocess.SubprocessError:
+        except (OSError, subprocess.SubprocessError):
             return None
 
 

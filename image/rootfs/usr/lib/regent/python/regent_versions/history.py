@@ -237,6 +237,10 @@ class History:
         """Removes the versions of `top` and of everything below it, or `only` one. A deletion takes its file's versions along."""
         with self.store.open() as index:
             chosen = [each for each in index.versions.values() if only in (None, each.id, each.deletion or each.id)]
+            # A last save is not listed beside a version with the same content, so it must go with that version.
+            contents = {(each.path, each.deletion, each.blob) for each in chosen}
+            alike = (each for each in index.versions.values() if (each.path, each.deletion, each.blob) in contents)
+            chosen = sorted({*chosen, *(each for each in alike if each.is_last_save)})
             locations = self.store.drop(index, [each for each in chosen if is_within(each.path, top)])
             parents = [each for each in chosen if not each.blob and each.path != top and is_within(top, each.path)]
             copies = (self.store.trash.find(parent, path) for parent in parents for path in (top, legacy.location(top)))

@@ -5,6 +5,8 @@ import stat
 from collections.abc import Iterable
 from functools import cache
 
+from regent_kernels.share import is_outage
+
 from .objects import name_of_file
 from .version import Version, is_within
 
@@ -16,7 +18,9 @@ def has_content(file: str, version: Version, trusts_time: bool = False) -> bool:
         if not stat.S_ISREG(status.st_mode) or status.st_size != version.size:
             return False
         return (trusts_time and abs(status.st_mtime - version.modified_s) < 1e-5) or name_of_file(file) == version.blob
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
+    except OSError as error:
+        if is_outage(error):
+            raise
         return False
 
 
@@ -32,7 +36,9 @@ def deletions(root: str, top: str, versions: Iterable[Version]) -> list[Version]
             return set(os.listdir(os.path.join(root, folder)))
         except (FileNotFoundError, NotADirectoryError):
             return set()
-        except PermissionError:
+        except OSError as error:
+            if is_outage(error):
+                raise
             return None
 
     def is_missing(path: str) -> bool:

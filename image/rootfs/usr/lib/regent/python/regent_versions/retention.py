@@ -11,6 +11,8 @@ EXPIRY_MS = 30 * DAY_MS
 MAX_FILE_BYTES = 100 << 20
 # The index is held in memory.
 MAX_VERSIONS = 20_000
+# A last save is usually still in its file. Beyond this part of the limits, last saves get only the room that other versions leave.
+LAST_SAVES_SHARE = 0.1
 
 
 def max_folder_bytes(limit: int) -> int:
@@ -36,7 +38,7 @@ def select(versions: Iterable[Version], now_ms: int, budget: int) -> set[int]:
     latest = set({(each.path, each.kind, each.is_last_save): each.id for each in oldest_first if each.blob}.values())
     kept: set[int] = set()
     blobs: set[str] = set()
-    for version in _by_priority(_thin(oldest_first, latest, now_ms), latest):
+    for version in _by_priority(_thin(oldest_first, latest, now_ms), latest, budget):
         cost = 0 if version.blob and version.blob in blobs else version.stored
         if cost <= budget and len(kept) < MAX_VERSIONS:
             budget -= cost
@@ -64,13 +66,16 @@ def _thin(oldest_first: list[Version], latest: set[int], now_ms: int) -> list[Ve
     return kept
 
 
-def _by_priority(oldest_first: list[Version], latest: set[int]) -> list[Version]:
+def _by_priority(oldest_first: list[Version], latest: set[int], budget: int) -> list[Version]:
     """The group that takes the most space loses its oldest version first, so that a flood of one kind cannot displace the others."""
     newer_bytes: Counter[tuple[str, bool, bool]] = Counter()
-    ranks: dict[int, tuple[int, int]] = {}
+    ranks: dict[int, tuple[bool, int, int]] = {}
+    last_saves = 0
     for version in reversed(oldest_first):
         group = (version.kind, version.id in latest, version.is_last_save)
-        # A last save is usually still in its file, so it comes after the content that it replaced.
-        ranks[version.id] = (newer_bytes[group] + version.is_last_save, -version.id)
+        last_saves += version.is_last_save
+        is_beyond_share = newer_bytes[group] > LAST_SAVES_SHARE * budget or last_saves > LAST_SAVES_SHARE * MAX_VERSIONS
+        # A last save comes after the content that it replaced.
+        ranks[version.id] = (version.is_last_save and is_beyond_share, newer_bytes[group] + version.is_last_save, -version.id)
         newer_bytes[group] += version.stored
     return sorted(oldest_first, key=lambda version: ranks[version.id])

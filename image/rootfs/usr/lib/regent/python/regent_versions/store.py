@@ -9,7 +9,7 @@ import os
 import stat
 import sys
 import threading
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 import regent_settings
@@ -198,10 +198,15 @@ class Store:
     def age_last_saves(self) -> None:
         """A last save is kept for as long as its file has it. Then it becomes an ordinary version, which expires."""
         with self.open() as index:
-            saves = [each for each in index.versions.values() if each.is_last_save and not each.deletion]
-        lost = [each for each in saves if not outside.has_content(os.path.join(self.root, each.path), each, trusts_time=True)]
+            versions = list(index.versions.values())
+        lost = self._lost(versions)
         with self.open() as index:
-            index.record([each._replace(is_last_save=False, at_ms=now_ms()) for each in lost if index.versions.get(each.id) == each])
+            _age(index, lost)
+
+    def _lost(self, versions: Iterable[Version]) -> list[Version]:
+        """The last saves among these whose file no longer has their content."""
+        saves = (each for each in versions if each.is_last_save and not each.deletion)
+        return [each for each in saves if not outside.has_content(os.path.join(self.root, each.path), each, trusts_time=True)]
 
     def _find_last_id(self) -> int:
         """Takes no lock. An entry leaves `copies` or `incoming` only after the index has it, so this order misses none."""
@@ -217,8 +222,15 @@ class Store:
             return _free_bytes() + used
 
     def _shrink(self, index: Index, budget: int, exempt: Sequence[int] = ()) -> list[str]:
-        kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, _limit_bytes()))).union(exempt)
-        return self.drop(index, [version for version in index.versions.values() if version.id not in kept])
+        def surplus() -> list[Version]:
+            kept = retention.select(index.versions.values(), now_ms(), max(0, min(budget, _limit_bytes()))).union(exempt)
+            return [version for version in index.versions.values() if version.id not in kept]
+
+        # A last save that has become the only copy must not give way like one whose file still has it.
+        if lost := self._lost(dropped := surplus()):
+            _age(index, lost)
+            dropped = surplus()
+        return self.drop(index, dropped)
 
     def _release(self, ids: set[int]) -> bool:
         released = ids & self._recorded.keys()
@@ -321,6 +333,10 @@ def _free_bytes() -> int:
 def _limit_bytes() -> int:
     """The daemon of an earlier release installs no setting. The default would then cut down a history that has a larger limit."""
     return regent_settings.versions_bytes() if (regent_settings.FOLDER / "versions-size").exists() else sys.maxsize
+
+
+def _age(index: Index, last_saves: list[Version]) -> None:
+    index.record([each._replace(is_last_save=False, at_ms=now_ms()) for each in last_saves if index.versions.get(each.id) == each])
 
 
 def _newest_checkpoints(index: Index) -> list[int]:
