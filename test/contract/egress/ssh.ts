@@ -48,6 +48,12 @@ export function sshCases(current: () => World): void {
     assert.equal(await login('ssh inner id -un'), 'git');
   });
 
+  test('a tunnel on localhost is reached without the proxy', async () => {
+    const { gitServer, login } = current();
+    const tunnel = `ssh -f -o ExitOnForwardFailure=yes -L 2299:${gitServer.address}:2222 work sleep 30 >/dev/null 2>&1`;
+    assert.equal(await login(`${tunnel}; ssh-keyscan -qp 2299 localhost >> ~/.ssh/known_hosts; ssh -p 2299 localhost id -un`), 'git');
+  });
+
   slowTest('asyncssh and paramiko use ~/.ssh and the proxy', async () => {
     const { gitServer, share, login, cell } = current();
     cpSync(await provideWheels('dask'), join(share, 'wheels'), { recursive: true });

@@ -11,7 +11,7 @@ import sys
 import threading
 from contextlib import suppress
 
-from .routes import SSH_PORT, connect_through_proxy
+from .routes import SSH_PORT, connect_through_proxy, is_proxied
 
 PROGRAM = "/usr/bin/ssh-keyscan"
 LOOPBACK = "127.0.0.1"
@@ -45,6 +45,8 @@ def _hashed(name: str) -> str:
 
 def scan(host: str, port: int, options: list[str], is_hashed: bool) -> bool:
     """Prints the host's keys, and returns whether there were any."""
+    if not is_proxied(host):
+        return subprocess.run([PROGRAM, *options, *(["-H"] if is_hashed else []), "-p", str(port), host]).returncode == 0
     try:
         first = connect_through_proxy(host, port, CONNECT_TIMEOUT_S)
     except OSError as error:

@@ -34,7 +34,7 @@ def _asyncssh_defaults(host: str, port: int, given: dict[str, Any]) -> dict[str,
         # The keys of an agent could use up the attempts that sshd allows.
         agent = {} if given.get("agent_forwarding") else {"agent_path": None}
         return {"config": None, "client_keys": [key], "known_hosts": "/etc/ssh/ssh_known_hosts", **agent}
-    if is_proxied():
+    if is_proxied(host):
         files = (os.path.expanduser("~/.ssh/config"), "/etc/ssh/regent_egress.conf")
         return {"config": [file for file in files if os.access(file, os.R_OK)]}
     return {}
@@ -49,7 +49,7 @@ def adapt_paramiko(module: ModuleType) -> None:
         call = signature.bind(*args, **kwargs)
         given = call.arguments
         host, port = given["hostname"], given.get("port", SSH_PORT)
-        if given.get("sock") is None and is_proxied() and not is_container(host, port):
+        if given.get("sock") is None and is_proxied(host):
             given["sock"] = connect_through_proxy(host, port, given.get("timeout"))
         return original(*call.args, **call.kwargs)
 

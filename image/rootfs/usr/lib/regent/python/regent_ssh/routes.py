@@ -13,9 +13,10 @@ def is_container(host: str, port: int) -> bool:
     return subprocess.run(["/usr/lib/regent/is-container", host, str(port)], stdin=subprocess.DEVNULL).returncode == 0
 
 
-def is_proxied() -> bool:
+def is_proxied(host: str) -> bool:
+    """The proxy refuses every port of the containers, so a tunnel on localhost is reached directly."""
     try:
-        return os.path.getsize("/etc/regent/egress.env") > 0
+        return os.path.getsize("/etc/regent/egress.env") > 0 and not is_container(host, SSH_PORT)
     except OSError:
         return False
 
