@@ -41,6 +41,12 @@ export function defaultPythonCases(world: () => World): void {
     assert.equal(await (await request(fleet, '/lab/job')).text(), 'library 1000\n');
   });
 
+  slowTest("a rollout's kernel check does not depend on the notebook's Python", () => {
+    const check = 'chpst -u regent:regent /opt/jupyter/bin/python -B /usr/lib/regent/python/regent_kernel_check.py';
+    const withoutIt = `mount -t tmpfs empty ${userPrefix} && ${check} && echo passed`;
+    assert.equal(world().fleet.leader.container.inside(`unshare --mount --propagation unchanged sh -c '${withoutIt}'`), 'passed\n');
+  });
+
   slowTest("`jupyter execute`, `python -m`, a package's kernelspec and the image's Python all reach the notebook's packages", () => {
     run(`jupyter execute ${notebook}`);
     assert.equal(convert('python -m nbconvert'), userPrefix);

@@ -11,6 +11,9 @@ TIMEOUT_S = 30
 def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         manager = KernelManager(transport="ipc", ip=f"{folder}/kernel", connection_file=f"{folder}/kernel.json")
+        # The kernelspec names the user's Python, which waits for the share's packages. They must not decide whether an image works.
+        if manager.kernel_spec:
+            manager.kernel_spec.argv[0] = sys.executable
         manager.start_kernel(cwd=folder, env={"HOME": folder, "LANG": "C.UTF-8"})
         client = manager.client()
         try:
