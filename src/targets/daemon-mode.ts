@@ -34,7 +34,8 @@ async function serversMode(settings: GivenSettings): Promise<DaemonMode> {
     reportsLocal(false),
     deployedHosts,
     egressProxy(deployedNetworks(settings.name)),
-    statusReport(deployedReplicas),
+    // This probe surveys every control host, so it runs less often.
+    statusReport(deployedReplicas, 30_000),
     ...(await upkeepFeatures()),
   ];
   await awaitInfraEtcd(settings.infraEtcd);

@@ -9,11 +9,10 @@ import { storedNodesReader } from '../stored-nodes.ts';
 const reportEveryMs = 5_000;
 /** How soon a new leader gets its first report. */
 const checkEveryMs = 1_000;
-const probeEveryMs = 10_000;
 const writeTimeoutMs = 4_000;
 
 /** @param probeReplicas may be slow, which does not delay a report */
-export function statusReport(probeReplicas: (cluster: string) => Promise<Replicas>): Feature {
+export function statusReport(probeReplicas: (cluster: string) => Promise<Replicas>, probeEveryMs: number = 10_000): Feature {
   return ({ settings, actor, shell, nodes, status, log, onActive, onStop }) => {
     const stopped = new AbortController();
     const pause = (ms: number): Promise<boolean> => delay(ms, true, { signal: stopped.signal }).catch(() => false);
