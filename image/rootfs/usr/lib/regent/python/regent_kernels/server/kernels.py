@@ -4,7 +4,7 @@ import asyncio
 import os
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, override
 
 from jupyter_client.ioloop.restarter import AsyncIOLoopKernelRestarter
 from jupyter_server.prometheus.metrics import KERNEL_CURRENTLY_RUNNING_TOTAL
@@ -13,6 +13,7 @@ from traitlets import default
 
 from ..link import Json
 from ..tasks import spawn
+from .client import RelayedClient
 from .provisioner import SupervisedProvisioner
 from .registry import registry
 
@@ -71,6 +72,11 @@ class KernelManager(ServerKernelManager):
     @default("restarter_class")
     def _default_restarter_class(self) -> type:
         return Restarter
+
+    @override
+    def client(self, **kwargs: Any) -> RelayedClient:
+        """Each client has a session of its own. Clones of one session would repeat message ids, by which replies are routed."""
+        return RelayedClient(**{"parent": self, **kwargs})
 
     def adopt(self, record: Json) -> None:
         self.kernel_id = record["id"]
