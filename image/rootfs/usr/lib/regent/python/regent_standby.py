@@ -75,6 +75,7 @@ def main():
     from traitlets.config import Config
 
     import regent_atomic
+    import regent_compat
     import regent_lab_state
     import regent_lease_proof
     import regent_login
@@ -168,6 +169,7 @@ def main():
                 self._is_serving = True
                 since = regent_lease_proof.now()
                 await self.activate_extensions()
+                regent_compat.install(self)
                 find_config()
                 self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()

@@ -14,6 +14,7 @@ from ..tasks import spawn
 from .kernel import Kernel
 from .saving import FLUSH_TIMEOUT_S, save_all
 from .table import Table
+from .usage import UsageMeter
 
 log = logging.getLogger("kernels")
 
@@ -21,6 +22,7 @@ log = logging.getLogger("kernels")
 class Service:
     def __init__(self) -> None:
         self._table = Table(self._report)
+        self._meter = UsageMeter()
         self._epoch: list[int] = []
         self._manager: Link | None = None
         self._links: set[Link] = set()
@@ -96,6 +98,8 @@ class Service:
                 return available_bytes()
             case "storage":
                 return await storage_state()
+            case "usage":
+                return await asyncio.to_thread(self._meter.measure)
             case "start":
                 await self._table.start(call)
             case "remove":

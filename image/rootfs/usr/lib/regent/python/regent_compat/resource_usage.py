@@ -1,0 +1,61 @@
+"""jupyter-resource-usage sums Jupyter's child processes. Kernels and terminals are children of the supervisors, so their usage is added."""
+
+import asyncio
+import json
+import sys
+from contextlib import suppress
+from typing import Any, override
+
+from jupyter_server.base.handlers import APIHandler
+from jupyter_server.serverapp import ServerApp
+from jupyter_server.utils import url_path_join
+from tornado.routing import PathMatches, Rule
+from tornado.web import authenticated
+
+from regent_kernels.link import Json
+from regent_kernels.server.host import Host, RefusedError
+from regent_kernels.server.registry import registry
+
+ANSWER_TIMEOUT_S = 3
+
+
+async def _usage_in(host: Host) -> Json:
+    with suppress(OSError, RefusedError):
+        # A supervisor of 0.4.0 answers without a result.
+        return (await asyncio.wait_for(host.call("usage", {}), ANSWER_TIMEOUT_S))["result"] or {}
+    return {}
+
+
+def _add(metrics: Json, usages: list[Json], warning_thresholds: dict[str, float]) -> Json:
+    for name in metrics.keys() & {"rss", "pss", "cpu_percent"}:
+        metrics[name] += sum(usage.get(name, 0) for usage in usages)
+    for resource, limit, used in (("memory", "rss", "rss"), ("cpu", "cpu", "cpu_percent")):
+        if "warn" in (limits := metrics["limits"].get(resource, {})):
+            limits["warn"] = metrics[used] > limits[limit] * (1 - warning_thresholds[resource])
+    return metrics
+
+
+def install(app: ServerApp) -> None:
+    config = app.web_app.settings.get("jupyter_resource_usage_display_config")
+    original: Any = getattr(sys.modules.get("jupyter_resource_usage.api"), "ApiHandler", None)
+    if config is None or original is None:
+        return
+
+    class MetricsHandler(original, APIHandler):
+        _usages: list[Json]
+
+        @override
+        @authenticated
+        async def get(self) -> None:
+            self._usages = await asyncio.gather(*map(_usage_in, registry.hosts))
+            await super().get()
+
+        @override
+        def write(self, chunk: Any) -> None:
+            if self.get_status() == 200:
+                thresholds = {"memory": config.mem_warning_threshold, "cpu": config.cpu_warning_threshold}
+                chunk = json.dumps(_add(json.loads(chunk), self._usages, thresholds))
+            super().write(chunk)
+
+    # `add_handlers` would put it after the extension's own handler.
+    app.web_app.default_router.rules.insert(0, Rule(PathMatches(url_path_join(app.base_url, "api/metrics/v1")), MetricsHandler))
