@@ -52,6 +52,8 @@ const suites = new Map<string, Suite>([
   ['package', { ...installing, folders: ['package'] }],
   // More containers at once would starve their kernels.
   ['contract', { ...quick, folders: ['contract'], concurrency: availableParallelism() + 1, timeoutMs: 600_000 }],
+  // Building its image alone takes longer than the default run can spare.
+  ['compat', { folders: ['compat'], concurrency: 1, timeoutMs: 60 * 60_000, mode: 'alone' }],
   ['mutants', { ...quick, folders: ['mutants'], timeoutMs: 900_000 }],
   ['model', { ...cpuBound, folders: ['models'] }],
   ['lab', { ...cpuBound, folders: ['labs'] }],
@@ -67,8 +69,10 @@ const suites = new Map<string, Suite>([
   ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
 ]);
 
-const isSelected = (name: string): boolean =>
-  requested.length === 0 ? !['soak', 'engines', 'vm'].includes(name) : requested.includes(name);
+function isSelected(name: string): boolean {
+  if (requested.length > 0) return requested.includes(name);
+  return name === 'compat' ? process.env['REGENT_TEST_FULL'] === '1' : !['soak', 'engines', 'vm'].includes(name);
+}
 
 function refuse(message: string, exitCode = 2): never {
   process.stderr.write(`regent test: ${message}\n`);
@@ -164,7 +168,7 @@ function testStep(name: string, suite: Suite, files: readonly string[]): Schedul
 
 function environmentOf(suite: string): Readonly<Record<string, string>> {
   if (suite === 'contract') return { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch };
-  if (suite === 'engines') return { REGENT_TEST_FULL: '1' };
+  if (suite === 'engines' || suite === 'compat') return { REGENT_TEST_FULL: '1' };
   // For `unit` alone, the launcher installs no tools.
   return suite === 'unit' && requested.length > 0 ? { REGENT_TEST_SKIP_MISSING: '1' } : {};
 }
@@ -180,7 +184,8 @@ const { values: options, positionals: requested } = parse();
 if (options.help === true) {
   process.stdout.write(`Usage: regent test [suite …]
 
-Runs the named suites (default: all except soak, engines and vm). --full adds their slow cases.
+Runs the named suites (default: all except compat, soak, engines and vm). --full adds their slow cases, and
+adds compat to the default.
 
 Suites: ${[...suites.keys()].join(', ')}
 
@@ -188,6 +193,8 @@ Options for contract, which compares with recordings of a real Mesos and a real 
   --mesos URL       a running master (with an agent) instead of the embedded one; tests that control its processes
                     are skipped
   --calico-bin DIR  use the Calico programs in this folder instead of the embedded ones
+
+compat uses popular extensions and tools before and after a failover. REGENT_TEST_TOOLS=PATTERN selects some by name.
 
 engines tests the security guarantees, kernels and storage on the Mesos and Calico in the folders that
 REGENT_TEST_MESOS and REGENT_TEST_CALICO name. With REGENT_TEST_MESOS, vm also tests that Mesos on cgroup v2.

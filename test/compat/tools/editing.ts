@@ -1,0 +1,67 @@
+/** Tools that work inside cells. */
+import assert from 'node:assert/strict';
+import { Notebook } from '../../contract/outputs/notebook.ts';
+import { installSmallWheel } from '../../small-wheel.ts';
+import { runCell, type Tool } from '../tool.ts';
+
+export const languageServer: Tool = {
+  name: 'jupyterlab-lsp',
+  packages: ['jupyterlab-lsp', 'python-lsp-server', 'pyflakes'],
+  tested: 'Marks an undefined name; completes from a package that `pip install` has just added',
+  async prepare(world) {
+    const tab = await world.open(await Notebook.create(world.fleet, 'analysed.ipynb', ['', '']));
+    const { page } = tab;
+    return async (round) => {
+      await world.shell(installSmallWheel('pip', `for_lsp_${round}`, 1));
+      await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round})`);
+      await tab
+        .cell(0)
+        .locator('.cm-lintRange', { hasText: `undefined_${round}` })
+        .waitFor();
+
+      // The import is in another cell, which never runs, so the kernel's completer cannot know the name.
+      await tab.edit(1, 'added.');
+      await page.keyboard.press('Tab');
+      await page.locator('.jp-Completer-item', { hasText: 'version' }).waitFor();
+      await page.keyboard.press('Escape');
+    };
+  },
+};
+
+export const codeFormatter: Tool = {
+  name: 'jupyterlab-code-formatter',
+  packages: ['jupyterlab-code-formatter', 'black', 'isort'],
+  tested: 'Formats a notebook with isort and Black',
+  async prepare(world) {
+    const notebook = await Notebook.create(world.fleet, 'untidy.ipynb', ['']);
+    const tab = await world.open(notebook);
+    return async (round) => {
+      await tab.edit(0, `import sys\nimport os\nx={'round':${round}}`);
+      await tab.page.getByTitle('Format notebook').click();
+      await tab.cell(0).getByText(`x = {"round": ${round}}`).waitFor();
+      await tab.save();
+      assert.deepEqual(notebook.sources, [`import os\nimport sys\n\nx = {"round": ${round}}`]);
+    };
+  },
+};
+
+export const executeTime: Tool = {
+  name: 'jupyterlab-execute-time',
+  packages: ['jupyterlab-execute-time'],
+  tested: "Shows a cell's duration, and saves its times",
+  async prepare(world) {
+    const notebook = await Notebook.create(world.fleet, 'timed.ipynb', ['print(1)', 'print(2)']);
+    const tab = await world.open(notebook);
+    return async (round) => {
+      const startedAt = Date.now();
+      await runCell(tab, round - 1);
+      await tab
+        .cell(round - 1)
+        .getByText(/^Last executed at .* in \d/)
+        .waitFor();
+      await tab.save();
+      const { execution } = (notebook.cells[round - 1]?.metadata ?? {}) as { execution?: Record<string, string> };
+      assert.ok(Date.parse(execution?.['shell.execute_reply'] ?? '') >= startedAt, JSON.stringify(execution));
+    };
+  },
+};
