@@ -32,18 +32,28 @@ export function statusBarTests(): void {
     await reports('healthy', 'active', all);
 
     await regent('pause');
-    await reports('degraded', 'paused', all).finally(() => regent('resume'));
+    try {
+      await reports('degraded', 'paused', all);
+    } finally {
+      await regent('resume');
+    }
 
     const pid = (await brickStates(cluster))[2]?.pid ?? assert.fail('the third brick is offline');
     await stopService(services, 'bricks-agent3');
     process.kill(pid, 'SIGKILL');
-    await reports('degraded', 'active', { online: 2, total: 3 }).finally(() => startService(services, 'bricks-agent3'));
+    try {
+      await reports('degraded', 'active', { online: 2, total: 3 });
+    } finally {
+      await startService(services, 'bricks-agent3');
+    }
 
     const daemons = daemonNames(Number(settings['standbys'] ?? 0));
     await Promise.all(daemons.map((daemon) => stopService(services, daemon)));
-    await reports('degraded', 'unresponsive', 'unknown').finally(() =>
-      Promise.all(daemons.map((daemon) => startService(services, daemon))),
-    );
+    try {
+      await reports('degraded', 'unresponsive', 'unknown');
+    } finally {
+      await Promise.all(daemons.map((daemon) => startService(services, daemon)));
+    }
     await healthy();
     await reports('healthy', 'active', all);
   });
