@@ -8,7 +8,7 @@ import { buildImage } from '../../src/provision/image/build.ts';
 import { baseLocks, cacheDirectory, nodeImage, renewedFile, type NotebookPackages } from '../../src/provision/image/image.ts';
 
 /** The versions and hashes of what the tools add to the node image. */
-export const lockFile: string = join(import.meta.dirname, 'requirements.txt');
+const lockFile = join(import.meta.dirname, 'requirements.txt');
 
 /** Returns the image's archive. The first call needs a package index, so make it outside a test's network namespace. */
 export async function provideCompatImage(): Promise<string> {

@@ -76,7 +76,7 @@ export const nbdime: Tool = {
     const { page } = tab;
     const showsDiff = async (command: string, texts: readonly string[]): Promise<void> => {
       await page.locator(`.jp-NotebookPanel-toolbar [data-command="${command}"]`).click();
-      await becomes(() => page.locator('.nbdime-Widget .cm-content').allInnerTexts(), texts);
+      await becomes(() => page.locator('.nbdime-Widget .cm-content', { hasText: 'depth' }).allInnerTexts(), texts);
       await page.locator('#jp-main-dock-panel .lm-TabBar-tab.lm-mod-current .lm-TabBar-tabCloseIcon').click();
     };
     return async (round) => {
