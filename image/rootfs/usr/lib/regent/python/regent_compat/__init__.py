@@ -6,7 +6,7 @@ from typing import Any
 
 from jupyter_server.serverapp import ServerApp
 
-from . import resource_usage
+from . import jupytext, resource_usage
 
 
 def _keep_working_directory_in_nbdime() -> None:
@@ -19,4 +19,5 @@ def _keep_working_directory_in_nbdime() -> None:
 def install(app: ServerApp) -> None:
     """Call this after the server extensions are loaded. It imports none of them."""
     _keep_working_directory_in_nbdime()
+    jupytext.install(app)
     resource_usage.install(app)
