@@ -1,6 +1,5 @@
 /** Tools that run as commands. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { Notebook } from '../../contract/outputs/notebook.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import type { Tool } from '../tool.ts';
@@ -35,11 +34,14 @@ export const nbconvert: Tool = {
 
       await tab.page.getByRole('menuitem', { name: 'File', exact: true }).click();
       await tab.page.getByRole('menuitem', { name: 'Save and Export Notebook As' }).click();
-      const [download] = await Promise.all([
-        tab.page.waitForEvent('download'),
-        tab.page.getByRole('menuitem', { name: 'HTML', exact: true }).click(),
+      await tab.page.getByRole('menuitem', { name: 'HTML', exact: true }).click();
+      // JupyterLab asks whether to sanitize the output, and then downloads the file in a new window.
+      const [request] = await Promise.all([
+        world.context.waitForEvent('request', (one) => one.url().includes('/nbconvert/html/')),
+        tab.page.locator('.jp-Dialog .jp-mod-accept').click(),
       ]);
-      assert.match(readFileSync(await download.path(), 'utf8'), new RegExp(`total ${11 * round}`));
+      const exported = await world.context.request.get(request.url());
+      assert.match(await exported.text(), new RegExp(`total ${11 * round}`));
     };
   },
 };
