@@ -99,7 +99,11 @@ async function purge(leader: Login, { path, id, options }: Request, output: Outp
 }
 
 /** Without an id, the newest that is preferred, or else the newest. */
-async function findVersion(leader: Login, { path, id }: Request, isPreferred = (_: FileVersion) => true): Promise<FileVersion> {
+async function findVersion(
+  leader: Login,
+  { path, id }: Request,
+  isPreferred: (version: FileVersion) => boolean = () => true,
+): Promise<FileVersion> {
   const history = await listVersions(leader, path);
   const candidates = history.versions.filter((version) => version.path === path && (id === undefined || version.id === id));
   const found = candidates.find(isPreferred) ?? candidates[0];

@@ -1,6 +1,7 @@
 /** Tools that work inside cells. */
 import assert from 'node:assert/strict';
 import { Notebook } from '../../contract/outputs/notebook.ts';
+import { until } from '../../patience.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { runCell, type Tool } from '../tool.ts';
 
@@ -20,9 +21,18 @@ export const languageServer: Tool = {
         .waitFor();
 
       // The import is in another cell, which never runs, so the kernel's completer cannot know the name.
-      await tab.edit(1, 'added.');
-      await page.keyboard.press('Tab');
-      await page.locator('.jp-Completer-item', { hasText: 'version' }).waitFor();
+      // The language server reads the leader's copy of the packages, which follows an install within seconds.
+      const completes = async (): Promise<boolean> => {
+        await page.keyboard.press('Escape');
+        await tab.edit(1, 'added.');
+        await page.keyboard.press('Tab');
+        const item = page.locator('.jp-Completer-item', { hasText: 'version' });
+        return item.waitFor({ timeout: 5_000 }).then(
+          () => true,
+          () => false,
+        );
+      };
+      await until('the new package is completed', completes, 60_000);
       await page.keyboard.press('Escape');
     };
   },
