@@ -48,7 +48,7 @@ class Run:
 
     @property
     def cell_key(self) -> tuple[str, str]:
-        """A run replaces an earlier one with the same key. The same cell of another state of the file, such as a branch, has another key."""
+        """A run replaces an earlier one with the same key. The same cell in another state of the file, as on a branch, has another key."""
         return self.cell_id, str((self.hint or {}).get("base"))
 
     @property
