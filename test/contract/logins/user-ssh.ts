@@ -17,12 +17,10 @@ interface World {
 }
 
 /** Runs a script in the environment of a login. Returns its output, and its status if it failed. */
-const asUser = ({ real }: Container, script: string): string =>
-  real
-    .inside(
-      `SSH_ORIGINAL_COMMAND=${singleQuote(script)} timeout 100 chpst -u regent:regent /usr/lib/regent/login 2>&1 || echo "failed: $?"`,
-    )
-    .trim();
+async function asUser({ real }: Container, script: string): Promise<string> {
+  const login = 'timeout 100 chpst -u regent:regent /usr/lib/regent/login 2>&1 || echo "failed: $?"';
+  return (await real.run(`SSH_ORIGINAL_COMMAND=${singleQuote(script)} ${login}`)).trim();
+}
 
 const oldConfig = `# Lets SSH libraries log in to the other containers.
 IdentityFile /home/regent/.ssh/id_ed25519
@@ -38,15 +36,15 @@ signal.pause()`;
 
 export function userSshCases(current: () => World): void {
   const options = (): string => `-o BindAddress=${current().first.address} -o BatchMode=yes`;
-  const logIn = (to = 'c-1'): string => asUser(current().first, `ssh ${options()} ${to} 'id -un; hostname'`);
+  const logIn = (to = 'c-1'): Promise<string> => asUser(current().first, `ssh ${options()} ${to} 'id -un; hostname'`);
   const loggedIn = (): string => `regent\n${current().second.taskId}`;
 
-  test("plain ssh-keygen creates a key on the share, which ssh-add finds in another container, and the cluster's key stays", () => {
+  test("plain ssh-keygen creates a key on the share, which ssh-add finds in another container, and the cluster's key stays", async () => {
     const { first, second } = current();
-    const created = asUser(first, `rm -rf ~/.ssh; echo | ssh-keygen -q -N '' -C mine >/dev/null && stat -c '%a %n' ~/.ssh ~/.ssh/*`);
+    const created = await asUser(first, `rm -rf ~/.ssh; echo | ssh-keygen -q -N '' -C mine >/dev/null && stat -c '%a %n' ~/.ssh ~/.ssh/*`);
     assert.equal(created, '700 /shared/home/.ssh\n600 /shared/home/.ssh/id_ed25519\n644 /shared/home/.ssh/id_ed25519.pub');
-    assert.match(asUser(second, `ssh-agent sh -c 'ssh-add -q && ssh-add -l'`), / mine \(ED25519\)$/);
-    assert.equal(logIn(), loggedIn());
+    assert.match(await asUser(second, `ssh-agent sh -c 'ssh-add -q && ssh-add -l'`), / mine \(ED25519\)$/);
+    assert.equal(await logIn(), loggedIn());
     assert.equal(first.real.inside('grep -rlF "$(sed -n 3p /etc/ssh/ssh_user_regent)" /shared/ || true'), '');
   });
 
@@ -56,7 +54,7 @@ export function userSshCases(current: () => World): void {
     assert.equal(read, real.inside('chpst -u regent:regent /usr/bin/ssh-keygen -yf /etc/ssh/ssh_user_regent'));
   });
 
-  test('nothing in ~/.ssh breaks a login to a container', () => {
+  test('nothing in ~/.ssh breaks a login to a container', async () => {
     const { first, second } = current();
     const everyHost = 'Host *\\n User git\\n Port 2222\\n IdentityFile ~/.ssh/id_ed25519\\n IdentitiesOnly yes\\n ProxyJump localhost:1\\n';
     for (const damage of [
@@ -65,47 +63,47 @@ export function userSshCases(current: () => World): void {
       `echo "@revoked * $(cut -d' ' -f3- /etc/ssh/ssh_known_hosts)" > known_hosts; echo "c-1 $(cat id_ed25519.pub)" >> known_hosts`,
       `echo 'echo noise; exit 1' > rc; echo PATH=/nowhere > environment`,
     ])
-      assert.equal(asUser(first, `cd ~/.ssh && { ${damage}; }; ssh ${options()} c-1 hostname`), second.taskId, damage);
+      assert.equal(await asUser(first, `cd ~/.ssh && { ${damage}; }; ssh ${options()} c-1 hostname`), second.taskId, damage);
 
-    for (const to of [`regent@${second.taskId}`, `-p 22 ${second.address}`, 'ssh://C-1']) assert.equal(logIn(to), loggedIn(), to);
+    for (const to of [`regent@${second.taskId}`, `-p 22 ${second.address}`, 'ssh://C-1']) assert.equal(await logIn(to), loggedIn(), to);
     const copies = `echo copied > /tmp/a; scp ${options()} /tmp/a c-1:/tmp/b && rsync -e 'ssh ${options()}' c-1:/tmp/b /tmp/c &&
       echo 'put /tmp/c /tmp/d' | sftp -qb - ${options()} c-1 >/dev/null; ssh ${options()} c-1 cat /tmp/d`;
-    assert.equal(asUser(first, copies), 'copied');
-    assert.match(asUser(first, 'ssh -G c-8'), /^stricthostkeychecking true$/m, 'a name that no container has at the moment');
-    assert.equal(asUser(first, `rm -rf ~/.ssh; ssh ${options()} c-1 hostname`), second.taskId);
+    assert.equal(await asUser(first, copies), 'copied');
+    assert.match(await asUser(first, 'ssh -G c-8'), /^stricthostkeychecking true$/m, 'a name that no container has at the moment');
+    assert.equal(await asUser(first, `rm -rf ~/.ssh; ssh ${options()} c-1 hostname`), second.taskId);
   });
 
-  test('an alias in ~/.ssh/config reaches a container', () => {
-    asUser(current().first, `mkdir -p ~/.ssh; printf 'Host worker\\n HostName c-1\\n' > ~/.ssh/config`);
-    assert.equal(logIn('worker'), loggedIn());
+  test('an alias in ~/.ssh/config reaches a container', async () => {
+    await asUser(current().first, `mkdir -p ~/.ssh; printf 'Host worker\\n HostName c-1\\n' > ~/.ssh/config`);
+    assert.equal(await logIn('worker'), loggedIn());
   });
 
-  test('~/.ssh/authorized_keys admits no key', () => {
+  test('~/.ssh/authorized_keys admits no key', async () => {
     const script = `ssh-keygen -q -N '' -f /tmp/own && tee ~/.ssh/authorized_keys /home/regent/.ssh/authorized_keys < /tmp/own.pub >/dev/null
       ssh -F none ${options()} -i /tmp/own c-0 true`;
-    assert.match(asUser(current().first, script), /Permission denied/);
+    assert.match(await asUser(current().first, script), /Permission denied/);
   });
 
   test("the user cannot damage the cluster's key through the container's own home", async () => {
     const { first, provision } = current();
-    asUser(first, `yes | ssh-keygen -q -N '' -f /home/regent/.ssh/id_ed25519; rm -rf /home/regent/.ssh/* /home/user/.ssh`);
+    await asUser(first, `yes | ssh-keygen -q -N '' -f /home/regent/.ssh/id_ed25519; rm -rf /home/regent/.ssh/* /home/user/.ssh`);
     await provision(first);
-    assert.equal(logIn(), loggedIn());
-    assert.equal(logIn('worker'), loggedIn());
+    assert.equal(await logIn(), loggedIn());
+    assert.equal(await logIn('worker'), loggedIn());
   });
 
-  test('the lines that 0.4.0 wrote for all hosts are limited to the containers, and the rest of ~/.ssh/config stays', () => {
+  test('the lines that 0.4.0 wrote for all hosts are limited to the containers, and the rest of ~/.ssh/config stays', async () => {
     const { first } = current();
     const own = 'User me\nHost work\n  Port 2222';
     const prepare = 'sh /usr/lib/regent/prepare-home; cat ~/.ssh/config';
-    const migrated = asUser(first, `echo '${oldConfig}\n${own}' > ~/.ssh/config; ${prepare}`);
+    const migrated = await asUser(first, `echo '${oldConfig}\n${own}' > ~/.ssh/config; ${prepare}`);
     assert.ok(migrated.endsWith(`\nHost *\n${own}`), migrated);
-    assert.equal(asUser(first, prepare), migrated);
-    const settings = asUser(first, 'ssh -G work 2>/dev/null');
+    assert.equal(await asUser(first, prepare), migrated);
+    const settings = await asUser(first, 'ssh -G work 2>/dev/null');
     for (const line of ['user me', 'port 2222', 'identityfile ~/.ssh/id_ed25519']) assert.ok(settings.split('\n').includes(line), line);
     assert.doesNotMatch(settings, /regent_revoked_keys|ssh_user_regent|ssh_known_hosts/);
-    assert.equal(`${asUser(first, `rm ~/.ssh/config; ${prepare}`)}\n${own}`, migrated);
-    assert.equal(asUser(first, `echo '${own}\n${oldConfig}' > ~/.ssh/config; ${prepare}`), `${own}\n${oldConfig}`);
+    assert.equal(`${await asUser(first, `rm ~/.ssh/config; ${prepare}`)}\n${own}`, migrated);
+    assert.equal(await asUser(first, `echo '${own}\n${oldConfig}' > ~/.ssh/config; ${prepare}`), `${own}\n${oldConfig}`);
   });
 
   test('logins between containers work while the share hangs', async (t) => {
@@ -119,6 +117,9 @@ export function userSshCases(current: () => World): void {
     }
     // This is the login of `regent verify`.
     const command = `ssh ${options()} c-1 /usr/lib/regent/expendable hostname`;
-    assert.equal(first.real.inside(`timeout -s KILL 60 chpst -u regent:regent env HOME=/shared/home ${command}`).trim(), second.taskId);
+    assert.equal(
+      (await first.real.run(`timeout -s KILL 60 chpst -u regent:regent env HOME=/shared/home ${command}`)).trim(),
+      second.taskId,
+    );
   });
 }

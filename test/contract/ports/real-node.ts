@@ -2,10 +2,11 @@
  * Runs the node image without a container engine, with its own overlay root, PID namespace and hosts file, as an agent would. Its sshd,
  * etcd and Jupyter are the real ones. It shares the test's network.
  */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { promisify } from 'node:util';
 import { removeLargeFolder } from '../../../src/targets/local/mounts.ts';
 import { nodeImage } from '../../../src/provision/image/image.ts';
 import { skipUnless } from '../../prerequisites.ts';
@@ -93,11 +94,20 @@ export class RealNode {
 
   /** Runs a shell command in the container as root, and returns its output. */
   inside(command: string): string {
+    return execFileSync('nsenter', this.#entering(command), { encoding: 'utf8' });
+  }
+
+  /** As `inside`, for a slow command. While the event loop is blocked, sshd drops the test's idle connections. */
+  async run(command: string): Promise<string> {
+    const running = promisify(execFile)('nsenter', this.#entering(command));
+    running.child.stdin?.end();
+    return (await running).stdout;
+  }
+
+  #entering(command: string): string[] {
     const { pid } = this.#child;
     const first = readFileSync(`/proc/${pid ?? 0}/task/${pid ?? 0}/children`, 'utf8').trim();
-    return execFileSync('nsenter', ['--target', first, '--mount', '--pid', '--uts', '--root', '--wd', 'sh', '-c', command], {
-      encoding: 'utf8',
-    });
+    return ['--target', first, '--mount', '--pid', '--uts', '--root', '--wd', 'sh', '-c', command];
   }
 
   /** Kills all of the container's processes. */
