@@ -54,10 +54,8 @@ export function uploadCases(current: () => { readonly host: string; readonly ker
   });
 
   test('the refusal of a large upload reaches the client', async () => {
-    for (const [path, status] of [
-      ['8788/refuse', 413],
-      ['8786/', 404],
-    ] as const) {
+    // The refusal races with the rest of the upload, so one attempt could pass by luck.
+    for (const [path, status] of [...Array.from({ length: 5 }, () => ['8788/refuse', 413] as const), ['8786/', 404] as const]) {
       const response = await responseTo(post(path).end(Buffer.alloc(30 << 20)));
       assert.equal(response.resume().statusCode, status);
     }

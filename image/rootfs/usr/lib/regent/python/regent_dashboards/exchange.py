@@ -65,7 +65,7 @@ class Exchange:
             self._client.set_nodelay(True)
             await self._client.write(heads.encode(status_line, headers) + rest)
             while True:
-                await self._client.write(b"".join((await self._link.receive())[1]))
+                await self._client.write(await _receive(self._link))
         except (OSError, HTTPInputError):
             # A response may end only with its connection. A full close would reset a client that is still sending.
             if self._status.done() and self._client.socket:
@@ -89,11 +89,19 @@ class Exchange:
             self.abort()
 
 
+async def _receive(link: Link) -> bytes:
+    """Raises OSError once the server has closed its connection."""
+    header, parts = await link.receive()
+    if header.get("isEnd"):
+        raise ConnectionResetError("the server closed the connection")
+    return b"".join(parts)
+
+
 async def _receive_head(link: Link) -> tuple[int, str, HTTPHeaders, bytes]:
     """The status, status line, headers and first body bytes of the final response."""
     received = b""
     while len(received) <= MAX_HEAD_BYTES and b"HTTP/".startswith(received[:5]):
-        received += b"".join((await link.receive())[1])
+        received += await _receive(link)
         while end := heads.END.search(received):
             status_line, _, fields = received[: end.end()].decode("latin-1").partition("\n")
             received = received[end.end() :]

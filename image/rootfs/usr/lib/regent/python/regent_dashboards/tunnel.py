@@ -3,7 +3,8 @@
 import asyncio
 import json
 import os
-from contextlib import closing, suppress
+import socket
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from regent_kernels.link import CONNECT_TIMEOUT_S, PORT, Link
@@ -12,40 +13,54 @@ from regent_sockets import listeners
 
 CONFIG = Path("/etc/regent/jupyter_server_config.json")
 CHUNK_BYTES = 64 * 1024
+# A Jupyter of 0.4.0 does not know the message that ends a response, and waits for the link to close.
+CLOSE_TIMEOUT_S = 2
 
 
 async def serve_port(link: Link, port: int) -> None:
     """Returns without a reply unless the user listens on the port, just as a supervisor of an earlier release does."""
     if (connection := await _connect(port)) is None:
         return
-    reader, writer = connection
-    with closing(writer):
+    with connection:
         link.allow_pauses()
         link.send({"connected": True})
-        upload = spawn(_upload(link, writer))
+        upload = spawn(_upload(link, connection))
         try:
-            while data := await reader.read(CHUNK_BYTES):
-                link.send({}, [data])
-                await link.drain()
+            with suppress(ConnectionError):
+                while data := await asyncio.get_running_loop().sock_recv(connection, CHUNK_BYTES):
+                    link.send({}, [data])
+                    await link.drain()
+            # Closing a link on which Jupyter still sends would reset it, and lose the response. So Jupyter closes it.
+            link.send({"isEnd": True}, [b""])
+            await asyncio.wait([upload], timeout=CLOSE_TIMEOUT_S)
         finally:
             upload.cancel()
+            await asyncio.wait([upload])
 
 
-async def _connect(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
+async def _connect(port: int) -> socket.socket | None:
+    """An asyncio stream would drop a response that it has not read when a write fails, as after the refusal of an upload."""
     jupyter = json.loads(CONFIG.read_bytes())["ServerApp"]
     owners = {owner for listening, owner in await asyncio.to_thread(listeners) if listening == port}
     # Jupyter and the supervisor run as the user too.
     if owners == {os.getuid()} and port not in (jupyter["port"], PORT):
         for address in ("127.0.0.1", "::1", jupyter["ip"]):
-            with suppress(OSError):
-                return await asyncio.wait_for(asyncio.open_connection(address, port), CONNECT_TIMEOUT_S)
+            with suppress(OSError), ExitStack() as on_failure:
+                connection = on_failure.enter_context(socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET))
+                connection.setblocking(False)
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                await asyncio.wait_for(asyncio.get_running_loop().sock_connect(connection, (address, port)), CONNECT_TIMEOUT_S)
+                on_failure.pop_all()
+                return connection
     return None
 
 
-async def _upload(link: Link, writer: asyncio.StreamWriter) -> None:
+async def _upload(link: Link, connection: socket.socket) -> None:
+    """Reads until the link closes, also after the server has stopped reading."""
     with suppress(OSError):
         while True:
             _, (data,) = await link.receive()
-            writer.write(data)
-            await writer.drain()
-    writer.transport.abort()
+            with suppress(OSError):
+                await asyncio.get_running_loop().sock_sendall(connection, data)
+    with suppress(OSError):
+        connection.shutdown(socket.SHUT_RDWR)
