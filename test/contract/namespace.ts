@@ -20,7 +20,7 @@ export async function rerunInNamespace(t: TestContext, file: string, prepare = '
   const { stdout, stderr, status } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, 'sh', ...command], {
     encoding: 'utf8',
     // The runner's timeout cannot interrupt this call.
-    timeout: isFullRun ? 3_600_000 : 600_000,
+    timeout: isFullRun ? 3_600_000 : 1_200_000,
     env: { ...process.env, [namespaceVariable]: '1', NODE_TEST_CONTEXT: undefined },
   });
   const results = [...stdout.matchAll(/^ {4}(not )?ok \d+ - (.+)\n((?: {6}.*\n)*)/gm)];

@@ -36,8 +36,9 @@ function cases(): void {
   }
   clientCases(() => fleet);
   heldCases(() => fleet);
-  pageCases(() => fleet);
   widgetCases(() => fleet);
+  // These come last, because they kill containers.
+  pageCases(() => fleet);
 }
 
 if (isInNamespace) describe('outputs', cases);

@@ -2,14 +2,12 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import type { BrowserContext } from 'playwright-core';
-import { openBrowser } from '../../browser/visitor.ts';
+import { test } from 'node:test';
 import { slowTest } from '../../extent.ts';
 import { skipUnless } from '../../prerequisites.ts';
 import type { Fleet } from '../kernels/fleet.ts';
 import { becomes, gate, isInJournals, Notebook, shutDownKernels, untilIdle } from './notebook.ts';
-import { Tab } from './tab.ts';
+import { startBrowser, Tab } from './tab.ts';
 
 const imports = 'import ipywidgets as w\nfrom tqdm.auto import tqdm';
 const bar = 'bar = tqdm(total=10, desc="a<b", mininterval=0, miniters=1, bar_format="{l_bar}{bar}| {n}/{total}")';
@@ -38,12 +36,6 @@ const plainTexts = (notebook: Notebook, index = 0): readonly string[] =>
 export function widgetCases(current: () => Fleet): void {
   const options = { skip: skipUnless(existsSync('/usr/bin/chromium'), 'Chromium is missing') };
 
-  async function startBrowser(t: TestContext): Promise<BrowserContext> {
-    const browser = await openBrowser();
-    t.after(() => browser.close().then(() => shutDownKernels(current())));
-    return browser.newContext({ viewport: { width: 1100, height: 1400 } });
-  }
-
   /** Waits for the widget itself, rather than for the text that stands in for it. */
   const showsBar = ({ page }: Tab, figures: string): Promise<void> => page.locator('.widget-html-content', { hasText: figures }).waitFor();
 
@@ -54,7 +46,7 @@ export function widgetCases(current: () => Fleet): void {
   });
 
   test('a page that opens during a cell shows its widgets live, and the file keeps their last state', options, async (t) => {
-    const [fleet, browser] = [current(), await startBrowser(t)];
+    const [fleet, browser] = [current(), await startBrowser(t, current())];
     const notebook = await Notebook.create(fleet, 'training.ipynb', [training]);
     const first = await Tab.open(browser, notebook);
     await first.runAll();
@@ -94,7 +86,7 @@ export function widgetCases(current: () => Fleet): void {
   });
 
   slowTest('a page that stays saves the last state, a second tab follows it, and nbconvert shows it', options, async (t) => {
-    const [fleet, browser] = [current(), await startBrowser(t)];
+    const [fleet, browser] = [current(), await startBrowser(t, current())];
     const notebook = await Notebook.create(fleet, 'attended.ipynb', [
       `${imports}\n${bar}\nlog, slider = w.Output(), w.IntSlider(20)\ndisplay(log); slider`,
       `with log:
