@@ -138,7 +138,7 @@ export function heldCases(current: () => Fleet): void {
     const hooks = [
       'def redact(model, **_):',
       '    for cell in model["content"]["cells"] if model["type"] == "notebook" else []:',
-      '        for output in cell.get("outputs", []): output["text"] = output["text"].replace("hunter2", "***")',
+      '        for output in cell.get("outputs", []): output["text"] = output["text"].replace("sesame2", "***")',
       'c.FileContentsManager.pre_save_hook = redact',
       'c.FileContentsManager.post_save_hook = lambda os_path, **_: open(os_path + ".log", "a").write("saved ")',
     ];
@@ -152,7 +152,7 @@ export function heldCases(current: () => Fleet): void {
       next.container.inside(`cp /tmp/config ${config}`);
     });
     const source = ['one', 'two', 'three']
-      .map((step) => `print("${step}", "hunter" + "2", flush=True)\n${gate(`hook-${step}`)}`)
+      .map((step) => `print("${step}", "sesame" + "2", flush=True)\n${gate(`hook-${step}`)}`)
       .join('\n');
     const notebook = await Notebook.create(fleet, 'hooks.ipynb', [source]);
     const versions = async (): Promise<number> =>
@@ -169,7 +169,7 @@ export function heldCases(current: () => Fleet): void {
     }
     await becomes(() => notebook.counts, [1]);
     await becomes(() => readFileSync(`${notebook.file}.log`, 'utf8').split('saved').length > 5, true);
-    assert.doesNotMatch(notebook.text, /hunter2/);
+    assert.doesNotMatch(notebook.text, /sesame2/);
   });
 
   slowTest('what the user replaces or clears leaves the journal', options, async (t) => {
