@@ -67,8 +67,11 @@ test('clone, install, train through a closed browser and a killed leader, compar
     await page.locator('.xterm').click();
     await page.keyboard.insertText(`(${line}) > /tmp/${file} 2>&1; echo "exit $?" >> /tmp/${file}; cp /tmp/${file} /shared/notebooks`);
     await page.keyboard.press('Enter');
-    const read = async (): Promise<string | undefined> => ((await (await contents(file)).json()) as { content?: string }).content;
-    const output = await until('the command ends', async () => /^.*exit \d+\n$/s.exec((await read()) ?? '')?.[0], 120_000, 200);
+    const read = async (): Promise<string> => {
+      const response = await contents(file);
+      return response.ok ? ((await response.json()) as { content: string }).content : '';
+    };
+    const output = await until('the command ends', async () => /^.*exit \d+\n$/s.exec(await read())?.[0], 120_000, 200);
     assert.match(output, /exit 0\n$/);
     return output.replace(/exit 0\n$/, '');
   }
