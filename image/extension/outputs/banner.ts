@@ -65,9 +65,9 @@ export class Banner extends Widget {
     if (offered.length === 0) return undefined;
     const cells = offered.length > 1 ? `${offered.length} cells` : '1 cell';
     const paths = Array.from(new Set(offered.map(({ path }) => path))).filter((path) => path !== context.path);
-    const origin = paths.length > 0 ? `in ${paths.join(', ')}` : 'in another state of this notebook';
+    const origin = paths.length > 0 ? `in ${paths.join(', ')}` : 'earlier';
     const excerpts = [...offered.slice(0, mostExcerpts).map(excerpt), ...(offered.length > mostExcerpts ? ['…'] : [])];
-    const text = `Not in this file: the code or output of ${cells} that ran ${origin}: ${excerpts.join(', ')}`;
+    const text = `This file lacks the code or output of ${cells} that ran ${origin}: ${excerpts.join(', ')}`;
     return { text, actions: { Restore: () => this.#runs.restore(), Discard: () => this.#runs.settle('discard', offered) } };
   }
 
