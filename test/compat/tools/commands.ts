@@ -26,22 +26,23 @@ export const nbconvert: Tool = {
   async prepare(world) {
     await world.shell(installSmallWheel('pip', 'for_nbconvert', 11));
     const notebook = await Notebook.create(world.fleet, 'report.ipynb', []);
-    const tab = await world.open(notebook);
     return async (round) => {
       await Notebook.create(world.fleet, notebook.path, [`import for_nbconvert; print("total", ${round} * for_nbconvert.version)`]);
       await world.shell(`jupyter nbconvert --execute --inplace ${notebook.path}`);
       assert.deepEqual(notebook.printed, [`total ${11 * round}\n`]);
 
+      const tab = await world.open(notebook);
       await tab.page.getByRole('menuitem', { name: 'File', exact: true }).click();
-      await tab.page.getByRole('menuitem', { name: 'Save and Export Notebook As' }).click();
-      await tab.page.getByRole('menuitem', { name: 'HTML', exact: true }).click();
+      await tab.page.locator('.lm-Menu').getByText('Save and Export Notebook As').click();
+      await tab.page.locator('.lm-Menu').getByText('HTML', { exact: true }).click();
       // JupyterLab asks whether to sanitize the output, and then downloads the file in a new window.
       const [request] = await Promise.all([
         world.context.waitForEvent('request', (one) => one.url().includes('/nbconvert/html/')),
         tab.page.locator('.jp-Dialog .jp-mod-accept').click(),
       ]);
-      const exported = await world.context.request.get(request.url());
+      const exported = await world.context.request.get(request.url(), { headers: { referer: tab.page.url() } });
       assert.match(await exported.text(), new RegExp(`total ${11 * round}`));
+      await tab.page.close();
     };
   },
 };

@@ -13,8 +13,11 @@ export const languageServer: Tool = {
     const tab = await world.open(await Notebook.create(world.fleet, 'analysed.ipynb', ['', '']));
     const { page } = tab;
     return async (round) => {
+      // The language server has ended with its container, and the extension does not reconnect.
+      if (round === 2) await tab.reload();
       await world.shell(installSmallWheel('pip', `for_lsp_${round}`, 1));
       await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round})`);
+      await tab.save();
       await tab
         .cell(0)
         .locator('.cm-lintRange', { hasText: `undefined_${round}` })

@@ -73,6 +73,8 @@ export const nbdime: Tool = {
     const notebook = await Notebook.create(world.fleet, 'compared/draft.ipynb', ['depth = "committed"']);
     await world.shell('cd compared; git add .; git -c user.name=Test -c user.email=test@localhost commit -qm Begin');
     const tab = await world.open(notebook);
+    // Opening adds metadata. An autosave of that would conflict with the writes below.
+    await tab.save();
     const { page } = tab;
     const showsDiff = async (command: string, texts: readonly string[]): Promise<void> => {
       await page.locator(`.jp-NotebookPanel-toolbar [data-command="${command}"]`).click();
