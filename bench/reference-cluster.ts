@@ -8,7 +8,7 @@ import { command } from '../src/util/process.ts';
 import { daemonStatus } from '../test/hosts/daemon-status.ts';
 import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
 import { TestHost } from '../test/hosts/test-host.ts';
-import { until } from '../test/patience.ts';
+import { until } from '../test/deadline.ts';
 
 export interface ReferenceCluster {
   readonly client: JupyterClient;

@@ -6,7 +6,7 @@ import { containerProcesses, killAll } from '../test/hosts/site/container-proces
 import type { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
 import { User } from '../test/hosts/site/user.ts';
 import { arrangeWorstHost } from '../test/hosts/site/worst-host.ts';
-import { until } from '../test/patience.ts';
+import { until } from '../test/deadline.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
 import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';

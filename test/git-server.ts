@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { command } from '../src/util/process.ts';
 import type { NodeRoot } from './contract/ports/real-node.ts';
-import { until } from './patience.ts';
+import { until } from './deadline.ts';
 
 const script = `set -e
 mount -t tmpfs git "$2"

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { NodeRoot } from '../../test/contract/ports/real-node.ts';
 import { JupyterClient } from '../../test/hosts/site/jupyter-client.ts';
 import { closeInput, Namespace } from '../../test/hosts/site/namespace.ts';
-import { until } from '../../test/patience.ts';
+import { until } from '../../test/deadline.ts';
 import { slowdown, timeJobs, type Samples } from './jobs.ts';
 
 export async function timePlainJupyter(): Promise<Samples> {

@@ -27,7 +27,7 @@ interface LeaderWatchContext {
   /** The last known leader. Unlike `leader`, it is kept during an election. */
   latest: Leader | null;
   /** Whether an election has already been triggered for the death of `latest`. */
-  hasCalled: boolean;
+  hasTriggeredElection: boolean;
   statuses: readonly MemberStatus[];
   /** Task ids of the members that responded to the last complete poll and know a leader. */
   healthy: readonly string[];
@@ -75,10 +75,10 @@ function addressesOf(endpoints: readonly ReachableNode[]): string {
 
 /** The election to trigger if the last leader has left `endpoints`. `null` if one was already triggered or there is no candidate. */
 function electionToTrigger(
-  { latest, hasCalled, statuses, eldest }: LeaderWatchContext,
+  { latest, hasTriggeredElection, statuses, eldest }: LeaderWatchContext,
   endpoints: readonly ReachableNode[],
 ): Election | null {
-  if (latest === null || hasCalled || endpoints.some(({ taskId }) => taskId === latest.taskId)) return null;
+  if (latest === null || hasTriggeredElection || endpoints.some(({ taskId }) => taskId === latest.taskId)) return null;
   const left = statuses.filter(({ taskId }) => endpoints.some((endpoint) => endpoint.taskId === taskId));
   const voter = chooseSuccessor(left, eldest);
   const address = endpoints.find(({ taskId }) => taskId === voter?.taskId)?.address;
@@ -119,9 +119,9 @@ const machineSetup = setup({
     })),
     takeLeader: assign(({ context }) => {
       const leader = leaderIn(context, context.statuses);
-      return { leader, latest: leader ?? context.latest, hasCalled: leader === null && context.hasCalled };
+      return { leader, latest: leader ?? context.latest, hasTriggeredElection: leader === null && context.hasTriggeredElection };
     }),
-    noteCall: assign({ hasCalled: true }),
+    noteCall: assign({ hasTriggeredElection: true }),
     notifyLeaderSettled: sendParent(({ context }): WatchToCluster => ({
       type: 'leader.settled',
       leader: required(context.leader, 'a leader'),
@@ -141,7 +141,7 @@ const machineSetup = setup({
   guards: {
     /** The leader that was believed dead when the election was triggered still leads, in the same term. */
     isStillLeading: ({ context }, { output }: PollResult) =>
-      context.hasCalled && context.leader !== null && isSameLeadership(leaderIn(context, output), context.leader),
+      context.hasTriggeredElection && context.leader !== null && isSameLeadership(leaderIn(context, output), context.leader),
     isPollUnchanged: ({ context }, { output }: PollResult) =>
       isSameLeadership(leaderIn(context, output), context.leader) && healthyIn(output).join() === context.healthy.join(),
     isSameLeader: ({ context }, { output }: PollResult) => isSameLeadership(leaderIn(context, output), context.leader),
@@ -218,7 +218,7 @@ const polling = (state: 'electing' | 'settled', looks: number) =>
 
 export const leaderWatchMachine = machineSetup.createMachine({
   id: 'leaderWatch',
-  context: { endpoints: [], voters: 0, leader: null, latest: null, hasCalled: false, statuses: [], healthy: [], eldest: [] },
+  context: { endpoints: [], voters: 0, leader: null, latest: null, hasTriggeredElection: false, statuses: [], healthy: [], eldest: [] },
   initial: 'unknown',
   states: {
     unknown: {

@@ -16,7 +16,7 @@ import { servicesFolder } from '../../src/targets/local/description.ts';
 import { createDiskCheck } from '../../src/targets/local/disk-guard.ts';
 import { mesosGroup } from '../../src/targets/local/mesos.ts';
 import { createStorage } from '../../src/targets/local/storage.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import {
   asNobody,
   asRoot,

@@ -5,7 +5,7 @@ import { after, afterEach, before, beforeEach, test } from 'node:test';
 import { readClusterFiles } from '../../src/targets/local/access/cluster-files.ts';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import type { ChaosCluster } from '../../src/verify/chaos/cluster.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { api, startKernel } from '../rig/lifecycle/notebook-user.ts';
 import { healthy, name } from '../rig/test-cluster.ts';
 import { follower, initPid, inside, leader, status } from './shells.ts';

@@ -11,7 +11,7 @@ import { controlListeners } from '../../src/targets/local/listeners.ts';
 import { loginFile } from '../../src/targets/local/infra-etcd-users.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { shellQuote } from '../../src/util/shell.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { asNobody, asRoot, attackedCluster, inside, leader, status, usesMesosContainerizer, type Result } from './shells.ts';
 import { name } from '../rig/test-cluster.ts';
 

@@ -17,7 +17,7 @@ import { countThrough, type Fault } from './counting.ts';
 import { walkThroughJupyterLab } from './jupyterlab.ts';
 import { watchReplacement, type Node } from './replacement.ts';
 import { useWidgetsAndExtension } from './widgets.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { awaitLastNumber, awaitMoreNumbers, openLeaderChart, replayFailover, screenshot, startCell } from './tutorial-steps.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 

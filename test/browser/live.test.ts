@@ -28,7 +28,7 @@ test('a container that was killed is shown as lost, and then as it is replaced',
       troubles.some((trouble) => text.test(trouble)),
       troubles.join('\n'),
     );
-  assert.ok((await visitor.text('.lately')).includes(`${handleOf(victim)} is lost`));
+  assert.ok((await visitor.text('.recent-events')).includes(`${handleOf(victim)} is lost`));
   visitor.assertClean();
 });
 

@@ -56,7 +56,7 @@ test('a leader kill can be read from both statecharts, and a container has one l
     await visitor.show('Cluster');
     const label = await page.locator('.container', { hasText: 'hosting Jupyter' }).getByRole('heading').innerText();
     assert.match(label, /^demo-0 \(s\d-i1\)$/);
-    for (const place of ['.figures dd', '.lane-name', '.lane .block', '.lately'])
+    for (const place of ['.figures dd', '.lane-name', '.lane .block', '.recent-events'])
       await page.locator(place, { hasText: label }).first().waitFor();
     await save(page, 'cluster-light');
 

@@ -20,7 +20,7 @@ import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { tryCommand } from '../../src/util/process.ts';
 import { checkedRequest, descriptionText } from '../api/conformance.ts';
 import { assertRefused, freeAddress, main, regent, start, tryRegent, type Background } from '../api/processes.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 
 const name = `api${process.pid.toString(36)}`;
 const folder = mkdtempSync(join(tmpdir(), 'regent-api-'));

@@ -5,7 +5,7 @@ import { reconcileIsolation, type IsolationOptions } from '../../src/adapters/ca
 import { readEndpoints } from '../../src/adapters/calico/inventory.ts';
 import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
 import { endpointName, resourceKey, resourcesOf, type Resource } from '../../src/protocols/calico/resources.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { canRun, sh } from '../rig/felix/agents.ts';
 import { Replay } from './calico/replay.ts';
 

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { slowTest } from '../extent.ts';
-import { Deadline, until } from '../patience.ts';
+import { Deadline, until } from '../deadline.ts';
 import { canRun, sh } from '../rig/felix/agents.ts';
 import { Comparison, tampered, type Facts, type Verdict } from './calico/comparison.ts';
 import { keysAtTheEnd, readRecordings } from './calico/recordings.ts';

@@ -16,7 +16,7 @@ import { isFullRun } from '../extent.ts';
 import { provideWheels } from '../fixtures/wheels.ts';
 import { GitServer } from '../git-server.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { patiently, until, within } from '../patience.ts';
+import { longCellTimeout, until, within } from '../deadline.ts';
 import { prepareNamespaces, siteProxy, startSite } from './egress/site.ts';
 import { sshCases } from './egress/ssh.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
@@ -52,7 +52,7 @@ function cases(): void {
     return exitCode === 0 ? stdout.trim() : `${stdout}failed: ${exitCode}`;
   }
   const cell = async (code: string): Promise<string> =>
-    (await runCell(`ws://${node.address}:8888/api/kernels/${kernelId}/channels?token=token`, code, true, patiently)).trim();
+    (await runCell(`ws://${node.address}:8888/api/kernels/${kernelId}/channels?token=token`, code, true, longCellTimeout)).trim();
   const retriedCell = (code: string): Promise<string> => until('the kernel answers', () => cell(code).catch(() => null), 60_000, 200);
   const python = (code: string): Promise<string> => login(`python3 - <<'EOF'\n${code}\nEOF`);
   const urlopen = (url: string, run = python): Promise<string> =>

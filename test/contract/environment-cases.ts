@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 
 export const timezone = 'Asia/Calcutta';
 

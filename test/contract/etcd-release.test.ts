@@ -9,7 +9,7 @@ import { createEtcdJsonClient, type EtcdJsonClient } from '../../src/adapters/cl
 import { compileEtcd, installEtcd } from '../../src/provision/image/etcd-layer.ts';
 import { cacheDirectory, nodeImage } from '../../src/provision/image/image.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { freePort, start } from './servers.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';
 

@@ -10,7 +10,7 @@ import { createEtcdJsonClient, type EtcdAccess, type EtcdJsonClient } from '../.
 import { enableInfraEtcdAuth, loginFile, createLogins } from '../../src/targets/local/infra-etcd-users.ts';
 import type { InfraUser } from '../../src/provision/infra-etcd.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { within } from '../patience.ts';
+import { within } from '../deadline.ts';
 import { stopEtcdProcess, eventually, etcdctl, spawnEtcd, type EtcdProcess } from './ports/real-etcd.ts';
 import { noEtcd } from './servers.ts';
 

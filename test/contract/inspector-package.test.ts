@@ -16,7 +16,7 @@ import { WebSocket } from 'ws';
 import { openBrowser } from '../browser/visitor.ts';
 import { isFullRun } from '../extent.ts';
 import { installFixture, npm } from '../fixtures/install.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { skipUnless } from '../prerequisites.ts';
 
 const root = join(import.meta.dirname, '../..');

@@ -9,7 +9,7 @@ import { openEtcdAuthority } from '../../src/adapters/etcd/authority.ts';
 import { openAuthority } from '../../src/adapters/ssh/authority.ts';
 import { createNodeShell, type NodeShellOptions } from '../../src/adapters/ssh/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { patiently, until, within } from '../patience.ts';
+import { longCellTimeout, until, within } from '../deadline.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';
 import { NodeRoot, type RealNode } from './ports/real-node.ts';
 
@@ -81,7 +81,7 @@ function cases(): void {
   test('a rotation revokes the token, its cookies and every WebSocket, and keeps kernel variables', async () => {
     const kernel = `/api/kernels/${(await create('/api/kernels')).id}/channels`;
     const terminal = `/terminals/websocket/${(await create('/api/terminals')).name}`;
-    await runCell(`ws://${host}${kernel}?token=${token}`, 'kept = 42', false, patiently);
+    await runCell(`ws://${host}${kernel}?token=${token}`, 'kept = 42', false, longCellTimeout);
     const sockets = [kernel, terminal, '/api/events/subscribe'].map((path) => new WebSocket(`ws://${host}${path}?token=${token}`));
     await within('the WebSockets open', Promise.all(sockets.map((socket) => once(socket, 'open'))));
     const closed = Promise.all(sockets.map((socket) => once(socket, 'close')));

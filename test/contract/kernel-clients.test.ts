@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { KernelClient } from './kernels/client.ts';
 import { Fleet } from './kernels/fleet.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';

@@ -10,7 +10,7 @@ import { renewKeys } from '../../src/adapters/ssh/renewal.ts';
 import { renderHostsTable } from '../../src/domain/hosts-table.ts';
 import type { Node, NodeShell } from '../../src/ports/node-shell.ts';
 import { memorySecrets } from '../memory-secrets.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { userSshCases } from './logins/user-ssh.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
 import { rerunInNamespace, isInNamespace } from './namespace.ts';

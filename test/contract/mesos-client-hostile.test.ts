@@ -11,7 +11,7 @@ import { createMesosClient, type SubscriptionNews } from '../../src/adapters/mes
 import { createMesosScheduler } from '../../src/adapters/mesos/scheduler.ts';
 import { CodecError, decode, encode, type Encoding } from '../../src/protocols/mesos/codec.ts';
 import { encodeRecord, RecordDecoder, RecordIoError } from '../../src/protocols/record-io.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { recordedMessages } from '../unit/mesos/recorded.ts';
 import { reportTotal } from './report.ts';
 

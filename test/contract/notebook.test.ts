@@ -12,7 +12,7 @@ import { script } from '../../src/adapters/ssh/scripts.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { runCell } from '../../src/verify/jupyter-probe.ts';
 import type { NodeEvent, NodeShell } from '../../src/ports/node-shell.ts';
-import { patiently, until } from '../patience.ts';
+import { longCellTimeout, until } from '../deadline.ts';
 import { environmentCases, timezone } from './environment-cases.ts';
 import { openNotebookShell } from './ports/notebook-shell.ts';
 import { noNode, NodeRoot, type RealNode } from './ports/real-node.ts';
@@ -69,7 +69,7 @@ function cases(): void {
     return (text === '' ? null : JSON.parse(text)) as T;
   };
   const cellIn = async (kernelId: string, code: string): Promise<string> =>
-    (await runCell(`${base.replace('http', 'ws')}/api/kernels/${kernelId}/channels?token=token`, code, true, patiently)).trim();
+    (await runCell(`${base.replace('http', 'ws')}/api/kernels/${kernelId}/channels?token=token`, code, true, longCellTimeout)).trim();
   const openSession = (path: string): Promise<Session> =>
     api('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
   /** Runs one cell in a new kernel, and returns its output. */

@@ -5,7 +5,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 
 interface Server {
   readonly share: string;

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { finishShareRestore, restoreShare } from '../../src/adapters/backup/restore-share.ts';
 import { versions } from '../../src/cli/commands/versions.ts';
 import { createOutput } from '../../src/util/output.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { archiveOf, newFolder } from './backup/fixtures.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
 import { noNode, NodeRoot } from './ports/real-node.ts';

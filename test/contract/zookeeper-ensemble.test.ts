@@ -14,7 +14,7 @@ import { zookeeper } from '../../src/targets/servers/parts/zookeeper.ts';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { createRequest, errors, pathRequest } from '../../src/protocols/zookeeper/wire.ts';
 import { installFile } from '../../src/util/files.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'regent-ensemble-'));

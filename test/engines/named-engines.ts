@@ -5,7 +5,7 @@ import { closeSync, globSync, mkdtempSync, openSync, symlinkSync, writeFileSync 
 import { join, resolve } from 'node:path';
 import { tryRead } from '../../src/util/files.ts';
 import { command } from '../../src/util/process.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { shareCache } from '../rig/lifecycle/options.ts';
 import { main, name, scratch } from '../rig/test-cluster.ts';
 import { find, mesosCommands, type Infrastructure } from './mesos-commands.ts';

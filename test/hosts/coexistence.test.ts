@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { LocalCluster } from '../../src/targets/local/description.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { TestHost, type Launcher } from './test-host.ts';
 
 const name = `host${process.pid.toString(36)}`;

@@ -7,7 +7,7 @@ import type { Finding } from '../../src/provision/checks/result.ts';
 import type { LocalCluster } from '../../src/targets/local/description.ts';
 import { type CommandResult } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { JupyterClient } from './site/jupyter-client.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
 

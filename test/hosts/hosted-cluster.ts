@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { type CommandResult } from '../../src/util/process.ts';
 import { shellQuote } from '../../src/util/shell.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import type { TestHost } from './test-host.ts';
 
 export interface LocalStatus extends ClusterStatus {

@@ -1,6 +1,6 @@
 /** Checks a deployment on servers that have more network configuration than Regent's. */
 import assert from 'node:assert/strict';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { JupyterClient } from './site/jupyter-client.ts';
 import { routerAddress, siteAddress } from './site/network.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { DeploymentStatus } from '../../src/domain/host-health.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { assertSections, missingFrom } from '../report.ts';
 import { tracesIn } from '../rig/find-secrets.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { tasksOf, type HostedCluster } from './hosted-cluster.ts';
 import { thisCheckout } from './test-host.ts';
 

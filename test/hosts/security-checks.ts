@@ -10,7 +10,7 @@ import { loginFile } from '../../src/targets/servers/parts/etcd-access.ts';
 import { gatewayAccount } from '../../src/targets/servers/parts/gateway-account.ts';
 import { hostPaths, unitName, type HostPaths } from '../../src/targets/servers/paths.ts';
 import { command } from '../../src/util/process.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 import type { Server } from './site/site.ts';
 import type { TestHost } from './test-host.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until, within } from '../patience.ts';
+import { until, within } from '../deadline.ts';
 import { Namespace } from './site/namespace.ts';
 
 const script = join(import.meta.dirname, '../../src/targets/servers/parts/scripts/mount-share.sh');

@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
 import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
 import { succeeds } from '../../src/util/attempt.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
 
 /** No storage process needs a peer's glusterd to restart. */

@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { cacheDirectory } from '../../src/provision/image/image.ts';
 import { command, tryCommand, type CommandResult } from '../../src/util/process.ts';
-import { until, within } from '../patience.ts';
+import { until, within } from '../deadline.ts';
 import { baseArchive, type DebianRelease } from './base.ts';
 
 export const thisCheckout: string = resolve(import.meta.dirname, '../..');

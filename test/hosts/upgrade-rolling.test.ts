@@ -10,7 +10,7 @@ import { nodeImage } from '../../src/provision/image/image.ts';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
 import type { FileVersion } from '../../src/targets/ssh/versions.ts';
 import { shellQuote } from '../../src/util/shell.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { installSmallWheel } from '../small-wheel.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
 import { prepareRelease, releaseCommits } from './releases.ts';

@@ -37,7 +37,7 @@ const isLongWait = (name: string): boolean => /electing after silentLeaderMs/.te
 interface Context {
   leader: Leader | null;
   latest: Leader | null;
-  hasCalled: boolean;
+  hasTriggeredElection: boolean;
   healthy: readonly string[];
   voters: number;
   statuses: readonly MemberStatus[];
@@ -57,10 +57,10 @@ describeStatechart(leaderWatchMachine, {
     { type: 'members.changed', endpoints: nodes, voters: 3 },
   ],
   answers: { readStatuses: () => looks, callElection: () => [undefined] },
-  shape: ({ leader, latest, hasCalled, healthy, voters, statuses, endpoints, eldest }: Context) => [
+  shape: ({ leader, latest, hasTriggeredElection, healthy, voters, statuses, endpoints, eldest }: Context) => [
     leader,
     latest,
-    hasCalled,
+    hasTriggeredElection,
     healthy,
     voters,
     statuses,

@@ -548,8 +548,8 @@ export const mutants: readonly Mutant[] = [
     'leader-watch',
     'living-leader-outvoted',
     'a follower is told to call an election though its leader lives',
-    'if (latest === null || hasCalled || endpoints.some(({ taskId }) => taskId === latest.taskId)) return null;',
-    'if (latest === null || hasCalled) return null;',
+    'if (latest === null || hasTriggeredElection || endpoints.some(({ taskId }) => taskId === latest.taskId)) return null;',
+    'if (latest === null || hasTriggeredElection) return null;',
   ),
   machine(
     'leader-watch',
@@ -1027,8 +1027,8 @@ export const mutants: readonly Mutant[] = [
     'leader-watch',
     'missed-for-ever',
     'a leader that was believed dead and leads on is looked for as if there were none',
-    'context.hasCalled && context.leader !== null &&',
-    'context.hasCalled && context.leader === null &&',
+    'context.hasTriggeredElection && context.leader !== null &&',
+    'context.hasTriggeredElection && context.leader === null &&',
   ),
   part(
     'gateway/stop-jupyter.region',

@@ -8,7 +8,7 @@ import { after, before, test, type TestContext } from 'node:test';
 import { installationRoot } from '../../src/util/installation.ts';
 import { command, tryCommand } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { assertPageIsServed, connectToDemo } from './demo-client.ts';
 import { commit, copyWorkingTree, temporaryFolder, timeoutMs } from './installation.ts';
 import { createToolFolder, giveToUser, withoutRoot } from './user.ts';

@@ -16,7 +16,7 @@ import { readDescription, type LocalCluster } from '../../src/targets/local/desc
 import { withLock } from '../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../src/targets/local/services.ts';
 import { isFullRun, slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { lossTests } from './losses.ts';
 import { findSecrets } from './find-secrets.ts';
 import { nodeImage } from '../../src/provision/image/image.ts';

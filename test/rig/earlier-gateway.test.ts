@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { clusterPaths } from '../../src/targets/local/description.ts';
 import { ask, Upstream } from '../contract/gateway/fixtures.ts';
 import { freePort, TestEtcd, start, type Program } from '../contract/servers.ts';
-import { until, within } from '../patience.ts';
+import { until, within } from '../deadline.ts';
 
 test("the gateway follows a format 1 cluster's unsigned routes, only from its etcd and into its pool", async (t) => {
   const name = `gw${process.pid.toString(36)}`;

@@ -9,7 +9,7 @@ import { mesosCredentials } from '../../src/targets/local/mesos-credentials.ts';
 import { removeFolder, unmountUnder } from '../../src/targets/local/mounts.ts';
 import { tryCommand } from '../../src/util/process.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { leadingMaster } from './leading-master.ts';
 
 export interface Node {

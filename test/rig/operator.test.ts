@@ -14,7 +14,7 @@ import { command } from '../../src/util/process.ts';
 import { checkedRequest } from '../api/conformance.ts';
 import { assertRefused, main, regent, tryRegent } from '../api/processes.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { assertRunning, assertSections, missingFrom } from '../report.ts';
 import { runSuggestions } from '../suggestions.ts';
 import { secretsOf, tracesIn } from './find-secrets.ts';

@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { createCalicoDatastore, type EtcdServers } from '../../src/adapters/calico/datastore.ts';
 import { imageConfig } from '../../src/provision/image/image.ts';
 import { slowTest } from '../extent.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { freePort } from './free-ports.ts';
 import { leftovers } from './leftovers.ts';
 

@@ -19,7 +19,7 @@ import { isMountPoint } from '../../src/targets/local/mounts.ts';
 import { createNetwork } from '../../src/targets/local/network.ts';
 import { linkName } from '../../src/targets/local/settings.ts';
 import { isFullRun } from '../extent.ts';
-import { Deadline, until } from '../patience.ts';
+import { Deadline, until } from '../deadline.ts';
 import { freePorts } from './free-ports.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
 

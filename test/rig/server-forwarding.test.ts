@@ -12,7 +12,7 @@ import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { installFile } from '../../src/util/files.ts';
 import { installationRoot } from '../../src/util/installation.ts';
 import { closeInput, Namespace } from '../hosts/site/namespace.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { deploymentOf, hostOf } from '../unit/deploy/engine-fixtures.ts';
 
 /** Each peer has the address `NETWORK.2`, and routes through the server at `NETWORK.1`. */

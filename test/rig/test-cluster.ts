@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isOperational, type ClusterStatus } from '../../src/domain/status.ts';
 import { readStatusOf } from '../../src/targets/local/access/api.ts';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { freePort } from './free-ports.ts';
 
 export const name = `t${process.pid.toString(36)}`;

@@ -10,7 +10,7 @@ import { Tab } from '../contract/outputs/tab.ts';
 import { NodeRoot } from '../contract/ports/real-node.ts';
 import { provideWheels } from '../fixtures/wheels.ts';
 import { GitServer } from '../git-server.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { healthy, listen, name, regent, removeCluster } from '../rig/test-cluster.ts';
 
 const training = `from tqdm.auto import tqdm

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { ClusterStatus, ContainerStatus } from '../../src/domain/status.ts';
 import { JupyterClient } from '../hosts/site/jupyter-client.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { slowdown, type Guest } from './guest.ts';
 import type { Stages } from './stages.ts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { firstStart, leaderOf, regent, tasksOf, untilHealthy, withJupyter } from './cluster.ts';
 import { slowdown } from './guest.ts';
 import { runStages } from './stages.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { diskNames } from './disks.ts';
 
 const usesKvm = process.env['REGENT_TEST_KVM'] === '1';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { shellLine } from '../../src/targets/local/mesos.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { mesosCommands, type Infrastructure } from '../engines/mesos-commands.ts';
-import { until } from '../patience.ts';
+import { until } from '../deadline.ts';
 import { guestFacts, regent, tasksOf, untilHealthy, up, withJupyter } from './cluster.ts';
 import { guestMesos } from './disks.ts';
 import { slowdown } from './guest.ts';

@@ -157,7 +157,7 @@ export async function openRecording(path: string, onCut?: (warning: string) => v
     }
     throw new UnreadableRecording(
       `${path} cannot be opened: ${describeError(error, lineNumber)}`,
-      error instanceof FormatError ? error.next : nextOf(error),
+      error instanceof FormatError ? error.next : hintFor(error),
     );
   }
 }
@@ -235,7 +235,7 @@ function describeError(error: unknown, line: number): string {
   }
 }
 
-function nextOf(error: unknown): string {
+function hintFor(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'EACCES' ? 'Check the path and its permissions.' : defaultHint;
 }

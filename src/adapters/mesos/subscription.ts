@@ -181,7 +181,7 @@ export function openSubscription(
       throw new RegentError(
         'REGENT_MESOS_REFUSED',
         `Mesos refused SUBSCRIBE: ${response.statusCode} ${await readText(response.body)}`,
-        nextOf(response.statusCode),
+        hintFor(response.statusCode),
       );
     const id = response.headers['mesos-stream-id'];
     if (typeof id !== 'string') throw broken('the Mesos-Stream-Id header is missing');
@@ -286,7 +286,7 @@ function errorOf(message: string): RegentError {
   return new RegentError('REGENT_MESOS_REFUSED', `Mesos ended the subscription: ${message}`);
 }
 
-function nextOf(status: number): { next?: string } {
+function hintFor(status: number): { next?: string } {
   if (status === 401 || status === 403)
     return { next: 'Set --mesos-principal and --mesos-secret-file to credentials that the masters accept.' };
   return status === 503 ? { next: 'The master is still recovering. Regent retries automatically.' } : {};

@@ -13,7 +13,7 @@ import { Book, Crown, Hourglass, Mark, type Tone } from '#inspector/web/parts/ic
 import { Compared } from '#inspector/web/parts/compared.tsx';
 import type { Moment } from '#inspector/web/model/moment.ts';
 import { session } from '#inspector/web/session.ts';
-import { Lately } from './lately.tsx';
+import { RecentEvents } from './recent-events.tsx';
 import { labelOfTask } from './names.ts';
 
 export const ClusterView = memo(function ClusterView({ moment }: { readonly moment: Moment }) {
@@ -40,7 +40,7 @@ export const ClusterView = memo(function ClusterView({ moment }: { readonly mome
         <aside className="cluster-side" aria-label="Infrastructure">
           <Compared moment={moment} valueAt={(position) => comparable(clusterAt(moment.store, position))} />
           <ControlPlane facts={facts} moment={moment} />
-          <Lately moment={moment} />
+          <RecentEvents moment={moment} />
         </aside>
       </div>
       <Meanings />

@@ -6,7 +6,7 @@ import { labIn } from '../lab-facts.ts';
 import { ClusterView } from './cluster.tsx';
 import { IncidentsView } from './incidents.tsx';
 import { LabView } from './lab.tsx';
-import { sayings } from './sayings.ts';
+import { displayHooks } from './display-hooks.ts';
 import './cluster.css';
 import './lab.css';
 
@@ -14,7 +14,7 @@ const isLab = ({ source }: HelloMessage, store: Store): boolean => source === 'l
 const hasCluster = (hello: HelloMessage, store: Store): boolean => hello.source !== 'programs' && !isLab(hello, store);
 
 openPage({
-  sayings,
+  displayHooks,
   title: 'Regent inspector',
   firstViews: [
     { name: 'cluster', title: 'Cluster', isFor: hasCluster, Component: ClusterView },

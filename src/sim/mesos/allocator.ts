@@ -104,7 +104,7 @@ export class SimAllocator {
     for (const agent of this.#rules.agents.values()) {
       const cpusMillis = agent.cpusMillis - agent.usedCpusMillis;
       if (agent.offerId !== null || cpusMillis <= 0 || agent.registration !== 'registered' || !this.#rules.isReachable(agent)) continue;
-      const framework = nextOf(candidates, turn, agent, nowMs);
+      const framework = pickFramework(candidates, turn, agent, nowMs);
       if (framework === undefined) continue;
       turn += 1;
       const offerId = `O-${++this.#master.counter}`;
@@ -128,7 +128,7 @@ export class SimAllocator {
 }
 
 /** Picks a framework round-robin, skipping those whose decline filter for this agent has not expired. */
-function nextOf(candidates: readonly Framework[], turn: number, { agentId }: SimAgent, nowMs: number): Framework | undefined {
+function pickFramework(candidates: readonly Framework[], turn: number, { agentId }: SimAgent, nowMs: number): Framework | undefined {
   for (let k = 0; k < candidates.length; k += 1) {
     const framework = candidates[(turn + k) % candidates.length];
     if (framework !== undefined && (framework.declined.get(agentId) ?? 0) <= nowMs) return framework;

@@ -1,7 +1,7 @@
 /** Tools that work inside cells. */
 import assert from 'node:assert/strict';
 import { Notebook } from '../../contract/outputs/notebook.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { runCell, type Tool } from '../tool.ts';
 

@@ -1,5 +1,5 @@
 import { Notebook } from '../../contract/outputs/notebook.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { runCell, type Tool } from '../tool.ts';
 
 const allocatedMb = 1000;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Notebook } from '../../contract/outputs/notebook.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import type { Tool } from '../tool.ts';
 

@@ -10,7 +10,7 @@ import { createCalicoDatastore, type CalicoDatastore } from '../../../src/adapte
 import { parseBlock, parseExact, stringifyExact, type Block } from '../../../src/protocols/calico/ipam.ts';
 import { endpointName, hostLinkName, resourceKey } from '../../../src/protocols/calico/resources.ts';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { embeddedBin, sh, World } from '../../rig/felix/agents.ts';
 import type { Facts } from './comparison.ts';
 import { createRelay } from './socket-relay.ts';

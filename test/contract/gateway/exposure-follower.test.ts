@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { BlockList } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { listening } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';

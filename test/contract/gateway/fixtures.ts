@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { WebSocketServer } from 'ws';
 import { parseGatewayReport, type JupyterRoute, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import { TcpProxy, freePort, listening, start, type TestEtcd, type Program } from '../servers.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { signedFor, signer } from './signer.ts';
 
 const root = join(import.meta.dirname, '../../..');

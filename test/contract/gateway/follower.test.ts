@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, test } from 'node:test';
 import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { listening } from '../servers.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { FakeEtcd } from './fake-etcd.ts';
 import { publicKey, signedFor } from './signer.ts';
 

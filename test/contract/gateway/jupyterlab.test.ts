@@ -12,7 +12,7 @@ import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import type { Node, NodeShell } from '../../../src/ports/node-shell.ts';
 import { openBrowser } from '../../browser/visitor.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { listening, TestEtcd } from '../servers.ts';
 import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { noNode, NodeRoot, type RealNode } from '../ports/real-node.ts';

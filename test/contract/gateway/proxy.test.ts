@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { leaseProofPath } from '../../../src/domain/lease-proof.ts';
 import { Proxy, type ProxyOptions } from '../../../src/gateway/proxy.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { freePort, listening } from '../servers.ts';
 import { holdTimers } from '../virtual-timers.ts';
 

@@ -7,7 +7,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { Proxy } from '../../../src/gateway/proxy.ts';
 import { listening } from '../servers.ts';
-import { within } from '../../patience.ts';
+import { within } from '../../deadline.ts';
 
 describe('a route that closed without the proxy being notified', () => {
   const received: string[] = [];

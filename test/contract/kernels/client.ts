@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { token, type Fleet } from './fleet.ts';
 
 interface Message {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { becomes } from '../outputs/notebook.ts';
 import { KernelClient } from './client.ts';
 import { token, type Fleet } from './fleet.ts';

@@ -8,7 +8,7 @@ import type { DaemonReport } from '../../../src/domain/daemon-report.ts';
 import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { initialCluster } from '../../../src/domain/membership.ts';
 import type { Node } from '../../../src/ports/node-shell.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { openNotebookShell } from '../ports/notebook-shell.ts';
 import { NodeRoot, type RealNode } from '../ports/real-node.ts';
 

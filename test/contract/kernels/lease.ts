@@ -1,7 +1,7 @@
 /** The kernel lease, with a real etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { KernelClient } from './client.ts';
 import type { Fleet } from './fleet.ts';
 

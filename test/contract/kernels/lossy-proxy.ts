@@ -1,6 +1,6 @@
 /** Stands in for a gateway that dies with messages in flight: it can discard the bytes of its WebSockets, and then drop them. */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { listening } from '../servers.ts';
 
 type Direction = 'toServer' | 'toBrowser';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { countThrough } from '../../browser/counting.ts';
 import { openBrowser } from '../../browser/visitor.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { skipUnless } from '../../prerequisites.ts';
 import { token, type Fleet } from './fleet.ts';
 import { LossyProxy } from './lossy-proxy.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { patiently, until } from '../../patience.ts';
+import { longCellTimeout, until } from '../../deadline.ts';
 import { KernelClient } from './client.ts';
 import { token, type Fleet, type Member } from './fleet.ts';
 
@@ -232,7 +232,7 @@ except OSError as error:
       `ws://${fleet.host}/api/kernels/${kernel}/channels?token=${token}`,
       'import os; print(os.getcwd(), __session__)',
       false,
-      patiently,
+      longCellTimeout,
     );
     assert.equal(printed, '/mnt/regent/share/notebooks/old /mnt/regent/share/notebooks/old/a.ipynb\n');
     await fleet.api('DELETE', `sessions/${session}`);

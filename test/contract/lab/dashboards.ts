@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { KernelClient } from '../kernels/client.ts';
 import { slowTest } from '../../extent.ts';
 import { token } from '../kernels/fleet.ts';

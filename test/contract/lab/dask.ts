@@ -5,7 +5,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { slowTest } from '../../extent.ts';
 import { provideWheels } from '../../fixtures/wheels.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { KernelClient } from '../kernels/client.ts';
 import { token } from '../kernels/fleet.ts';
 import type { World } from './world.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import type { DaemonReport } from '../../../src/domain/daemon-report.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { token } from '../kernels/fleet.ts';
 import { assignHostnames, type World } from './world.ts';
 

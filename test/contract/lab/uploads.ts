@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { slowTest } from '../../extent.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import type { KernelClient } from '../kernels/client.ts';
 import { token } from '../kernels/fleet.ts';
 

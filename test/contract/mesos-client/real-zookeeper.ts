@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { skipUnless } from '../../prerequisites.ts';
 
 const jars = '/usr/share/java';

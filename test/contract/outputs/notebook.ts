@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { Fleet } from '../kernels/fleet.ts';
 
 export interface Cell {

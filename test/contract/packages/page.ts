@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { token, type Fleet } from '../kernels/fleet.ts';
 import { assignHostnames } from '../lab/world.ts';
 import { install, logIn, request, type World } from './world.ts';

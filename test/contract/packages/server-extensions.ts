@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { standBy, type Fleet, type Member } from '../kernels/fleet.ts';
 import { imagePackages, request, type World } from './world.ts';
 

@@ -6,7 +6,7 @@ import { createClusterStore } from '../../../src/adapters/store/cluster-store.ts
 import { closing, initialRoute, opening, parseRoute } from '../../../src/domain/jupyter-route.ts';
 import { defaultCommands } from '../../../src/domain/operator-commands.ts';
 import { rolloutPhases } from '../../../src/domain/rollout.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { noEtcd, listening } from '../servers.ts';
 import { useStoreParts } from './parts.ts';
 

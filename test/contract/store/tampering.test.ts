@@ -11,7 +11,7 @@ import { deleteContainerState } from '../../../src/adapters/store/delete-contain
 import { RegentError } from '../../../src/domain/errors.ts';
 import { closing, type GatewayReport } from '../../../src/domain/jupyter-route.ts';
 import type { ClusterStore, LaunchIntent } from '../../../src/ports/cluster-store.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { noEtcd, TestEtcd } from '../servers.ts';
 
 const intent = (taskId: string): LaunchIntent => ({

@@ -4,7 +4,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBrowser } from '../../browser/visitor.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { skipUnless } from '../../prerequisites.ts';
 import { baseUrl, contents, save, type Server } from './server.ts';
 

@@ -8,7 +8,7 @@ import { defaultSocketPath } from '../../../src/api/socket-path.ts';
 import { hostPaths, unitName } from '../../../src/targets/servers/paths.ts';
 import type { ClusterStatus } from '../../../src/domain/status.ts';
 import { type CommandResult } from '../../../src/util/process.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { daemonStatus } from '../daemon-status.ts';
 import { thisCheckout } from '../test-host.ts';
 import { JupyterClient, type ClientOptions } from './jupyter-client.ts';

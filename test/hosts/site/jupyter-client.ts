@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
-import { Deadline, within } from '../../patience.ts';
+import { Deadline, within } from '../../deadline.ts';
 import { closeInput, type PipedProcess } from './namespace.ts';
 
 /** Long, because a save that the client abandons could overwrite a later one. */

@@ -2,7 +2,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { command, tryCommand, type CommandResult } from '../../../src/util/process.ts';
-import { within } from '../../patience.ts';
+import { within } from '../../deadline.ts';
 import type { RunOptions } from '../test-host.ts';
 
 export type PipedProcess = ChildProcessByStdio<Writable, Readable, null>;

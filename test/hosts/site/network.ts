@@ -1,7 +1,7 @@
 /** A site's Ethernet switch: a bridge in a namespace that has no link to the real machine. */
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { within } from '../../patience.ts';
+import { within } from '../../deadline.ts';
 import { closeInput, Namespace, type PipedProcess } from './namespace.ts';
 
 /** The range is reserved for documentation (RFC 5737). */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { JupyterClient } from './jupyter-client.ts';
 import { SaveLedger } from './save-ledger.ts';
 import { ServingWatch } from './serving-watch.ts';

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CommandResult } from '../../../src/util/process.ts';
-import { within } from '../../patience.ts';
+import { within } from '../../deadline.ts';
 import type { RunOptions } from '../test-host.ts';
 import { closeInput, type Namespace, type PipedProcess } from './namespace.ts';
 

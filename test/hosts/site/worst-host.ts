@@ -5,7 +5,7 @@ import { tlsFiles } from '../../../src/targets/servers/parts/certificates.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { parseRecord } from '../../../src/targets/servers/record.ts';
 import { infraClientUrl } from '../../../src/provision/infra-etcd.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { DeployedCluster } from './deployed-cluster.ts';
 import { floatingAddress, type Server } from './site.ts';
 

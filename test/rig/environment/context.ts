@@ -4,7 +4,7 @@ import { shellQuote } from '../../../src/util/shell.ts';
 import { observeRoles } from '../../../src/verify/chaos/faults.ts';
 import { execIn } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 
 export const baseUrl = '/team/nb/';
 

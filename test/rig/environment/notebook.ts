@@ -11,7 +11,7 @@ import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
 import { cacheDirectory, imageSources } from '../../../src/provision/image/image.ts';
 import { pythonOf } from '../../../src/provision/image/wheels.ts';
 import { slowTest } from '../../extent.ts';
-import { patiently } from '../../patience.ts';
+import { longCellTimeout } from '../../deadline.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { api } from '../lifecycle/notebook-user.ts';
 import { login, type GetWorld } from './context.ts';
@@ -21,7 +21,7 @@ async function kernel(world: ChaosCluster, t: TestContext): Promise<(code: strin
   const { id } = await api<{ id: string }>(world, 'POST', 'kernels', { name: 'python3' });
   t.after(() => world.outside.ask(`/api/kernels/${id}`, { method: 'DELETE', headers: { authorization: `token ${world.token}` } }));
   return async (code) =>
-    (await runCell(`${world.outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`, code, true, patiently)).trim();
+    (await runCell(`${world.outside.socketUrl}/api/kernels/${id}/channels?token=${world.token}`, code, true, longCellTimeout)).trim();
 }
 
 export function notebookTests(world: GetWorld): void {

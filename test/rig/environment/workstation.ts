@@ -11,7 +11,7 @@ import { tryCommand } from '../../../src/util/process.ts';
 import { faults, observeRoles } from '../../../src/verify/chaos/faults.ts';
 import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { socketPath } from '../../../src/targets/local/access/cluster-files.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { baseUrl, login, outputOf, type GetWorld } from './context.ts';
 import { freePort } from '../free-ports.ts';
 import { main, regent, tryRegent } from '../test-cluster.ts';

@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { skipUnless } from '../../prerequisites.ts';
 
 const root = join(import.meta.dirname, '../../..');

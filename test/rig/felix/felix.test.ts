@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { canRun, resource, sh, World, type Container } from './agents.ts';
 
 const refused = 'timed out';

@@ -4,7 +4,7 @@ import type { ContainerStatus } from '../../../src/domain/status.ts';
 import { openChaosCluster } from '../../../src/targets/local/chaos/cluster.ts';
 import { readDescription } from '../../../src/targets/local/description.ts';
 import { tryCommand, type CommandResult } from '../../../src/util/process.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, name } from '../test-cluster.ts';
 
 /** The output of a command that must succeed. */

@@ -17,7 +17,7 @@ import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { servicePid, startService, stopService } from '../../../src/targets/local/services.ts';
 import { shareClients } from '../../../src/targets/local/share-clients.ts';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { installSmallWheel } from '../../small-wheel.ts';
 import { agentOf, api, healthyContainers, shell, startKernel } from './notebook-user.ts';
 import { shareCache } from './options.ts';

@@ -6,7 +6,7 @@ import { runCell } from '../../../src/verify/jupyter-probe.ts';
 import { allPass, passesQuickCheck } from '../../../src/verify/chaos/quick-check.ts';
 import { execIn, type ObservedContainer } from '../../../src/verify/cluster-view.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
-import { patiently, until } from '../../patience.ts';
+import { longCellTimeout, until } from '../../deadline.ts';
 
 /** Waits until the cluster and its storage are healthy, and returns the containers, the leader first. */
 export async function healthyContainers(world: ChaosCluster): Promise<readonly [ObservedContainer, ObservedContainer, ObservedContainer]> {
@@ -45,5 +45,7 @@ export async function api<T>({ outside, token }: ChaosCluster, method: string, p
 export async function startKernel(world: ChaosCluster, path: string): Promise<(code: string) => Promise<string>> {
   const { kernel } = await api<{ kernel: { id: string } }>(world, 'POST', 'sessions', { path, name: path, type: 'notebook' });
   return async (code) =>
-    (await runCell(`${world.outside.socketUrl}/api/kernels/${kernel.id}/channels?token=${world.token}`, code, false, patiently)).trim();
+    (
+      await runCell(`${world.outside.socketUrl}/api/kernels/${kernel.id}/channels?token=${world.token}`, code, false, longCellTimeout)
+    ).trim();
 }

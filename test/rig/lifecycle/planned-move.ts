@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { faults, observeRoles } from '../../../src/verify/chaos/faults.ts';
 import type { ChaosCluster } from '../../../src/verify/chaos/cluster.ts';
-import { Deadline, until } from '../../patience.ts';
+import { Deadline, until } from '../../deadline.ts';
 
 /**
  * Saves three files in a loop until the next Jupyter serves. Every save must succeed and read back.

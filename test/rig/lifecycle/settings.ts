@@ -10,7 +10,7 @@ import { readDescription, clusterPaths, servicesFolder } from '../../../src/targ
 import { stopService } from '../../../src/targets/local/services.ts';
 import { start } from '../../contract/servers.ts';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { freePort } from '../free-ports.ts';
 import { losePower, rebootHost } from '../losses.ts';
 import { name, regent, startCluster, tryRegent } from '../test-cluster.ts';

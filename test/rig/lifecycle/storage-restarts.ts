@@ -12,7 +12,7 @@ import { servicePid } from '../../../src/targets/local/services.ts';
 import { shareClients } from '../../../src/targets/local/share-clients.ts';
 import { tryRead } from '../../../src/util/files.ts';
 import { tryCommand } from '../../../src/util/process.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { name } from '../test-cluster.ts';
 
 export async function restartWithoutPeers(t: TestContext): Promise<void> {

@@ -13,7 +13,7 @@ import { readClusterFiles, socketPath } from '../../../src/targets/local/access/
 import type { ChangePlan } from '../../../src/domain/changes.ts';
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const api = new ApiClient({ socket: socketPath(name) });

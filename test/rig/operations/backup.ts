@@ -10,7 +10,7 @@ import type { Backup } from '../../../src/domain/backups.ts';
 import { readDescription, clusterPaths } from '../../../src/targets/local/description.ts';
 import { command, tryCommand } from '../../../src/util/process.ts';
 import { start } from '../../contract/servers.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
 
 const password = 'correct horse battery staple';

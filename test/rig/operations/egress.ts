@@ -19,7 +19,7 @@ import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts'
 import { NodeRoot } from '../../contract/ports/real-node.ts';
 import { slowTest } from '../../extent.ts';
 import { GitServer } from '../../git-server.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { name, regent, tryRegent } from '../test-cluster.ts';
 
 const subnet = `198.19.${process.pid % 256}`;

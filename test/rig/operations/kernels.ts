@@ -7,7 +7,7 @@ import { readClusterFiles, socketPath } from '../../../src/targets/local/access/
 import { clusterPaths } from '../../../src/targets/local/description.ts';
 import { readSavedSettings } from '../../../src/targets/local/saved-settings.ts';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 
 const api = new ApiClient({ socket: socketPath(name) });

@@ -12,7 +12,7 @@ import type { FeedEvent, KeyFrame, TakenTransition } from '#inspector/feed-forma
 import { containerMachine } from '../../../src/machines/container.machine.ts';
 import { gatewayMachine } from '../../../src/machines/gateway.machine.ts';
 import { drivePath, nameTransitions, Run, shortestPath, type Move, type Path, type PathOptions, type Step } from '#model-tests';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, name, regent } from '../test-cluster.ts';
 import { slowTest } from '../../extent.ts';
 

@@ -17,7 +17,7 @@ import { clusterPaths, servicesFolder } from '../../../src/targets/local/descrip
 import { startService, stopService } from '../../../src/targets/local/services.ts';
 import { rules } from '../../alert-rules.ts';
 import { ask, type Answer } from '../../contract/gateway/fixtures.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { freePorts } from '../free-ports.ts';
 import { healthy, listen, name, regent, tryRegent } from '../test-cluster.ts';
 import { startPrometheus, type Prometheus } from './prometheus.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rulesFile } from '../../alert-rules.ts';
 import { start } from '../../contract/servers.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { scratch } from '../test-cluster.ts';
 import { freePort } from '../free-ports.ts';
 

@@ -8,7 +8,7 @@ import { servicesFolder } from '../../../src/targets/local/description.ts';
 import { startService, stopService } from '../../../src/targets/local/services.ts';
 import { daemonNames } from '../../../src/targets/local/settings.ts';
 import { slowTest } from '../../extent.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { healthy, listen, name, regent } from '../test-cluster.ts';
 
 export function statusBarTests(): void {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createEtcdJsonClient } from '../../../src/adapters/clients/etcd-json.ts';
 import { command } from '../../../src/util/process.ts';
 import { regent } from '../../api/processes.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { apiListen, config, daemon, name, scratch, site, startDaemon } from './cluster.ts';
 
 /** Backs up the cluster, deletes its share, secrets, key file and configuration, and restores it. */

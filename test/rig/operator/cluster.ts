@@ -18,7 +18,7 @@ import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.t
 import { runQuietly } from '../../../src/util/phase.ts';
 import { provisionCluster } from '../../../src/targets/local/up.ts';
 import { regent, startRegent, type Background } from '../../api/processes.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { freePort, freePorts } from '../free-ports.ts';
 
 export const name = `api${process.pid.toString(36)}`;

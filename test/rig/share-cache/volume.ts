@@ -13,7 +13,7 @@ import { addStorageServices } from '../../../src/targets/local/storage.ts';
 import { command } from '../../../src/util/process.ts';
 import { shellQuote } from '../../../src/util/shell.ts';
 import { closeInput } from '../../hosts/site/namespace.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { trial } from '../../unit/local/trial.ts';
 
 export interface Volume {

@@ -10,7 +10,7 @@ import type { DeployedCluster } from '../../hosts/site/deployed-cluster.ts';
 import { isAlive } from '../../hosts/site/namespace.ts';
 import type { Server } from '../../hosts/site/site.ts';
 import { linkOrCopy, thisCheckout } from '../../hosts/test-host.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { Scenario } from './scenario.ts';
 
 const addresses = (servers: readonly Server[]): readonly string[] => servers.map(({ address }) => address);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { command } from '../../../src/util/process.ts';
 import { closeInput } from '../../hosts/site/namespace.ts';
 import { siteAddress } from '../../hosts/site/network.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { Scenario } from './scenario.ts';
 
 const webServer = `${siteAddress(2)}:8080`;

@@ -15,7 +15,7 @@ import { glusterLayout } from '../../../src/targets/servers/parts/gluster/layout
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 import { floatingAddress, type Server, type Site } from '../../hosts/site/site.ts';
 import { thisCheckout } from '../../hosts/test-host.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import type { Scenario } from './scenario.ts';
 
 const dayMs = 86_400_000;

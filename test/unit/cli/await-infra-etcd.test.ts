@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { awaitInfraEtcd } from '../../../src/daemon/features/await-infra-etcd.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 
 test('a deployed daemon logs once that it waits for the infra etcd, and continues when any member listens', async (t) => {
   const members = [createServer(), createServer()];

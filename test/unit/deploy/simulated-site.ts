@@ -198,7 +198,7 @@ export class SimulatedSite implements Disposable {
       paths: hostPaths('lab'),
       clock: { now: () => this.nowMs, sleep: async (ms) => void (this.nowMs += ms) },
       onDetail: () => undefined,
-      patienceMs: 10_000,
+      waitTimeoutMs: 10_000,
       isForced,
       workloadOf: () => ({
         problem: async () => null,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { createReadinessProbe } from '../../../src/gateway/readiness.ts';
 import { listening } from '../../contract/servers.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 
 test('an expired certificate or a missing route fails readiness without a probe', async () => {
   const reason = async (expiresMs: number | undefined): Promise<string | null> => {

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import ssh2, { type ClientCallback, type Client } from 'ssh2';
 import { connect } from '../../../src/adapters/ssh/connection.ts';
 import { holdTimers } from '../../contract/virtual-timers.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { exit, isClosed, keyPair, ScriptedServer } from './scripted-server.ts';
 
 const open = ({ port }: ScriptedServer, fingerprint: string | null = null) =>

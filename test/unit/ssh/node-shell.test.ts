@@ -5,7 +5,7 @@ import { MockAgent, setGlobalDispatcher } from 'undici';
 import { openAuthority } from '../../../src/adapters/ssh/authority.ts';
 import { createNodeShell } from '../../../src/adapters/ssh/node-shell.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { nameOf, node, signal } from './scripted-pool.ts';
 import { exit, keyPair, ScriptedServer } from './scripted-server.ts';
 

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
 import { ConnectionPool } from '../../../src/adapters/ssh/pool.ts';
 import { useVirtualTimers } from '../../contract/virtual-timers.ts';
-import { until, within } from '../../patience.ts';
+import { until, within } from '../../deadline.ts';
 import { exit, keyPair, ScriptedServer } from './scripted-server.ts';
 
 const node = { taskId: 'task', address: '127.0.0.1' };

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { watchReports } from '../../../src/adapters/ssh/reports.ts';
-import { until } from '../../patience.ts';
+import { until } from '../../deadline.ts';
 import { node, scriptedPool } from './scripted-pool.ts';
 
 test("the supervisor's lines become events, and malformed ones are dropped", async () => {

@@ -1,6 +1,6 @@
 /** The page's side of a demo: fault injection and simulation speed, requested over the feed's socket. */
 import type { DemoCommand, DemoFacts, DemoMessage } from '../feed-format.ts';
-import { sayings } from './model/sayings.ts';
+import { displayHooks } from './model/display-hooks.ts';
 import { session } from './session.ts';
 
 let send: (command: DemoCommand) => void = () => {};
@@ -36,7 +36,7 @@ export function demoAnswered(message: DemoMessage): void {
       session.changed();
       break;
     case 'demo.done':
-      session.say(sayings.saySentence(session.store, { seq: session.store.seq, sentence: message.sentence }));
+      session.say(displayHooks.saySentence(session.store, { seq: session.store.seq, sentence: message.sentence }));
       break;
     case 'demo.refused':
       session.say(message.why);

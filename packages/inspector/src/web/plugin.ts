@@ -3,7 +3,7 @@ import type { ComponentType } from 'react';
 import type { HelloMessage } from '../feed-format.ts';
 import type { Moment } from './model/moment.ts';
 import type { Place } from './model/place.ts';
-import { sayings, type Sayings } from './model/sayings.ts';
+import { displayHooks, type DisplayHooks } from './model/display-hooks.ts';
 import type { Store } from './model/store.ts';
 
 export interface View {
@@ -22,13 +22,13 @@ export interface Plugin {
   /** The views whose tabs come before and after the built-in ones. */
   readonly firstViews: readonly View[];
   readonly lastViews: readonly View[];
-  readonly sayings: Sayings;
+  readonly displayHooks: DisplayHooks;
 }
 
 export const plugin = { title: 'XState inspector', firstViews: [] as readonly View[], lastViews: [] as readonly View[] };
 
 /** Call this once, before the first render. */
-export function plugIn({ sayings: own, ...rest }: Partial<Plugin>): void {
+export function plugIn({ displayHooks: own, ...rest }: Partial<Plugin>): void {
   Object.assign(plugin, rest);
-  Object.assign(sayings, own);
+  Object.assign(displayHooks, own);
 }

@@ -30,7 +30,7 @@ export interface Environment {
   /** Reports what the current step does or waits for. */
   readonly onDetail: (text: string) => void;
   /** The timeout of a wait. It restarts whenever the wait makes progress. */
-  readonly patienceMs: number;
+  readonly waitTimeoutMs: number;
   /** Restart services although other hosts are unhealthy. */
   readonly isForced: boolean;
   readonly backup?: BackupSource | undefined;
@@ -113,14 +113,14 @@ export class Session {
    * @throws {RegentError} `REGENT_TIMEOUT`
    */
   async waitUntil(probe: () => Promise<Obstacle | null>, advice: () => string | Promise<string>): Promise<void> {
-    const { clock, patienceMs, onDetail } = this.environment;
-    let deadlineMs = clock.now() + patienceMs;
+    const { clock, waitTimeoutMs, onDetail } = this.environment;
+    let deadlineMs = clock.now() + waitTimeoutMs;
     const backlogs = new Set<number | undefined>();
     for (let pauseMs = pollMs.first; ; pauseMs = Math.min(pauseMs * 1.3, pollMs.longest)) {
       const problem = await probe();
       if (problem === null) return;
       const { message, backlog } = detailsOf(problem);
-      if (!backlogs.has(backlog)) deadlineMs = clock.now() + patienceMs;
+      if (!backlogs.has(backlog)) deadlineMs = clock.now() + waitTimeoutMs;
       backlogs.add(backlog);
       if (clock.now() >= deadlineMs) throw new RegentError('REGENT_TIMEOUT', `timed out: ${message}`, { next: await advice() });
       onDetail(message);

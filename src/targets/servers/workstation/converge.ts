@@ -44,15 +44,15 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
   const { approve, backup, prefersLocalImage = false } = request;
   requireDeployable(file);
   const progress = new Progress(output);
-  const patienceMs = startCountdown({ timeout: '5m', ...options }).timeoutMs;
+  const waitTimeoutMs = startCountdown({ timeout: '5m', ...options }).timeoutMs;
   const warn = (message: string): void => output.err(`regent: warning: ${message}\n`);
   const environment: Environment = {
     parts,
     paths: hostPaths(file.settings.name),
-    workloadOf: (servers) => workloadOf(servers, patienceMs, output, kernelWaitOf(options)),
+    workloadOf: (servers) => workloadOf(servers, waitTimeoutMs, output, kernelWaitOf(options)),
     clock: { now: () => performance.now(), sleep: (ms) => delay(ms) },
     onDetail: (text) => progress.detail(text.split('\n', 1).join()),
-    patienceMs,
+    waitTimeoutMs,
     isForced: options['force'] === true,
     backup,
   };

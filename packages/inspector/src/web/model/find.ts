@@ -1,7 +1,7 @@
 /** The global search over times, actors, states, log entries and events. */
 import type { Seq, SessionId, StateDefinition } from '../../feed-format.ts';
 import { standsAlone } from './outcome.ts';
-import { sayings } from './sayings.ts';
+import { displayHooks } from './display-hooks.ts';
 import { sayTime } from './say.ts';
 import { storyOf } from './story-lines.ts';
 import type { Store } from './store.ts';
@@ -39,7 +39,7 @@ export function find(store: Store, text: string): readonly Found[] {
   const actors = [...store.tracks.values()].filter(standsAlone).toReversed();
   for (const { id, name, gone, states } of actors) {
     if (!hasRoomFor('Actor')) break;
-    const shown = sayings.sayActor(store, name, position);
+    const shown = displayHooks.sayActor(store, name, position);
     const note = gone !== null ? 'stopped' : states.last?.kind === 'machine' ? 'statechart' : 'effect';
     if (matches(name, shown)) found.push({ kind: 'Actor', text: shown, note, actor: id });
   }
@@ -50,14 +50,20 @@ export function find(store: Store, text: string): readonly Found[] {
     seen.add(definitionId);
     const walk = (state: StateDefinition): void => {
       if (hasRoomFor('State') && matches(state.key, state.words?.name ?? ''))
-        found.push({ kind: 'State', text: state.key, note: `of ${sayings.sayActor(store, name, position)}`, actor: id, state: state.id });
+        found.push({
+          kind: 'State',
+          text: state.key,
+          note: `of ${displayHooks.sayActor(store, name, position)}`,
+          actor: id,
+          state: state.id,
+        });
       for (const child of state.states) walk(child);
     };
     if (definition !== undefined) walk(definition.root);
   }
   for (const { line } of storyOf(store).toReversed()) {
     if (!hasRoomFor('Log')) break;
-    const said = sayings.saySentence(store, line);
+    const said = displayHooks.saySentence(store, line);
     if (matches(said, line.sentence)) found.push({ kind: 'Log', text: said, note: sayTime(line.atMs), moment: line.seq });
   }
   const types = new Set<string>();

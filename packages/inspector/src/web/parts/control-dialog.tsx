@@ -1,7 +1,7 @@
 /** The dialog for sending an event: the user picks one that the server allows, then confirms the server's prompt. */
 import { useState } from 'react';
 import { asked, askToSend, confirm } from '../control.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import { session } from '../session.ts';
 import { Modal } from './modal.tsx';
 
@@ -10,12 +10,12 @@ export function ControlDialog() {
   if (asked === null) return null;
   const { actor, events, confirm: question, outcome } = asked;
   const { store } = session;
-  const name = sayings.sayActor(store, store.tracks.get(actor)?.name ?? actor, store.last);
+  const name = displayHooks.sayActor(store, store.tracks.get(actor)?.name ?? actor, store.last);
   return (
     <Modal title={`Send an event to ${name}`}>
       {outcome !== null && <p role="status">{outcome}</p>}
       {outcome === null && question !== null && (
-        <p role="alert">{sayings.saySentence(store, { seq: store.seq, sentence: question.sentence })}</p>
+        <p role="alert">{displayHooks.saySentence(store, { seq: store.seq, sentence: question.sentence })}</p>
       )}
       {outcome === null &&
         question === null &&

@@ -2,7 +2,7 @@
 import { memo, useState } from 'react';
 import type { DemoFacts } from '../../feed-format.ts';
 import { setSpeed, strike } from '../demo.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import { sayDuration } from '../model/say.ts';
 import { decisionsUntil } from '../model/story-lines.ts';
 import { useSession } from '../session.ts';
@@ -21,7 +21,7 @@ function Running() {
     <ul className="running" aria-label="Faults that last">
       {running.map(({ line, leftMs }) => (
         <li key={line.seq} className="pill bad">
-          {sayings.saySentence(moment.store, line).replace(/^fault: /, '')}: {sayDuration(leftMs)} left
+          {displayHooks.saySentence(moment.store, line).replace(/^fault: /, '')}: {sayDuration(leftMs)} left
         </li>
       ))}
     </ul>

@@ -4,7 +4,7 @@ import { noFilter, type Filter } from '../model/place.ts';
 import { copyText } from '../copy-text.ts';
 import { demo } from '../demo.ts';
 import { standsAlone } from '../model/outcome.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import { sayAgo, sayCount, sayDuration, sayTime } from '../model/say.ts';
 import { sayEventType } from '../model/waiting.ts';
 import type { Entry, Store } from '../model/store.ts';
@@ -157,7 +157,7 @@ export function sayEntry(entry: Entry | undefined, store: Store): string {
   const nameOf = (id: string | undefined): string =>
     id === undefined || entry === undefined
       ? 'outside'
-      : sayings.sayActor(store, store.tracks.get(id)?.name ?? id, store.positionOf(entry.seq));
+      : displayHooks.sayActor(store, store.tracks.get(id)?.name ?? id, store.positionOf(entry.seq));
   switch (entry?.type) {
     case undefined:
       return 'nothing';
@@ -173,7 +173,7 @@ export function sayEntry(entry: Entry | undefined, store: Store): string {
         : `${nameOf(entry.sessionId)} processed ${sayEventType(entry.eventType, store.definitions)}`;
     case '@inspector.decision':
     case '@inspector.control':
-      return sayings.saySentence(store, entry);
+      return displayHooks.saySentence(store, entry);
     case '@inspector.program':
       return `${entry.program.label} connected`;
     case '@inspector.left':
@@ -220,7 +220,7 @@ const Filters = memo(function Filters({ names, filter }: { readonly names: reado
         {filter.about !== null && !names.includes(filter.about) && <option value={filter.about}>{filter.about}</option>}
         {names.map((name) => (
           <option key={name} value={name}>
-            {sayings.sayActor(session.store, name, session.moment.position)}
+            {displayHooks.sayActor(session.store, name, session.moment.position)}
           </option>
         ))}
       </select>

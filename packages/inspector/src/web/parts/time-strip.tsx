@@ -5,7 +5,7 @@ import { blocksOf, type Lane } from '../model/lanes.ts';
 import type { Moment } from '../model/moment.ts';
 import type { Filter, Place } from '../model/place.ts';
 import { sayDuration, sayTime } from '../model/say.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import type { Store } from '../model/store.ts';
 import { session } from '../session.ts';
 import { spanNow, zoomTime, zoomTo } from '../time-span.ts';
@@ -38,7 +38,7 @@ function canSkipRedraw(before: Shown, now: Shown): boolean {
 export const TimeStrip = memo(function TimeStrip({ moment, hasLanes }: Shown) {
   const { store } = moment;
   const [fromMs, toMs] = spanNow();
-  const lanes = sayings.lanes(store);
+  const lanes = displayHooks.lanes(store);
   const canvas = useRef<HTMLCanvasElement>(null);
   const strip = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -165,7 +165,7 @@ function LaneRow({
 }) {
   return (
     <div className="lane">
-      <span className="lane-name" title={sayings.explain(lane.name)}>
+      <span className="lane-name" title={displayHooks.explain(lane.name)}>
         {lane.name}
       </span>
       <div className="lane-track">
@@ -236,7 +236,7 @@ function Overlay({ moment, fromMs, toMs }: { readonly moment: Moment; readonly f
           <span className="time-preview" style={{ translate: percent(-pointed) }}>
             {dragStart !== null && brushed >= minDragFraction
               ? `${sayTime(timeAt(Math.min(dragStart, pointed)))} and ${sayDuration(brushed * (toMs - fromMs))} on`
-              : [sayTime(timeAt(pointed)), ...sayings.sayFacts(store, store.positionAt(timeAt(pointed)))].join(' · ')}
+              : [sayTime(timeAt(pointed)), ...displayHooks.sayFacts(store, store.positionAt(timeAt(pointed)))].join(' · ')}
           </span>
         </span>
       )}

@@ -3,7 +3,7 @@ import { useMemo, useState } from 'react';
 import type { SessionId } from '../../feed-format.ts';
 import { conditionOf } from '../model/condition.ts';
 import { standAt, standsAlone } from '../model/outcome.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import type { Track } from '../model/store.ts';
 import { leafPaths } from '../model/values.ts';
 import { Mark, type Tone } from '../parts/icons.tsx';
@@ -34,7 +34,7 @@ export function ActorTree({ moment, current }: { readonly moment: Moment; readon
       if (
         wanted === ''
           ? standsAlone(track) || track.id === current
-          : `${track.name} ${sayings.sayActor(store, track.name, position)}`.toLowerCase().includes(wanted)
+          : `${track.name} ${displayHooks.sayActor(store, track.name, position)}`.toLowerCase().includes(wanted)
       ) {
         const leaves = leafPaths(state.snapshot.value);
         const { tone, word } = conditionOf(state, programs);
@@ -76,7 +76,7 @@ export function ActorTree({ moment, current }: { readonly moment: Moment; readon
         <ul style={{ height: rows.length * rowHeight }}>
           {rows.slice(sight.first, sight.last).map(({ track, depth, state, tone, program }, index) => {
             const label = programs.find(({ id }) => id === program)?.label ?? program;
-            const name = sayings.sayActor(store, track.name, position);
+            const name = displayHooks.sayActor(store, track.name, position);
             return (
               <li key={track.id} style={{ top: (sight.first + index) * rowHeight }}>
                 <button
@@ -85,7 +85,7 @@ export function ActorTree({ moment, current }: { readonly moment: Moment; readon
                   aria-current={track.id === current}
                   onClick={() => session.look(track.id)}
                   style={{ paddingLeft: 8 + depth * 14 }}
-                  title={[hasMany ? `${track.name}, of ${label}` : track.name, sayings.explain(name) ?? []].flat().join('\n')}
+                  title={[hasMany ? `${track.name}, of ${label}` : track.name, displayHooks.explain(name) ?? []].flat().join('\n')}
                 >
                   <Mark tone={tone} size={9} />
                   <span className="grow">{depth === 0 && hasMany ? `${name} · ${label}` : name}</span>

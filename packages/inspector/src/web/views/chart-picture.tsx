@@ -7,7 +7,7 @@ import { pathTo } from '../../chart/tree.ts';
 import type { ActorState, MachineDefinition } from '../../feed-format.ts';
 import { chartOf } from '../layout.ts';
 import type { Moment } from '../model/moment.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import type { Last } from '../model/store.ts';
 import { activeStates } from '../model/waiting.ts';
 import { Empty } from '../parts/virtual.tsx';
@@ -49,7 +49,7 @@ export function ChartPicture({ definition, actor, moment, chosen }: Props) {
   const found = useMemo(() => statesMatching(definition, search), [definition, search]);
 
   const { opening, isWhole, closed } = choices;
-  const outline = sayings.outline(definition);
+  const outline = displayHooks.outline(definition);
   const outlined = useMemo(
     () => (outline === undefined || isWhole ? null : outlineChart(definition, outline, new Set([...active, ...found, chosen ?? '']))),
     [definition, outline, isWhole, active, found, chosen],
@@ -101,7 +101,7 @@ export function ChartPicture({ definition, actor, moment, chosen }: Props) {
     <ChartCanvas
       chart={chart}
       viewKey={[definition.id, drawn === null, isOverview, drawn?.focus, isWhole].join(' ')}
-      name={sayings.sayActor(moment.store, moment.store.tracks.get(actor.sessionId)?.name ?? actor.name, moment.position)}
+      name={displayHooks.sayActor(moment.store, moment.store.tracks.get(actor.sessionId)?.name ?? actor.name, moment.position)}
       active={active}
       taken={namesOf(moment.store.lastMoved(actor.sessionId, moment.position))}
       isOverview={isOverview}

@@ -3,7 +3,7 @@ import type { ActorState, FeedEvent, Json as JsonValue, MachineDefinition } from
 import { openControl } from '../control.ts';
 import { conditionOf } from '../model/condition.ts';
 import { changedBy } from '../model/outcome.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import { sayDuration, saySince, sayTime } from '../model/say.ts';
 import { activePaths, leafPaths } from '../model/values.ts';
 import { possibleNext, sayEvent, sayEventType, type Possible } from '../model/waiting.ts';
@@ -56,7 +56,7 @@ export function ChartSide({
   return (
     <>
       <div className="side-block">
-        <p className="side-title">{sayings.sayActor(store, store.tracks.get(actor.sessionId)?.name ?? actor.name, position)}</p>
+        <p className="side-title">{displayHooks.sayActor(store, store.tracks.get(actor.sessionId)?.name ?? actor.name, position)}</p>
         <p className="quiet">
           {condition === null ? '' : `${condition}, `}
           {definition?.machineId ?? actor.src ?? 'effect'}

@@ -1,6 +1,6 @@
 /** The Sequence view: messages between actors, with time running downwards. Only the visible rows are rendered. */
 import { memo } from 'react';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import type { Filter, Place } from '../model/place.ts';
 import { sayCount, sayDuration, sayTime } from '../model/say.ts';
 import { ofProgram, others, outside, Sequence, type Row } from '../model/sequence.ts';
@@ -80,12 +80,12 @@ const SequenceView = memo(function SequenceView({ moment, place }: { readonly mo
                   key={name}
                   className={name === others || name === outside ? 'sequence-head others' : 'sequence-head'}
                   style={{ left: x(name), maxWidth: lane - 6 }}
-                  title={name === others ? 'All others' : `Filter by ${sayings.sayActor(store, name, moment.position)}`}
+                  title={name === others ? 'All others' : `Filter by ${displayHooks.sayActor(store, name, moment.position)}`}
                   onClick={() =>
                     session.filter({ about: filter.about === actorOf(name) || name === others || name === outside ? null : actorOf(name) })
                   }
                 >
-                  {sayings.sayActor(store, name, moment.position)}
+                  {displayHooks.sayActor(store, name, moment.position)}
                 </button>
               ))}
             </div>
@@ -167,10 +167,10 @@ function RowOf({ row, store, y, x, width, seen, seq, isCurrent, isLater }: RowPr
     );
   }
   const time = sayTime(row.event.atMs);
-  const nameOf = (name: string): string => sayings.sayActor(store, name, row.position);
+  const nameOf = (name: string): string => displayHooks.sayActor(store, name, row.position);
   const label =
     row.kind === 'said'
-      ? `${time} ${sayings.saySentence(store, row.event)}`
+      ? `${time} ${displayHooks.saySentence(store, row.event)}`
       : `${time} ${nameOf(row.from)} to ${nameOf(row.to)}: ${sayEventType(row.event.event.type, store.definitions)}` +
         (row.count > 1 ? `, ${row.count} times` : '');
   return (
@@ -183,7 +183,7 @@ function RowOf({ row, store, y, x, width, seen, seq, isCurrent, isLater }: RowPr
         {time}
       </text>
       {row.kind === 'said' ? (
-        <LogEntry text={sayings.saySentence(store, row.event)} x={x(row.from)} y={y} seen={seen} />
+        <LogEntry text={displayHooks.saySentence(store, row.event)} x={x(row.from)} y={y} seen={seen} />
       ) : (
         <Arrow
           from={x(row.from)}

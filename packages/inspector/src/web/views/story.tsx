@@ -1,7 +1,7 @@
 /** The Event log view: the program's log entries, each with the event that caused it. */
 import { memo, useMemo, useState } from 'react';
 import type { Place } from '../model/place.ts';
-import { sayings } from '../model/sayings.ts';
+import { displayHooks } from '../model/display-hooks.ts';
 import { sayCount, sayTime } from '../model/say.ts';
 import type { Store } from '../model/store.ts';
 import { Mark } from '../parts/icons.tsx';
@@ -23,7 +23,8 @@ export const StoryView = memo(function StoryView({ moment, place }: { readonly m
     () =>
       all.filter(
         ({ line }) =>
-          session.isWanted(line) && `${line.sentence} ${sayings.saySentence(store, line)}`.toLowerCase().includes(search.toLowerCase()),
+          session.isWanted(line) &&
+          `${line.sentence} ${displayHooks.saySentence(store, line)}`.toLowerCase().includes(search.toLowerCase()),
       ),
     // eslint-disable-next-line react/exhaustive-deps -- `all` grows in place, so `length` signals a change
     [all, length, filter, search, store],
@@ -85,7 +86,7 @@ function Line({
   const isBad = store.isFailure(line);
   const { sessionId } = line;
   const actor =
-    sessionId === undefined ? null : sayings.sayActor(store, store.tracks.get(sessionId)?.name ?? '', store.positionOf(line.seq));
+    sessionId === undefined ? null : displayHooks.sayActor(store, store.tracks.get(sessionId)?.name ?? '', store.positionOf(line.seq));
   return (
     <li>
       <div className={`story-line${isLater ? ' later' : ''}`} style={{ top }} aria-current={isCurrent}>
@@ -99,7 +100,7 @@ function Line({
               title={`${line.sentence} – go to this moment`}
               onClick={() => session.travel(line.seq)}
             >
-              {sayings.saySentence(store, line)}
+              {displayHooks.saySentence(store, line)}
             </button>
           </strong>
           <span className="because">

@@ -1,6 +1,6 @@
 /** The page hooks that replace generic actor names, summaries, lanes and layouts with cluster-specific ones. */
 import { sayRoots } from '#inspector/web/model/lanes.ts';
-import type { Sayings } from '#inspector/web/model/sayings.ts';
+import type { DisplayHooks } from '#inspector/web/model/display-hooks.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { headlineOf, nameIn } from './headline.ts';
@@ -9,7 +9,7 @@ import { explain } from './meanings.ts';
 import { sayActorAt, sayNamed } from './names.ts';
 import { outlineOf } from './outlines.ts';
 
-export const sayings: Sayings = {
+export const displayHooks: DisplayHooks = {
   sayActor: sayActorAt,
   saySentence: sayNamed,
   sayFacts: (store, position) => {

@@ -11,7 +11,7 @@ const stallCredit = 0.75;
 const msPerTick = 10;
 
 /** Cumulative stall times since boot. */
-export interface HeldUp {
+export interface StallTimes {
   /** Time in which some process waited for a CPU, or for I/O (Linux pressure stall information). */
   readonly cpuMs: number;
   readonly ioMs: number;
@@ -22,11 +22,11 @@ export interface HeldUp {
 export class Deadline {
   readonly #withinMs: number;
   readonly #startMs = performance.now();
-  readonly #read: () => HeldUp;
-  readonly #before: HeldUp;
+  readonly #read: () => StallTimes;
+  readonly #before: StallTimes;
 
   /** @param withinMs the timeout on an idle machine */
-  constructor(withinMs: number, read: () => HeldUp = readStallTimes) {
+  constructor(withinMs: number, read: () => StallTimes = readStallTimes) {
     this.#withinMs = withinMs;
     this.#read = read;
     this.#before = read();
@@ -78,7 +78,7 @@ export async function within<T>(what: string, promise: Promise<T>, withinMs = 20
   }
 }
 
-function readStallTimes(): HeldUp {
+function readStallTimes(): StallTimes {
   const pressureMs = (of: string): number => Number(/^some .*total=(\d+)/.exec(read(`/proc/pressure/${of}`))?.[1] ?? 0) / 1_000;
   const stolen = Number(/^cpu +(?:\d+ ){7}(\d+)/.exec(read('/proc/stat'))?.[1] ?? 0);
   return { cpuMs: pressureMs('cpu'), ioMs: pressureMs('io'), hostMs: (stolen * msPerTick) / availableParallelism() };
@@ -94,4 +94,4 @@ function read(file: string): string {
 }
 
 /** Options for `runCell`. Kernels have the lowest priority, so they start slowly beside other tests. */
-export const patiently = { timeoutMs: 120_000 };
+export const longCellTimeout = { timeoutMs: 120_000 };

@@ -8,10 +8,10 @@ import { decisionsUntil } from '#inspector/web/model/story-lines.ts';
 
 const shown = 12;
 
-export function Lately({ moment }: { readonly moment: Moment }) {
+export function RecentEvents({ moment }: { readonly moment: Moment }) {
   const lines = decisionsUntil(moment, shown);
   return (
-    <section className="lately panel" aria-label="Recent events">
+    <section className="recent-events panel" aria-label="Recent events">
       <h2>Recent events</h2>
       {lines.length === 0 && <p className="quiet">Nothing yet.</p>}
       <ol>

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Deadline, type HeldUp } from '../patience.ts';
+import { Deadline, type StallTimes } from '../deadline.ts';
 
 /** By how many milliseconds the given additional stall times extend a timeout of one second. */
-function extensionMs(stalls: Partial<HeldUp>): number {
-  const before: HeldUp = { cpuMs: 9_000_000, ioMs: 1_000, hostMs: 0 };
+function extensionMs(stalls: Partial<StallTimes>): number {
+  const before: StallTimes = { cpuMs: 9_000_000, ioMs: 1_000, hostMs: 0 };
   let now = before;
   const deadline = new Deadline(1_000, () => now);
   now = { cpuMs: before.cpuMs + (stalls.cpuMs ?? 0), ioMs: before.ioMs + (stalls.ioMs ?? 0), hostMs: before.hostMs + (stalls.hostMs ?? 0) };

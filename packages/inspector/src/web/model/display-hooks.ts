@@ -4,7 +4,7 @@ import type { MachineDefinition, Seq } from '../../feed-format.ts';
 import { rootLanes, sayRoots, type Lane } from './lanes.ts';
 import type { Store } from './store.ts';
 
-export interface Sayings {
+export interface DisplayHooks {
   /** The display name of an actor at a position in the store. */
   readonly sayActor: (store: Store, name: string, position: number) => string;
   /** A log entry's text, with the display names that applied when it was logged. */
@@ -19,7 +19,7 @@ export interface Sayings {
   readonly outline: (definition: MachineDefinition) => Outline | undefined;
 }
 
-export const sayings: Sayings = {
+export const displayHooks: DisplayHooks = {
   sayActor: (_store, name) => name,
   saySentence: (_store, { sentence }) => sentence,
   sayFacts: sayRoots,
