@@ -143,9 +143,9 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
       }),
       gateway: gatewayMachine.provide({
         actors: {
-          closeExposure: defineCloseRouteActor(store),
-          openExposure: defineOpenRouteActor(store),
-          readExposure: defineReadRouteActor(store),
+          closeRoute: defineCloseRouteActor(store),
+          openRoute: defineOpenRouteActor(store),
+          readRoute: defineReadRouteActor(store),
           gatewaysFollow: defineGatewaysFollowActor(store),
           probeFollower: defineProbeFollowerActor(etcd, earlyFence),
           awaitEarlyFence: defineAwaitEarlyFenceActor(earlyFence),

@@ -45,7 +45,7 @@ export class EarlyFence {
         ...store,
         load: async () => {
           const stored = await store.load();
-          if (stored.exposure.epoch !== this.#revocation?.route.epoch) this.#revocation = null;
+          if (stored.route.epoch !== this.#revocation?.route.epoch) this.#revocation = null;
           return stored;
         },
       },
@@ -104,11 +104,11 @@ export class EarlyFence {
 
   /** Returns the route to guard: `null` if it is closed or already revoked, or the cluster is paused. Also refreshes the members. */
   async #readRoute(): Promise<OpenRoute | null> {
-    const { exposure, intents, orders } = await this.ports.store.peek();
+    const { route, intents, orders } = await this.ports.store.peek();
     for (const { taskId, address } of this.#members)
       if (!intents.some((intent) => intent.taskId === taskId)) this.ports.etcd.forget(address);
     this.#members = intents.flatMap(({ taskId, address, etcdStarted }) => (etcdStarted && address !== null ? { taskId, address } : []));
-    return orders.isPaused || exposure.container === null || exposure.epoch === this.#revocation?.route.epoch ? null : exposure;
+    return orders.isPaused || route.container === null || route.epoch === this.#revocation?.route.epoch ? null : route;
   }
 
   /** Resolves to whether this daemon wrote the revocation. If another standby wrote it, the wait for the expiry starts now. */

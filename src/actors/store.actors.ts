@@ -59,7 +59,7 @@ export function defineRecordIntentActor(store: ClusterStore) {
 export function defineCloseRouteActor(store: ClusterStore) {
   return effect<JupyterRoute, { expected: JupyterRoute; drain: boolean }>(async ({ expected, drain }) => {
     const next = closing(expected, drain);
-    await store.replaceExposure(expected, next);
+    await store.replaceRoute(expected, next);
     return next;
   });
 }
@@ -67,13 +67,13 @@ export function defineCloseRouteActor(store: ClusterStore) {
 export function defineOpenRouteActor(store: ClusterStore) {
   return effect<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>(async ({ expected, target }) => {
     const next = opening(expected, { container: target.taskId, address: target.address, port: jupyterPort });
-    await store.replaceExposure(expected, next);
+    await store.replaceRoute(expected, next);
     return next;
   });
 }
 
 export function defineReadRouteActor(store: ClusterStore) {
-  return effect<JupyterRoute, Record<string, never>>(() => store.readExposure());
+  return effect<JupyterRoute, Record<string, never>>(() => store.readRoute());
 }
 
 export function defineGatewaysFollowActor(store: ClusterStore) {

@@ -21,8 +21,8 @@ export function storedNodesReader(settings: DaemonContext['settings']): () => Pr
     readOnly: true,
   });
   return async () => {
-    const { intents, exposure } = await store.load();
-    const routed = exposure.container !== null || exposure.drain === true ? hostOf(exposure)?.container : null;
+    const { intents, route } = await store.load();
+    const routed = route.container !== null || route.drain === true ? hostOf(route)?.container : null;
     return intents.flatMap(({ taskId, slot, address, hostKeyFingerprint: fingerprint }) =>
       address === null || fingerprint === null ? [] : { taskId, slot, address, fingerprint, isRouted: taskId === routed },
     );

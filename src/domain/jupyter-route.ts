@@ -1,7 +1,12 @@
 /**
- * The route (`exposure` in stored data): one key that names the Jupyter to which gateways forward. Only the active daemon writes it, always
- * with the next epoch. A closure is written and confirmed before the next route opens, so routes are totally ordered.
+ * The route: one key that names the Jupyter to which gateways forward. Only the active daemon writes it, always with the next epoch. A
+ * closure is written and confirmed before the next route opens, so routes are totally ordered.
  */
+
+/** The last segment of the route's key in the infra etcd. Stored data and running gateways depend on this name. */
+export const storedRouteName = 'exposure';
+
+export const storedRouteKey = (clusterName: string): string => `/regent/${clusterName}/${storedRouteName}`;
 
 /** Port on which every container's Jupyter listens. */
 export const jupyterPort = 8888;
@@ -43,14 +48,14 @@ export function closing(current: JupyterRoute, drain = false): JupyterRoute {
 }
 
 /** Returns the container whose Jupyter must have stopped before another route opens; `null` if there is none. */
-export function hostOf(exposure: JupyterRoute): Host | null {
-  if (exposure.container === null) return exposure.last ?? null;
-  return { container: exposure.container, address: exposure.address };
+export function hostOf(route: JupyterRoute): Host | null {
+  if (route.container === null) return route.last ?? null;
+  return { container: route.container, address: route.address };
 }
 
 /** Returns the route that opens to `target`. Throws if `current` is still open, because a closure must come first. */
 export function opening(current: JupyterRoute, target: { container: string; address: string; port: number }): OpenRoute {
-  if (current.container !== null) throw new Error(`epoch ${current.epoch} still exposes ${current.container}: close it first`);
+  if (current.container !== null) throw new Error(`epoch ${current.epoch} still routes to ${current.container}: close it first`);
   return { epoch: current.epoch + 1, container: target.container, address: target.address, port: target.port };
 }
 

@@ -42,7 +42,7 @@ export type RouteReader = (value: string) => JupyterRoute | null;
 
 export interface Following {
   readonly id: string;
-  readonly readExposure: RouteReader;
+  readonly readRoute: RouteReader;
   readonly leaseTtlMs: number;
   /** The step of the current round. A round has at most one pending etcd request. */
   readonly phase: 'resting' | 'granting' | 'reporting' | 'reading' | 'keeping' | 'ended';
@@ -105,7 +105,7 @@ export type FollowerInput =
 
 export type FollowerCommand =
   /** Forward only to this route. It must take effect before the next command runs. */
-  | { readonly type: 'act'; readonly exposure: JupyterRoute }
+  | { readonly type: 'act'; readonly route: JupyterRoute }
   /** Hold new requests until the next `act`, and answer with `requests.drained`. */
   | { readonly type: 'drain'; readonly epoch: number }
   /** Request a proof of the serving lease at this route's address. */
@@ -126,10 +126,10 @@ export interface Step {
 }
 
 /** Returns the initial state: closed, without a lease, and with the first round due immediately. */
-export function initialFollowerState(id: string, leaseTtlMs: number, nowMs: number, readExposure: RouteReader): Following {
+export function initialFollowerState(id: string, leaseTtlMs: number, nowMs: number, readRoute: RouteReader): Following {
   return {
     id,
-    readExposure,
+    readRoute,
     leaseTtlMs,
     phase: 'resting',
     roundAtMs: nowMs,
@@ -343,10 +343,10 @@ function observeRoute(
   value: string | null,
   log: (event: string, detail?: Readonly<Record<string, unknown>>) => void,
 ): Following {
-  const exposure = value === null ? null : state.readExposure(value);
-  if (exposure === null && value !== null) log('refused: the route is not signed by a daemon of this cluster', { value });
+  const route = value === null ? null : state.readRoute(value);
+  if (route === null && value !== null) log('refused: the route is not signed by a daemon of this cluster', { value });
   // A delayed value of an older epoch must not restore that route.
-  return exposure === null || exposure.epoch < state.known.epoch ? state : withRoute(state, exposure);
+  return route === null || route.epoch < state.known.epoch ? state : withRoute(state, route);
 }
 
 function withRoute(state: Following, known: JupyterRoute): Following {
@@ -361,17 +361,17 @@ function withRoute(state: Following, known: JupyterRoute): Following {
 function applyRoute(state: Following, wasLeased: boolean, nowMs: number, commands: FollowerCommand[]): Step {
   const mayOpen = state.phase !== 'ended' && state.lease !== null && state.standing === 'known' && nowMs < state.trustedUntilMs;
   const mayForward = mayOpen || nowMs < state.provenUntilMs;
-  const exposure: JupyterRoute = mayForward && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
+  const route: JupyterRoute = mayForward && state.known.container !== null ? state.known : { epoch: state.known.epoch, container: null };
   let next = state;
   if (mayOpen && wasLeased && mayDrain(state, nowMs)) {
     if (state.drainUntilMs === null) {
       commands.unshift({ type: 'drain', epoch: state.acted.epoch });
       next = { ...next, drainUntilMs: nowMs + drainTimeoutMs };
     }
-  } else if (!isSameRoute(exposure, state.acted)) {
+  } else if (!isSameRoute(route, state.acted)) {
     // This command goes first: the gateway must switch before it reports the switch or sends another request.
-    commands.unshift({ type: 'act', exposure });
-    next = { ...next, acted: exposure, drainUntilMs: null };
+    commands.unshift({ type: 'act', route });
+    next = { ...next, acted: route, drainUntilMs: null };
   }
   if (next.lease !== null && needsReport(next) && nowMs >= next.reportAtMs) {
     const report = reportOf(next);

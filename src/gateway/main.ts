@@ -8,7 +8,7 @@ import { createLogger } from '../util/logger.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
 import { serveMetrics } from '../util/metrics-server.ts';
 import { TlsFiles } from '../util/tls-files.ts';
-import { RouteFollower } from './exposure-follower.ts';
+import { RouteFollower } from './route-follower.ts';
 import { listenForHandover, prepareRetirement } from './handover.ts';
 import { findLocalCluster } from './local-cluster.ts';
 import { gatewayMetrics } from './metrics.ts';
@@ -144,7 +144,7 @@ const proxy: Proxy = new Proxy({
   tls,
   origins: values['allow-origin']?.split(',') ?? [],
   isTrustedProxy: (client) => trusted.has(client),
-  exposure: () => follower.exposure,
+  route: () => follower.route,
   isFailsafe: () => follower.isFailsafe,
 });
 const follower = new RouteFollower({
@@ -162,9 +162,9 @@ const follower = new RouteFollower({
   leaseTtlSeconds: 3,
   log,
   drain: () => proxy.drain(),
-  act: (exposure) => {
+  act: (route) => {
     proxy.moved();
-    log(exposure.container === null ? 'closed' : 'open', { ...exposure });
+    log(route.container === null ? 'closed' : 'open', { ...route });
   },
 });
 

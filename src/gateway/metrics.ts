@@ -1,13 +1,13 @@
 /** The gateway's Prometheus metrics. */
 import { Scrape } from '../util/metrics-registry.ts';
 import type { TlsFiles } from '../util/tls-files.ts';
-import type { RouteFollower } from './exposure-follower.ts';
+import type { RouteFollower } from './route-follower.ts';
 import type { Proxy } from './proxy.ts';
 
 export async function gatewayMetrics(cluster: string, proxy: Proxy, follower: RouteFollower, tls: TlsFiles | null): Promise<string> {
   const scrape = new Scrape(cluster);
   scrape.gauge('regent_gateway_ready', 'Whether users can work through this gateway.', (await proxy.readiness()).ready);
-  scrape.gauge('regent_gateway_route_open', 'Whether the gateway has a route to Jupyter.', follower.exposure.container !== null);
+  scrape.gauge('regent_gateway_route_open', 'Whether the gateway has a route to Jupyter.', follower.route.container !== null);
   scrape.gauge('regent_gateway_failsafe', 'Whether the gateway keeps its route without the infra etcd.', follower.isFailsafe);
   scrape.gauge('regent_gateway_connections', 'Open client connections, including WebSockets.', proxy.connections);
   scrape.gauge('regent_gateway_waiting_requests', 'Requests that wait for a route.', proxy.waiting);

@@ -50,7 +50,7 @@ export interface ProxyOptions {
   /** Origins other than Jupyter's own whose pages may send requests to it. */
   readonly origins: readonly string[];
   readonly isTrustedProxy: (address: string) => boolean;
-  readonly exposure: () => JupyterRoute;
+  readonly route: () => JupyterRoute;
   readonly isFailsafe: () => boolean;
 }
 
@@ -75,7 +75,7 @@ export class Proxy {
 
   constructor(options: ProxyOptions) {
     this.#options = options;
-    this.readiness = createReadinessProbe(options.exposure, () => options.tls?.expiresMs);
+    this.readiness = createReadinessProbe(options.route, () => options.tls?.expiresMs);
     this.#connections = new Connections({ ...options.connections, isExempt: options.isTrustedProxy });
     const serverOptions: ServerOptions = {
       maxHeaderSize: maxHeadBytes,
@@ -149,8 +149,8 @@ export class Proxy {
   }
 
   #target(): Target | null {
-    const exposure = this.#options.exposure();
-    return exposure.container === null ? null : exposure;
+    const route = this.#options.route();
+    return route.container === null ? null : route;
   }
 
   /** Waits for an open route that is not draining. Resolves to `null` at the deadline, if the client is gone or if the queue is full. */
@@ -175,7 +175,7 @@ export class Proxy {
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     this.#connections.serves(incoming.socket, outgoing);
     if (incoming.url === '/.regent/health') {
-      const { epoch, container } = this.#options.exposure();
+      const { epoch, container } = this.#options.route();
       const body = JSON.stringify({ epoch, container, state: container === null ? 'closed' : 'open', waiting: this.waiting });
       outgoing.writeHead(200, { 'content-type': 'application/json' });
       outgoing.end(body);

@@ -6,6 +6,9 @@ export function clusterIn({ facts }: { readonly facts: object | null }): Cluster
   return facts as ClusterFacts | null;
 }
 
+/** The gateways' route. Recordings store it under its released field name. */
+export const routeIn = (facts: ClusterFacts): ClusterFacts['exposure'] => facts.exposure;
+
 /** The data of the Cluster view. `null` means unknown. */
 export interface ClusterFacts {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** The protocols that can be played, by name. */
-import { daemonsInstance, exposureMutants, failsafeInstance, gatewayInstance } from './exposure/instances.ts';
-import { exposureScenarios } from './exposure/scenarios.ts';
+import { daemonsInstance, routeMutants, failsafeInstance, gatewayInstance } from './route/instances.ts';
+import { routeScenarios } from './route/scenarios.ts';
 import type { LabMutant } from './engine/mutant.ts';
 import type { Scenario } from './engine/scenario.ts';
 import type { Instance } from './engine/search.ts';
@@ -61,8 +61,8 @@ export const protocols: readonly Protocol[] = [
   {
     name: 'exposure',
     source: 'how Regent routes to one Jupyter: src/domain/jupyter-route.ts, src/domain/route-follower.ts, src/machines/gateway.machine.ts',
-    scenarios: anyGhost(exposureScenarios),
-    mutants: anyGhost(exposureMutants),
+    scenarios: anyGhost(routeScenarios),
+    mutants: anyGhost(routeMutants),
     instances: [
       {
         says: 'one daemon, a gateway whose requests may be delayed or lost, up to epoch 3',

@@ -109,7 +109,7 @@ export const clusterMachine = chart.createMachine({
         {
           id: 'gateway',
           src: 'gateway',
-          input: ({ context }): { exposure: JupyterRoute } => ({ exposure: context.stored.exposure }),
+          input: ({ context }): { route: JupyterRoute } => ({ route: context.stored.route }),
           onError: exitOnFailure('gateway'),
         },
         { id: 'roster', src: 'roster', onError: exitOnFailure('roster') },

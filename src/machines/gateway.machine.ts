@@ -11,7 +11,7 @@ import { createEvent } from '../domain/events/catalog.ts';
 import { retryState } from './delays.ts';
 import { draining } from './gateway/draining.ts';
 import { ending } from './gateway/ending.ts';
-import { gateway, initialContext, isPlannedMove, leaderOf, onLeaderChange, routedNodeOf } from './gateway/setup.ts';
+import { gateway, initialContext, isPlannedMove, leaderOf, onLeaderChange, routeActorIds, routedNodeOf } from './gateway/setup.ts';
 import { limits } from './limits.ts';
 import { withEvent } from './params.ts';
 import { reportError, reportTimeout, timedOut } from './report.ts';
@@ -88,12 +88,12 @@ export const gatewayMachine = gateway.createMachine({
     closing: {
       meta: labels.closing,
       invoke: {
-        id: 'closeExposure',
-        src: 'closeExposure',
-        input: ({ context }) => ({ expected: context.exposure, drain: isPlannedMove(context) }),
+        id: routeActorIds.closeRoute,
+        src: 'closeRoute',
+        input: ({ context }) => ({ expected: context.route, drain: isPlannedMove(context) }),
         onDone: [
-          { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ exposure: ({ event }) => event.output }) },
-          { target: 'ending', actions: assign({ exposure: ({ event }) => event.output }) },
+          { guard: ({ event }) => 'drain' in event.output, target: 'draining', actions: assign({ route: ({ event }) => event.output }) },
+          { target: 'ending', actions: assign({ route: ({ event }) => event.output }) },
         ],
         onError: { target: 'doubting', actions: reportError('route.close_failed') },
       },
@@ -110,16 +110,16 @@ export const gatewayMachine = gateway.createMachine({
         pausing: retryState('reading'),
         reading: {
           invoke: {
-            id: 'readExposure',
-            src: 'readExposure',
+            id: routeActorIds.readRoute,
+            src: 'readRoute',
             input: {},
             onDone: [
               {
                 guard: ({ event }) => event.output.container === null,
                 target: '#gateway.ending',
-                actions: assign({ exposure: ({ event }) => event.output }),
+                actions: assign({ route: ({ event }) => event.output }),
               },
-              { target: '#gateway.checking', actions: assign({ exposure: ({ event }) => event.output }) },
+              { target: '#gateway.checking', actions: assign({ route: ({ event }) => event.output }) },
             ],
             onError: { target: 'pausing', actions: reportError('route.read_failed') },
           },
@@ -228,13 +228,13 @@ export const gatewayMachine = gateway.createMachine({
     opening: {
       meta: labels.opening,
       invoke: {
-        id: 'openExposure',
-        src: 'openExposure',
-        input: ({ context }) => ({ expected: context.exposure, target: leaderOf(context) }),
+        id: routeActorIds.openRoute,
+        src: 'openRoute',
+        input: ({ context }) => ({ expected: context.route, target: leaderOf(context) }),
         onDone: {
           target: 'checking',
           actions: [
-            assign({ exposure: ({ event }) => event.output }),
+            assign({ route: ({ event }) => event.output }),
             {
               type: 'report',
               params: ({ event }) => createEvent('route.opened', { taskId: event.output.container, epoch: event.output.epoch }),
@@ -249,7 +249,7 @@ export const gatewayMachine = gateway.createMachine({
     checking: {
       always: [
         { guard: ({ context }) => context.leader === null, target: 'closing' },
-        { guard: ({ context }) => context.leader?.taskId !== context.exposure.container, target: 'closing' },
+        { guard: ({ context }) => context.leader?.taskId !== context.route.container, target: 'closing' },
         { target: 'open' },
       ],
     },

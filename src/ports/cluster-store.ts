@@ -35,7 +35,7 @@ export interface StoredCluster {
   readonly frameworkId: string | null;
   readonly intents: readonly LaunchIntent[];
   readonly names: NameTable;
-  readonly exposure: JupyterRoute;
+  readonly route: JupyterRoute;
   readonly orders: StoredCommands;
   /** Absent before the first rollout. */
   readonly rollout?: Rollout;
@@ -60,7 +60,7 @@ export interface ClusterStore {
   holdsLease(): boolean;
   load(): Promise<StoredCluster>;
   /** A linearizable read for a standby. Unlike `load`, it repairs and remembers nothing. */
-  peek(): Promise<Pick<StoredCluster, 'exposure' | 'intents' | 'orders'>>;
+  peek(): Promise<Pick<StoredCluster, 'route' | 'intents' | 'orders'>>;
   saveFrameworkId(frameworkId: string | null): Promise<void>;
   saveIntent(intent: LaunchIntent): Promise<void>;
   deleteIntent(taskId: string): Promise<void>;
@@ -68,12 +68,12 @@ export interface ClusterStore {
   saveOrders(orders: StoredCommands): Promise<void>;
   saveRollout(rollout: Rollout): Promise<void>;
   /** Reads the route. For the active daemon the result is final: none of its earlier, timed-out writes can still take effect. */
-  readExposure(): Promise<JupyterRoute>;
+  readRoute(): Promise<JupyterRoute>;
   /**
    * Replaces the route if the stored one is `expected`, and otherwise fails with `REGENT_EXPOSURE_CHANGED`. Repeating a successful call
    * succeeds.
    */
-  replaceExposure(expected: JupyterRoute, next: JupyterRoute): Promise<void>;
+  replaceRoute(expected: JupyterRoute, next: JupyterRoute): Promise<void>;
   /** Resolves when every gateway reports an epoch of at least `epoch` or has lost its lease. */
   gatewaysFollowed(epoch: number, signal: AbortSignal): Promise<readonly GatewayReport[]>;
   /**

@@ -21,7 +21,7 @@ export function leakedResources(world: SimWorld): string | null {
   const frameworks = world.mesos.frameworksLeft();
   if (frameworks.length > 0) return `the teardown left frameworks in Mesos: ${frameworks.join(', ')}`;
   if (world.store.intents.size > 0 || world.store.frameworkId !== null) return 'the teardown left records in the infra etcd';
-  if (world.store.exposure.container !== null) return `the teardown left a route to ${world.store.exposure.container}`;
+  if (world.store.route.container !== null) return `the teardown left a route to ${world.store.route.container}`;
   return null;
 }
 
@@ -59,8 +59,8 @@ export function failedCheck(world: SimWorld): string | null {
     if (!sshdRuns || !letsIn || !trusted) return `no other container can log in to ${taskId} by its name`;
   const serving = living.filter(({ jupyter }) => jupyter === 'up').map(({ taskId }) => taskId);
   if (serving.length !== 1 || serving[0] !== leader) return `Jupyter serves on ${serving.join(', ') || 'no container'}`;
-  if (world.store.exposure.container !== leader)
-    return `the route names ${world.store.exposure.container ?? 'no container'} instead of the leader`;
+  if (world.store.route.container !== leader)
+    return `the route names ${world.store.route.container ?? 'no container'} instead of the leader`;
   for (const { place, open } of world.gateways)
     if (open?.container !== leader) return `${place} serves ${open?.container ?? 'no container'}`;
   for (const { taskId, agentId } of living) {

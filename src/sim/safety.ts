@@ -149,7 +149,7 @@ export class SafetyChecker {
   }
 
   /** Checks that gateways open routes in epoch order, and never route to two Jupyter servers at once. */
-  exposure(): void {
+  routeOrder(): void {
     const { gateways, store } = this.#world;
     const serving = new Set<string>();
     for (const { place, open, isFailsafe } of gateways) {
@@ -223,7 +223,7 @@ export class SafetyChecker {
 
   /** Stopping the routed Jupyter as a stray would interrupt users although nothing has failed. */
   #stray(taskId: string): void {
-    if (this.#world.store.exposure.container === taskId) this.#broken(`the routed Jupyter on ${taskId} is stopped as a stray`);
+    if (this.#world.store.route.container === taskId) this.#broken(`the routed Jupyter on ${taskId} is stopped as a stray`);
   }
 
   #hosts({ taskId, hosts }: SimContainer): void {

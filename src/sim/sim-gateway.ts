@@ -110,7 +110,7 @@ export class SimGateway {
     const store = this.#store;
     switch (command.type) {
       case 'act':
-        return this.#act(command.exposure);
+        return this.#act(command.route);
       case 'drain':
         return void this.#clock.setTimeout(
           () => this.#take(incarnation, { type: 'requests.drained', epoch: command.epoch }),
@@ -128,7 +128,7 @@ export class SimGateway {
       case 'read':
         return this.#ask(incarnation, () => ({
           type: 'key.read',
-          value: store.exposureText,
+          value: store.routeText,
           revision: String(store.revision),
           report: store.reportOf(id),
         }));
@@ -179,7 +179,7 @@ export class SimGateway {
     let lastSent = '';
     const order = { atMs: 0 };
     const stop = this.#store.listen(() => {
-      const value = this.#store.exposureText;
+      const value = this.#store.routeText;
       if (value === lastSent || this.#store.isMute) return;
       lastSent = value;
       this.#network.stream(
@@ -200,8 +200,8 @@ export class SimGateway {
     };
   }
 
-  #act(exposure: JupyterRoute): void {
-    this.#acted = exposure;
+  #act(route: JupyterRoute): void {
+    this.#acted = route;
     this.#onChange();
   }
 }

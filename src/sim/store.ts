@@ -34,7 +34,7 @@ export class SimStore {
   rollout: Rollout | undefined;
   /** Rejects the daemon's writes while reads and leases keep working, as after enabling authentication or with a full disk. */
   refusesWrites = false;
-  exposure: JupyterRoute = initialRoute;
+  route: JupyterRoute = initialRoute;
   /** The latest report of each gateway process, with the lease that it is attached to. */
   readonly #reports = new Map<string, { readonly report: GatewayReport; readonly lease: string }>();
   /** Expiry times of the gateways' leases. */
@@ -112,8 +112,8 @@ export class SimStore {
   }
 
   /** The route as it is serialized in its key. */
-  get exposureText(): string {
-    return JSON.stringify(this.exposure);
+  get routeText(): string {
+    return JSON.stringify(this.route);
   }
 
   #lives(lease: string): boolean {
@@ -208,11 +208,11 @@ export class SimStore {
           frameworkId: this.frameworkId,
           intents: [...this.intents.values()],
           names: this.names,
-          exposure: this.exposure,
+          route: this.route,
           orders: this.orders,
           ...(this.rollout !== undefined && { rollout: this.rollout }),
         })),
-      peek: () => call(() => ({ exposure: this.exposure, intents: [...this.intents.values()], orders: this.orders })),
+      peek: () => call(() => ({ route: this.route, intents: [...this.intents.values()], orders: this.orders })),
       saveFrameworkId: (frameworkId) =>
         write(() => {
           this.frameworkId = frameworkId;
@@ -238,17 +238,14 @@ export class SimStore {
         write(() => {
           this.rollout = rollout;
         }),
-      readExposure: () => call(() => this.exposure),
-      replaceExposure: (expected, next) =>
+      readRoute: () => call(() => this.route),
+      replaceRoute: (expected, next) =>
         write(() => {
-          if (JSON.stringify(this.exposure) === JSON.stringify(next)) return;
-          if (JSON.stringify(this.exposure) !== JSON.stringify(expected) || !mayReplace(this.exposure, next)) {
-            throw new RegentError(
-              'REGENT_EXPOSURE_CHANGED',
-              `epoch ${this.exposure.epoch} stands where epoch ${expected.epoch} was expected`,
-            );
+          if (JSON.stringify(this.route) === JSON.stringify(next)) return;
+          if (JSON.stringify(this.route) !== JSON.stringify(expected) || !mayReplace(this.route, next)) {
+            throw new RegentError('REGENT_EXPOSURE_CHANGED', `epoch ${this.route.epoch} stands where epoch ${expected.epoch} was expected`);
           }
-          this.exposure = next;
+          this.route = next;
         }),
       gatewaysFollowed: (epoch, signal) =>
         this.#network.call(
@@ -289,7 +286,7 @@ export class SimStore {
       replaceSecret: (name, secret) => write(() => void this.#secrets.set(name, secret)),
       erase: () =>
         write(() => {
-          if (this.exposure.container !== null) this.exposure = closing(this.exposure);
+          if (this.route.container !== null) this.route = closing(this.route);
           this.intents.clear();
           this.frameworkId = null;
           this.names = [];

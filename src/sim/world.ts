@@ -141,7 +141,7 @@ export class SimWorld {
     this.gateways = Array.from({ length: gateways }, (_, k) => {
       const place = k === 0 ? `${prefix}gateway` : `${prefix}gateway-${k + 1}`;
       this.network.drift(place, this.random.int(-20, 20) / 1_000);
-      return new SimGateway(place, this.network, this.store, this.containers, () => this.safety.exposure());
+      return new SimGateway(place, this.network, this.store, this.containers, () => this.safety.routeOrder());
     });
     this.daemons = new SimDaemons(this.clock, this.random, this.network, {
       clusterName: name,
@@ -342,7 +342,7 @@ export class SimWorld {
 
   /** The leader and the route as text, for detecting a change that users would notice. */
   get service(): string {
-    const { epoch, container } = this.store.exposure;
+    const { epoch, container } = this.store.route;
     return `${this.leader ?? 'no container'} leads, the route names ${container ?? 'none'} at epoch ${epoch}`;
   }
 

@@ -114,8 +114,8 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
       const page = await browser.newPage({ viewport });
       t.after(() => page.close());
       const epoch = async (): Promise<number> => {
-        const exposure = await world.exposure();
-        return exposure?.container ? exposure.epoch : -1;
+        const route = await world.readRoute();
+        return route?.container ? route.epoch : -1;
       };
       const fault = (title: string, inject: (scene: FaultContext) => Promise<unknown>): Fault => ({
         name: title,

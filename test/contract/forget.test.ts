@@ -54,9 +54,9 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
       initialCluster: null,
     });
     await store.saveNames(['t']);
-    const current = await store.readExposure();
+    const current = await store.readRoute();
     open = opening(current, { container: 't', address: '10.0.0.1', port: 8888 });
-    await store.replaceExposure(current, open);
+    await store.replaceRoute(current, open);
     assert.equal(await store.secret('token', () => Promise.resolve('secret')), 'secret');
     await store.close();
     writeFileSync(marker, '');
@@ -69,9 +69,9 @@ describe('the containers that died with the machine', { skip: noEtcd }, () => {
       await deleteStaleRecords({ name, stateDir, infraEtcd, mesos: 'embedded' });
       assert.ok(!existsSync(marker));
       const store = await daemon();
-      const { frameworkId, intents, names, exposure } = await store.load();
+      const { frameworkId, intents, names, route } = await store.load();
       assert.deepEqual({ frameworkId, intents, names }, { frameworkId: null, intents: [], names: [] });
-      assert.deepEqual(exposure, corrupted === 'exposure' ? initialRoute : { epoch: open.epoch + 1, container: null });
+      assert.deepEqual(route, corrupted === 'exposure' ? initialRoute : { epoch: open.epoch + 1, container: null });
       assert.equal(await store.secret('token', () => Promise.resolve('another')), 'secret');
       await store.close();
     });

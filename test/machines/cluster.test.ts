@@ -21,12 +21,12 @@ test('a dead follower is replaced under its hostname, and no other hostname chan
   const { world, daemon } = await formed();
   const before = [...world.names];
   const victim = before[2] ?? '';
-  const { epoch } = world.exposure;
+  const { epoch } = world.route;
   world.kill(victim);
   await world.until('the follower is replaced', () => world.launches.length === 4 && world.isWhole());
   assert.deepEqual(world.names.slice(0, 2), before.slice(0, 2));
   assert.notEqual(world.names[2], victim);
-  assert.equal(world.exposure.epoch, epoch, 'Jupyter was not touched');
+  assert.equal(world.route.epoch, epoch, 'Jupyter was not touched');
   daemon.stop();
 });
 
@@ -46,7 +46,7 @@ test("the death of the leader's etcd triggers an election before Mesos reports i
   const taskId = world.names[0] ?? '';
   world.trace.length = 0;
   daemon.send({ type: 'container.died', taskId, service: 'jupyter' });
-  await world.until('the route opens again', () => world.trace.includes('openExposure') && world.isWhole());
+  await world.until('the route opens again', () => world.trace.includes('openRoute') && world.isWhole());
   assert.ok(!world.trace.includes('callElection'));
   daemon.send({ type: 'container.died', taskId, service: 'etcd' });
   await world.until('another container leads', () => world.names[0] !== taskId && world.isWhole());
@@ -72,10 +72,8 @@ test('a leadership transfer swaps two hostnames and moves Jupyter, stopping the 
   world.moveLeader(before[1] ?? '');
   await world.until('Jupyter follows', () => world.isWhole());
   assert.deepEqual(world.names, [before[1], before[0], before[2]]);
-  const steps = world.trace.filter((name) =>
-    ['closeExposure', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openExposure'].includes(name),
-  );
-  assert.deepEqual(steps, ['closeExposure', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openExposure']);
+  const steps = world.trace.filter((name) => ['closeRoute', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openRoute'].includes(name));
+  assert.deepEqual(steps, ['closeRoute', 'gatewaysFollow', 'stopJupyter', 'startJupyter', 'openRoute']);
   daemon.stop();
 });
 
@@ -87,7 +85,7 @@ test('hostnames follow the leadership even if Jupyter does not start', async () 
   world.moveLeader(before[1] ?? '');
   for (let polls = 0; polls < 10; polls += 1) await world.pass(200);
   assert.ok(world.trace.includes('publishNames'), world.trace.join());
-  assert.ok(!world.trace.includes('openExposure'));
+  assert.ok(!world.trace.includes('openRoute'));
   daemon.stop();
 });
 
@@ -95,7 +93,7 @@ test("a dead leader's replacement is launched after Jupyter has failed over", as
   const { world, daemon } = await formed();
   world.kill(world.names[0] ?? '');
   await world.until('a replacement is launched', () => world.launches.length === 4);
-  assert.ok(world.leader !== null && world.exposure.container === world.leader);
+  assert.ok(world.leader !== null && world.route.container === world.leader);
   daemon.stop();
 });
 
@@ -104,7 +102,7 @@ test('a dead leader is replaced even if Jupyter does not start', async () => {
   world.failures.push(...Array.from({ length: 20 }, () => 'startJupyter'));
   world.kill(world.names[0] ?? '');
   await world.until('a replacement is launched', () => world.launches.length === 4, 2_000);
-  assert.equal(world.exposure.container, null);
+  assert.equal(world.route.container, null);
   daemon.stop();
 });
 
@@ -126,22 +124,22 @@ test('a daemon that restarts while a container is missing leaves the routed Jupy
   // No agent has room for a replacement, so the membership stays incomplete.
   world.cpusMillis = 100;
   world.kill(world.names[1] ?? '');
-  const { epoch } = world.exposure;
+  const { epoch } = world.route;
   const second = world.startDaemon();
   for (let polls = 0; polls < 60; polls += 1) {
     await world.pass(500);
     assert.equal(world.containers.get(world.names[0] ?? '')?.jupyterRuns, true, `stopped after ${polls / 2} s`);
   }
-  assert.equal(world.exposure.epoch, epoch);
+  assert.equal(world.route.epoch, epoch);
   second.stop();
 });
 
 test('a route to a container that no actor owns is closed, and Jupyter starts on the leader', async () => {
   const world = new FakeWorld();
-  world.exposure = { epoch: 7, container: 'regent-s0-g0-i9', address: '10.60.9.9', port: 8888 };
+  world.route = { epoch: 7, container: 'regent-s0-g0-i9', address: '10.60.9.9', port: 8888 };
   const daemon = world.startDaemon();
   await world.until('the cluster forms', () => world.isWhole());
-  assert.ok(world.exposure.epoch > 7);
+  assert.ok(world.route.epoch > 7);
   daemon.stop();
 });
 
@@ -250,8 +248,8 @@ for (const slot of [
   'promoteMember',
   'removeMember',
   'publishNames',
-  'closeExposure',
-  'openExposure',
+  'closeRoute',
+  'openRoute',
   'gatewaysFollow',
   'startJupyter',
   'stopJupyter',

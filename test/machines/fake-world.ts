@@ -54,7 +54,7 @@ export class FakeWorld {
   leader: string | null = null;
   term = 1;
   names: NameTable;
-  exposure: JupyterRoute = initialRoute;
+  route: JupyterRoute = initialRoute;
   frameworkId: string | null = null;
   orders = defaultCommands;
   agents = ['agent1', 'agent2', 'agent3'];
@@ -203,11 +203,11 @@ export class FakeWorld {
     });
     const gateway = gatewayMachine.provide({
       actors: {
-        readExposure: slot('readExposure', (): JupyterRoute => world.exposure),
-        closeExposure: slot('closeExposure', ({ expected }) => (world.exposure = closing(expected))),
-        openExposure: slot(
-          'openExposure',
-          ({ expected, target }) => (world.exposure = opening(expected, { container: target.taskId, address: target.address, port: 8888 })),
+        readRoute: slot('readRoute', (): JupyterRoute => world.route),
+        closeRoute: slot('closeRoute', ({ expected }) => (world.route = closing(expected))),
+        openRoute: slot(
+          'openRoute',
+          ({ expected, target }) => (world.route = opening(expected, { container: target.taskId, address: target.address, port: 8888 })),
         ),
         gatewaysFollow: slot('gatewaysFollow', (): void => undefined),
         awaitEarlyFence: fromPromise(() => Promise.resolve(false)),
@@ -250,7 +250,7 @@ export class FakeWorld {
             frameworkId: world.frameworkId,
             intents: [...world.intents.values()],
             names: world.names,
-            exposure: world.exposure,
+            route: world.route,
             orders: world.orders,
           })),
           saveFrameworkId: slot('saveFrameworkId', ({ frameworkId }) => {
@@ -405,7 +405,7 @@ export class FakeWorld {
       live.every(({ taskId, hosts }) => this.names.includes(taskId) && hosts !== '' && hosts === live[0]?.hosts) &&
       hosting.length === 1 &&
       hosting[0]?.taskId === this.leader &&
-      this.exposure.container === this.leader
+      this.route.container === this.leader
     );
   }
 }

@@ -6,7 +6,7 @@ import { limits } from '../../src/machines/limits.ts';
 import { Run } from '#model-tests';
 
 test('the fencing delay of a Jupyter that does not stop runs once, however often the leader changes meanwhile', () => {
-  const run = new Run(gatewayMachine, { exposure: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } });
+  const run = new Run(gatewayMachine, { route: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } });
   const lead = (taskId: string): void => {
     run.make({ kind: 'event', event: { type: 'leader.changed', leader: { taskId, address: `address of ${taskId}` } } });
     run.make({ kind: 'answer', id: 'giveRight', output: null });

@@ -74,7 +74,7 @@ const fresh: StoredCluster = {
   frameworkId: null,
   intents: [],
   names: [],
-  exposure: initialRoute,
+  route: initialRoute,
   orders: defaultCommands,
 };
 const formed: StoredCluster = {
@@ -82,7 +82,7 @@ const formed: StoredCluster = {
   frameworkId: 'F-1',
   intents: [intent(0), intent(1), { ...intent(2), incarnation: 0, taskId: 'c-s2-g0-i1' }, intent(2)],
   names: [b, a, c],
-  exposure: { epoch: 4, container: b, address: addressOf(1), port: 8888 },
+  route: { epoch: 4, container: b, address: addressOf(1), port: 8888 },
   orders: defaultCommands,
 };
 
@@ -424,7 +424,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
         assert.equal(given.slot, slot);
         assert.equal(given.generation, stored.generation);
         assert.equal(given.adopt?.taskId, stored.intents.findLast((intent) => intent.slot === slot)?.taskId);
-        assert.equal(given.keepsJupyter, given.adopt !== null && stored.exposure.container === given.adopt.taskId);
+        assert.equal(given.keepsJupyter, given.adopt !== null && stored.route.container === given.adopt.taskId);
       }
     },
     'assigns no offer before the current framework id is stored': () => {

@@ -23,7 +23,7 @@ const next = (input: unknown): JupyterRoute => {
 
 /** The routes that may be stored after a write with an unknown outcome: the old one or the new one. */
 function possibleRoutes(run: Run): readonly JupyterRoute[] {
-  const written = run.effects.findLast(({ slot }) => slot === 'closeExposure' || slot === 'openExposure');
+  const written = run.effects.findLast(({ slot }) => slot === 'closeRoute' || slot === 'openRoute');
   return written === undefined ? [] : [(written.input as { expected: JupyterRoute }).expected, next(written.input)];
 }
 
@@ -48,20 +48,20 @@ function trackHosts(exposed: string | null): (run: Run) => ReadonlySet<string> {
 }
 
 const open: JupyterRoute = { epoch: 7, container: 'a', address: '10.0.0.1', port: 8888 };
-const inputs: readonly { readonly exposure: JupyterRoute }[] = [
-  { exposure: { epoch: 0, container: null } },
-  { exposure: { epoch: 8, container: null } },
-  { exposure: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } },
-  { exposure: open },
+const inputs: readonly { readonly route: JupyterRoute }[] = [
+  { route: { epoch: 0, container: null } },
+  { route: { epoch: 8, container: null } },
+  { route: { epoch: 8, container: null, last: { container: 'a', address: '10.0.0.1' } } },
+  { route: open },
 ];
 
 /** Bounds the search: large counters are explored in full only while there is no leader and no start has failed. */
-function shape({ exposure, leader, host, attempts, silences, failedOn, failure, rounds }: Context, { value }: Pick<Snapshot, 'value'>) {
+function shape({ route, leader, host, attempts, silences, failedOn, failure, rounds }: Context, { value }: Pick<Snapshot, 'value'>) {
   const at = JSON.stringify(value);
   const isAlone = leader === null && failedOn.length === 0;
   const isTrying = /starting|asking|failing/.test(at);
   return [
-    exposure.container,
+    route.container,
     leader?.taskId,
     host?.taskId,
     isTrying || (isAlone && /ending/.test(at)) ? attempts : Math.min(attempts, 1),
@@ -99,9 +99,9 @@ describeStatechart(gatewayMachine, {
     ]),
   ],
   answers: {
-    closeExposure: ({ input }) => [next(input)],
-    openExposure: ({ input }) => [next(input)],
-    readExposure: (_, run) => possibleRoutes(run),
+    closeRoute: ({ input }) => [next(input)],
+    openRoute: ({ input }) => [next(input)],
+    readRoute: (_, run) => possibleRoutes(run),
     gatewaysFollow: () => [undefined],
     probeFollower: () => [true, false],
     awaitEarlyFence: () => [true, false],
@@ -146,7 +146,7 @@ describeStatechart(gatewayMachine, {
     'a change of leader drains, and a failure does not':
       () =>
       ({ from, move, started }) => {
-        const close = started.find(({ slot }) => slot === 'closeExposure');
+        const close = started.find(({ slot }) => slot === 'closeRoute');
         if (close === undefined || !(from.matches('open') || from.matches('draining'))) return;
         const isMove = move?.kind === 'event' && move.event.type === 'leader.changed' && (from.context as Context).host !== null;
         assert.equal((close.input as { drain: boolean }).drain, isMove);
@@ -154,7 +154,7 @@ describeStatechart(gatewayMachine, {
     'no Jupyter starts while another may run': () => {
       let follow: ReturnType<typeof trackHosts> | null = null;
       return ({ started }, run) => {
-        follow ??= trackHosts(hostOf((run.snapshot.context as Context).exposure)?.container ?? null);
+        follow ??= trackHosts(hostOf((run.snapshot.context as Context).route)?.container ?? null);
         const hosts = follow(run) as Set<string>;
         for (const { slot, input } of started) {
           if (slot !== 'startJupyter') continue;
@@ -195,15 +195,15 @@ describeStatechart(gatewayMachine, {
       let followed = -1;
       return ({ started, answered, to }) => {
         if (answered?.slot === 'gatewaysFollow' && answered.state === 'done') followed = (answered.input as { epoch: number }).epoch;
-        const { exposure } = to.context as Context;
+        const { route } = to.context as Context;
         for (const { slot } of started) {
-          if (!['startJupyter', 'stopJupyter', 'openExposure'].includes(slot)) continue;
-          assert.equal(exposure.container, null, `${slot} while ${String(exposure.container)} is exposed`);
+          if (!['startJupyter', 'stopJupyter', 'openRoute'].includes(slot)) continue;
+          assert.equal(route.container, null, `${slot} while ${String(route.container)} is exposed`);
           if (slot === 'stopJupyter') continue;
           assert.equal(
             followed,
-            exposure.epoch,
-            `${slot} under epoch ${exposure.epoch}, but the gateways are known to have followed epoch ${followed}`,
+            route.epoch,
+            `${slot} under epoch ${route.epoch}, but the gateways are known to have followed epoch ${followed}`,
           );
         }
       };
@@ -215,7 +215,7 @@ describeStatechart(gatewayMachine, {
           answering = answered.state === 'done' ? (answered.input as { node: ReachableNode }).node.taskId : null;
         for (const { slot, input } of started) {
           if (slot === 'startJupyter') answering = null;
-          if (slot !== 'openExposure') continue;
+          if (slot !== 'openRoute') continue;
           assert.equal((input as { target: ReachableNode }).target.taskId, answering);
           assert.equal((to.context as Context).leader?.taskId, answering);
         }
@@ -225,15 +225,15 @@ describeStatechart(gatewayMachine, {
       let known: JupyterRoute | null = null;
       let isSure = true;
       return ({ started, stopped, answered, to, move }) => {
-        known ??= (to.context as Context).exposure;
-        if (answered !== null && move?.kind === 'answer' && ['closeExposure', 'openExposure', 'readExposure'].includes(answered.slot)) {
+        known ??= (to.context as Context).route;
+        if (answered !== null && move?.kind === 'answer' && ['closeRoute', 'openRoute', 'readRoute'].includes(answered.slot)) {
           known = move.output as JupyterRoute;
           isSure = true;
         }
         for (const { slot } of [...stopped, ...(answered?.state === 'failed' ? [answered] : [])])
-          if (slot === 'closeExposure' || slot === 'openExposure') isSure = false;
+          if (slot === 'closeRoute' || slot === 'openRoute') isSure = false;
         for (const { slot, input } of started) {
-          if (slot !== 'closeExposure' && slot !== 'openExposure') continue;
+          if (slot !== 'closeRoute' && slot !== 'openRoute') continue;
           assert.ok(isSure, `${slot} in doubt`);
           assert.deepEqual((input as { expected: JupyterRoute }).expected, known);
         }
@@ -243,12 +243,11 @@ describeStatechart(gatewayMachine, {
       () =>
       ({ move, from, started }) => {
         if (move?.kind !== 'event' || !from.matches('open')) return;
-        const { exposure } = from.context as Context;
+        const { route } = from.context as Context;
         const { type, taskId, leader } = move.event as { type: string; taskId?: string; leader?: ReachableNode | null };
-        const mustClose =
-          type === 'leader.changed' ? leader != null && leader.taskId !== exposure.container : taskId === exposure.container;
+        const mustClose = type === 'leader.changed' ? leader != null && leader.taskId !== route.container : taskId === route.container;
         assert.equal(
-          started.some(({ slot }) => slot === 'closeExposure'),
+          started.some(({ slot }) => slot === 'closeRoute'),
           mustClose,
         );
       },
@@ -256,9 +255,9 @@ describeStatechart(gatewayMachine, {
       () =>
       ({ move, from, to, started, told }) => {
         if (move?.kind !== 'event' || move.event.type !== 'jupyter.died') return;
-        const { exposure, leader } = from.context as Context;
+        const { route, leader } = from.context as Context;
         const { taskId } = move.event as unknown as { taskId: string };
-        const matters = from.matches('open') ? taskId === exposure.container : from.matches('starting') && taskId === leader?.taskId;
+        const matters = from.matches('open') ? taskId === route.container : from.matches('starting') && taskId === leader?.taskId;
         if (!matters) return assert.deepEqual([to.value, started, told], [from.value, [], []]);
         assert.notDeepEqual(to.value, from.value);
       },
@@ -274,7 +273,7 @@ describeStatechart(gatewayMachine, {
         silences = isSilent ? silences + 1 : 0;
         const isDown = move?.kind === 'answer' && move.output === 'down';
         assert.equal(
-          started.some(({ slot }) => slot === 'closeExposure'),
+          started.some(({ slot }) => slot === 'closeRoute'),
           isDown || silences >= limits.jupyterMissesToRestart,
           `${silences} missed probes in ${JSON.stringify(to.value)}`,
         );
@@ -283,11 +282,11 @@ describeStatechart(gatewayMachine, {
     'reports the current route and its epoch, whether open or closed':
       () =>
       ({ told, to }) => {
-        const { exposure } = to.context as Context;
+        const { route } = to.context as Context;
         for (const event of told) {
           if (event.type === 'service.exposed')
-            assert.deepEqual(event, { type: 'service.exposed', taskId: exposure.container, epoch: exposure.epoch });
-          if (event.type === 'service.withdrawn') assert.deepEqual([event['epoch'], exposure.container], [exposure.epoch, null]);
+            assert.deepEqual(event, { type: 'service.exposed', taskId: route.container, epoch: route.epoch });
+          if (event.type === 'service.withdrawn') assert.deepEqual([event['epoch'], route.container], [route.epoch, null]);
           if (event.type === 'service.condemn') assert.notEqual(event['taskId'], '');
         }
       },
@@ -317,10 +316,10 @@ describeStatechart(gatewayMachine, {
       let failed = new Set<string>();
       return ({ from, to, told }) => {
         const condemned = told.filter(({ type }) => type === 'service.condemn').map(({ taskId }) => taskId as string);
-        const { exposure, failedOn } = from.context as Context;
+        const { route, failedOn } = from.context as Context;
         failed = new Set(failedOn);
         if (to.matches('open') && !from.matches('open')) {
-          const here = exposure.container ?? (to.context as Context).exposure.container ?? '';
+          const here = route.container ?? (to.context as Context).route.container ?? '';
           assert.deepEqual(condemned, failed.size === 1 && !failed.has(here) ? [...failed] : []);
           assert.deepEqual((to.context as Context).failedOn, []);
         } else if (!to.matches('ending')) assert.deepEqual(condemned, []);

@@ -30,7 +30,7 @@ const mapped: Readonly<Record<string, readonly string[]>> = {
   'gateway/browsers': gateway('browsers', 'headers'),
   'gateway/connections': gateway('proxy', 'floods', 'unnotified-closure'),
   'gateway/exchanges': gateway('drain', 'unnotified-closure', 'gateway'),
-  'gateway/exposure-follower': gateway('main', 'follower', 'drain', 'failsafe', 'gateway'),
+  'gateway/route-follower': gateway('main', 'follower', 'drain', 'failsafe', 'gateway'),
   'gateway/handover': gateway('handover'),
   'gateway/headers': gateway('proxy', 'headers', 'browsers'),
   'gateway/lease-proof': gateway('failsafe'),

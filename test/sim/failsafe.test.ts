@@ -73,10 +73,10 @@ describe('a partitioned gateway never reaches the old Jupyter once the new one h
         await world.run(5_000, () => false);
         assert.ok(gateway.isFailsafe);
         await strike(world, leader, gateway);
-        await reach(world, () => ![null, leader.taskId].includes(world.store.exposure.container));
+        await reach(world, () => ![null, leader.taskId].includes(world.store.route.container));
         assert.equal(await world.run(10_000, () => gateway.open !== null), false);
         world.network.heal(gateway.place, storePlace);
-        await reach(world, () => gateway.open?.epoch === world.store.exposure.epoch);
+        await reach(world, () => gateway.open?.epoch === world.store.route.epoch);
       }),
     );
 });

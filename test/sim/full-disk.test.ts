@@ -98,7 +98,7 @@ test('Jupyter leaves a disk that another program has filled, and no container is
     stopAgent(world, full, 1_000);
     await reach(world, 10_000, () => world.eventsOf('container.unreachable').length > 0);
     fillDisk(world, full.agentId);
-    await reach(world, 12_000, () => ![null, full.taskId].includes(world.store.exposure.container));
+    await reach(world, 12_000, () => ![null, full.taskId].includes(world.store.route.container));
     assert.match(world.eventsOf('leader.transferring')[0]?.fields.reason ?? '', /MiB are free on its disk/);
     const { service } = world;
     await world.run(25_000);
@@ -116,5 +116,5 @@ test('the disk guard reports once why Jupyter stays on a full disk, and moves it
       [[full.taskId, 'the cluster is paused']],
     );
     world.give(defaultCommands);
-    await reach(world, 30_000, () => ![null, full.taskId].includes(world.store.exposure.container));
+    await reach(world, 30_000, () => ![null, full.taskId].includes(world.store.route.container));
   }));

@@ -50,12 +50,12 @@ for (const failure of ['power cut', 'partition'] as const)
           const restore = loseHost(world, world.random, lost.agentId, failure, roles);
           const serving = (): number => world.gateways.filter((one) => ![null, lost.taskId].includes(world.user.answering(one))).length;
           await reach(world, 7_000, () => serving() === 2);
-          const { epoch } = world.store.exposure;
+          const { epoch } = world.store.route;
           await reach(world, cutMs + 30_000 - world.clock.now(), () => hasReplaced(world, lost));
           restore();
           await reach(world, 25_000, () => isSpread(world));
           await world.run(6_000);
-          assert.equal(world.store.exposure.epoch, epoch, 'the repair interrupted Jupyter');
+          assert.equal(world.store.route.epoch, epoch, 'the repair interrupted Jupyter');
         }
       }));
 
@@ -104,7 +104,7 @@ test('a Jupyter that only the daemons have lost stops before the next one starts
     await reach(world, 3_000, () => world.eventsOf('jupyter.lease_revoked').length > 0);
     world.network.cut(old.taskId);
     world.reconsider();
-    await reach(world, 4_500, () => ![null, old.taskId].includes(world.store.exposure.container));
+    await reach(world, 4_500, () => ![null, old.taskId].includes(world.store.route.container));
     assert.equal(old.jupyter, 'down');
   }));
 

@@ -41,7 +41,7 @@ function stopContainers(world: SimWorld, containers: readonly SimContainer[]): v
 async function assertReplaced(world: SimWorld, containers: readonly SimContainer[]): Promise<void> {
   const isReplaced = (): boolean => {
     const voters = (world.etcd.voters(world.name) ?? []).filter((voter) => containers.every(({ taskId }) => taskId !== voter));
-    return voters.length === 3 && voters.includes(world.store.exposure.container ?? '');
+    return voters.length === 3 && voters.includes(world.store.route.container ?? '');
   };
   assert.ok(await world.run(120_000, isReplaced), `${world.violations.join()}\n${logOf(world)}`);
   stopContainers(world, containers);

@@ -47,13 +47,13 @@ test('a Jupyter that a killed daemon had started but not routed stops before the
     const { etcd, containers, store, leader } = world;
     const [successor = ''] = containers.living.map(({ taskId }) => taskId).filter((taskId) => taskId !== leader);
     etcd.moveLeaderTo(successor);
-    if (!(await world.run(20_000, () => containers.all.get(successor)?.jupyter === 'up' && store.exposure.container === null))) continue;
+    if (!(await world.run(20_000, () => containers.all.get(successor)?.jupyter === 'up' && store.route.container === null))) continue;
     tried += 1;
     world.killDaemon();
     world.network.cut(successor);
     world.reconsider();
     world.restartDaemon();
-    assert.ok(await world.run(60_000, () => store.exposure.container !== null && store.exposure.container !== successor), `seed ${seed}`);
+    assert.ok(await world.run(60_000, () => store.route.container !== null && store.route.container !== successor), `seed ${seed}`);
     assert.deepEqual(world.violations, [], `seed ${seed}`);
     world.end();
   }

@@ -32,10 +32,10 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
 
     async load(): Promise<StoredCluster> {
       await checkFormat();
-      const [frameworkId, names, exposure, orders, rollout, intents, secrets] = await Promise.all([
+      const [frameworkId, names, route, orders, rollout, intents, secrets] = await Promise.all([
         etcd.get(key.frameworkId),
         etcd.get(key.names),
-        etcd.get(key.exposure),
+        etcd.get(key.route),
         etcd.get(key.orders),
         etcd.get(key.rollout),
         etcd.list(key.intents),
@@ -48,7 +48,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
         ...(rollout !== null && { rollout: readValue(rollout, parseRollout) }),
         intents: intents.keys.map((entry) => readIntent(entry)),
       };
-      const known = exposure === null ? null : readVerifiedRoute(exposure);
+      const known = route === null ? null : readVerifiedRoute(route);
       // The framework id is stored before any launch. Without it, Mesos would report every task of the cluster as gone.
       if (stored.frameworkId === null && stored.intents.length > 0)
         throw new RegentError(
@@ -60,20 +60,20 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
               `If none of the containers is running, delete ${key.intents} instead.`,
           },
         );
-      const trusted = [frameworkId, names, orders, rollout, known === null ? null : exposure].filter((found) => found !== null);
+      const trusted = [frameworkId, names, orders, rollout, known === null ? null : route].filter((found) => found !== null);
       mirror.recordRead([...trusted, ...intents.keys, ...secrets.keys]);
       return {
         generation: lock.charge === null ? '0' : intents.revision,
         ...stored,
-        exposure: known ?? (lock.charge === null ? initialRoute : await closeLostRoute().catch(unreachable)),
+        route: known ?? (lock.charge === null ? initialRoute : await closeLostRoute().catch(unreachable)),
       };
     },
 
     async peek() {
       const { keys } = await etcd.list(connection.prefix).catch(unreachable);
-      const [exposure, orders] = [key.exposure, key.orders].map((path) => keys.find((found) => found.key === path));
+      const [route, orders] = [key.route, key.orders].map((path) => keys.find((found) => found.key === path));
       return {
-        exposure: (exposure && readVerifiedRoute(exposure)) ?? initialRoute,
+        route: (route && readVerifiedRoute(route)) ?? initialRoute,
         orders: orders === undefined ? defaultCommands : readValue(orders, parseOrders),
         intents: keys.filter((found) => found.key.startsWith(key.intents)).map((found) => readIntent(found)),
       };
@@ -89,10 +89,10 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
     async erase() {
       for (;;) {
         lock.require();
-        const [{ keys }, entry] = await Promise.all([etcd.list(key.intents), etcd.get(key.exposure)]).catch(unreachable);
-        const exposure = effectiveRoute(entry === null || isCorrupt(entry) ? null : entry);
-        const close = exposure.container === null ? [] : [{ put: key.exposure, value: tamperCheck.signed(closing(exposure)) }];
-        const unchanged = unchangedGuard(key.exposure, entry);
+        const [{ keys }, entry] = await Promise.all([etcd.list(key.intents), etcd.get(key.route)]).catch(unreachable);
+        const route = effectiveRoute(entry === null || isCorrupt(entry) ? null : entry);
+        const close = route.container === null ? [] : [{ put: key.route, value: tamperCheck.signed(closing(route)) }];
+        const unchanged = unchangedGuard(key.route, entry);
         const operations = [
           ...close,
           ...keys.map(({ key: path }) => ({ delete: path })),

@@ -1,5 +1,6 @@
 /** What the parts of the cluster store share: the client, the key layout and the last known values. */
 import { createEtcdJsonClient, type Compare, type EtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
+import { storedRouteKey } from '../../domain/jupyter-route.ts';
 import { storeFailure } from './failure.ts';
 import { ensureKeyFile, readKeyFile, type SealingKey } from './key-file.ts';
 import { Mirror } from './mirror.ts';
@@ -19,7 +20,7 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
   readonly etcd: EtcdJsonClient;
   readonly prefix: string;
   readonly key: Readonly<
-    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'exposure' | 'orders' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
+    Record<'format' | 'daemon' | 'frameworkId' | 'names' | 'route' | 'orders' | 'rollout' | 'intents' | 'gateways' | 'secrets', string>
   >;
   readonly mirror: Mirror;
   /** Rethrows an error of the client as a `RegentError`. */
@@ -36,7 +37,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
     daemon: `${prefix}daemon`,
     frameworkId: `${prefix}framework-id`,
     names: `${prefix}names`,
-    exposure: `${prefix}exposure`,
+    route: storedRouteKey(clusterName),
     orders: `${prefix}orders`,
     rollout: `${prefix}rollout`,
     intents: `${prefix}intents/`,

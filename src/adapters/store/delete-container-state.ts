@@ -1,6 +1,6 @@
 /** Resets the store after all containers have died. No daemon may be running. */
 import { createPublicKey } from 'node:crypto';
-import { parseRoute } from '../../domain/jupyter-route.ts';
+import { parseRoute, storedRouteName } from '../../domain/jupyter-route.ts';
 import { createEtcdJsonClient, type EtcdServers, type Operation } from '../clients/etcd-json.ts';
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { routeSigningKey } from './route-key.ts';
@@ -31,12 +31,12 @@ export async function deleteContainerState(
     if (name === 'framework-id' && keepsFramework && !isCorrupt(entry)) return [];
     // The epoch must increase, because a gateway may have seen this one. The last container is not recorded, since a dead one needs no
     // fencing.
-    const signed = name === 'exposure' ? readSigned(createPublicKey(signer), entry.key, entry.value) : null;
-    const exposure = signed === null ? null : parseRoute(signed);
+    const signed = name === storedRouteName ? readSigned(createPublicKey(signer), entry.key, entry.value) : null;
+    const route = signed === null ? null : parseRoute(signed);
     return [
-      exposure === null
+      route === null
         ? { delete: entry.key }
-        : { put: entry.key, value: signJson(signer, entry.key, JSON.stringify({ epoch: exposure.epoch + 1, container: null })) },
+        : { put: entry.key, value: signJson(signer, entry.key, JSON.stringify({ epoch: route.epoch + 1, container: null })) },
     ];
   };
   try {

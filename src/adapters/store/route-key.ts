@@ -3,6 +3,7 @@ import type { KeyObject } from 'node:crypto';
 import { publicKeyText, signingKey } from '../../protocols/signed-json.ts';
 import { ensureKeyFile, keyBytes } from './key-file.ts';
 
+/** An input of the key derivation: with another text, no stored route would verify. */
 const purpose = 'regent exposure';
 
 export const routeSigningKey = (keyFile: string, read = ensureKeyFile): KeyObject => signingKey(read(keyFile).bytes, purpose);

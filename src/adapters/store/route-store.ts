@@ -7,14 +7,14 @@ import { unchangedGuard, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';
 import type { FencedWrites } from './fenced-writes.ts';
 import type { TamperCheck } from './tamper-check.ts';
-import { parseStoredExposure, readValue, type StoredEntry } from './values.ts';
+import { parseStoredRoute, readValue, type StoredEntry } from './values.ts';
 
 interface KnownRoute {
-  readonly exposure: JupyterRoute;
+  readonly route: JupyterRoute;
   readonly unchangedGuard: Compare;
 }
 
-export interface RouteStore extends Pick<ClusterStore, 'readExposure' | 'replaceExposure'> {
+export interface RouteStore extends Pick<ClusterStore, 'readRoute' | 'replaceRoute'> {
   readonly closeLostRoute: () => Promise<JupyterRoute>;
   readonly effectiveRoute: (standing: StoredEntry | null) => JupyterRoute;
   readonly readVerifiedRoute: (standing: StoredEntry) => JupyterRoute | null;
@@ -35,15 +35,14 @@ export function createRouteStore(
     const highestEpoch = Math.max(0, ...keys.map(({ value }) => parseGatewayReport(value)?.epoch ?? 0));
     if (highestEpoch === 0) return initialRoute;
     const closed = closing({ epoch: highestEpoch, container: null });
-    await write([{ put: key.exposure, value: signed(closed) }]);
+    await write([{ put: key.route, value: signed(closed) }]);
     return closed;
   }
 
   /** Falls back to the mirrored route if another client deleted or corrupted the key, because epochs must only increase. */
   function effectiveRoute(standing: StoredEntry | null): JupyterRoute {
-    const last = mirror.get(key.exposure);
-    if (last !== null && (standing === null || isTampered(standing)))
-      return readValue({ key: key.exposure, value: last }, parseStoredExposure);
+    const last = mirror.get(key.route);
+    if (last !== null && (standing === null || isTampered(standing))) return readValue({ key: key.route, value: last }, parseStoredRoute);
     return (standing === null ? null : readVerifiedRoute(standing)) ?? initialRoute;
   }
 
@@ -53,29 +52,29 @@ export function createRouteStore(
    * @throws {RegentError} if the value is not a route
    */
   function readVerifiedRoute(standing: StoredEntry): JupyterRoute | null {
-    const exposure = readValue(standing, parseStoredExposure);
-    return isForged(standing) ? null : exposure;
+    const route = readValue(standing, parseStoredRoute);
+    return isForged(standing) ? null : route;
   }
 
   /**
    * The active daemon reads the route when the outcome of a write is unknown. That write may still be in flight, so the current value is
    * written again, which makes the delayed write fail its revision check (`./regent lab exposure --mutant doubt-only-read`).
    */
-  async function rewriteRoute(standing: KeyValue | null, exposure: JupyterRoute): Promise<void> {
-    const isRestored = mirror.get(key.exposure) !== null && (standing === null || isTampered(standing));
-    await writeRoute(unchangedGuard(key.exposure, standing), exposure, 'read');
-    if (isRestored) lock.onRestored([key.exposure]);
+  async function rewriteRoute(standing: KeyValue | null, route: JupyterRoute): Promise<void> {
+    const isRestored = mirror.get(key.route) !== null && (standing === null || isTampered(standing));
+    await writeRoute(unchangedGuard(key.route, standing), route, 'read');
+    if (isRestored) lock.onRestored([key.route]);
   }
 
   async function fetchRoute(): Promise<KnownRoute> {
     lock.require();
-    const standing = await etcd.get(key.exposure).catch(unreachable);
-    return { exposure: effectiveRoute(standing), unchangedGuard: unchangedGuard(key.exposure, standing) };
+    const standing = await etcd.get(key.route).catch(unreachable);
+    return { route: effectiveRoute(standing), unchangedGuard: unchangedGuard(key.route, standing) };
   }
 
   /** Compares the revision, not the value, because an abandoned write may arrive after the same value has been written again. */
   async function writeRoute(unchangedGuard: Compare, next: JupyterRoute, meanwhile: 'read' | 'written'): Promise<void> {
-    const written = { put: key.exposure, value: signed(next) };
+    const written = { put: key.route, value: signed(next) };
     const revision = await etcd
       .transaction([{ key: key.daemon, createRevision: lock.require().createRevision }, unchangedGuard], [written])
       .catch(unreachable);
@@ -86,7 +85,7 @@ export function createRouteStore(
       throw new RegentError('REGENT_EXPOSURE_CHANGED', `the route or the active daemon changed while the route was ${meanwhile}`);
     }
     mirror.recordWritten([written]);
-    latest = { exposure: next, unchangedGuard: { key: key.exposure, modRevision: revision } };
+    latest = { route: next, unchangedGuard: { key: key.route, modRevision: revision } };
   }
 
   return {
@@ -94,19 +93,19 @@ export function createRouteStore(
     effectiveRoute,
     readVerifiedRoute,
 
-    async readExposure() {
-      const standing = await etcd.get(key.exposure).catch(unreachable);
-      const exposure = effectiveRoute(standing);
-      if (lock.charge !== null) await rewriteRoute(standing, exposure);
-      return exposure;
+    async readRoute() {
+      const standing = await etcd.get(key.route).catch(unreachable);
+      const route = effectiveRoute(standing);
+      if (lock.charge !== null) await rewriteRoute(standing, route);
+      return route;
     },
 
-    async replaceExposure(expected: JupyterRoute, next: JupyterRoute) {
+    async replaceRoute(expected: JupyterRoute, next: JupyterRoute) {
       // Assume that this daemon's last write is still current, which saves a read. The transaction checks it.
-      const known = latest !== null && isSameRoute(latest.exposure, expected) ? latest : await fetchRoute();
-      if (isSameRoute(known.exposure, next) && !('absent' in known.unchangedGuard)) return;
-      if (!isSameRoute(known.exposure, expected) || !mayReplace(known.exposure, next))
-        throw new RegentError('REGENT_EXPOSURE_CHANGED', `expected route epoch ${expected.epoch}, found ${known.exposure.epoch}`);
+      const known = latest !== null && isSameRoute(latest.route, expected) ? latest : await fetchRoute();
+      if (isSameRoute(known.route, next) && !('absent' in known.unchangedGuard)) return;
+      if (!isSameRoute(known.route, expected) || !mayReplace(known.route, next))
+        throw new RegentError('REGENT_EXPOSURE_CHANGED', `expected route epoch ${expected.epoch}, found ${known.route.epoch}`);
       try {
         await writeRoute(known.unchangedGuard, next, 'written');
       } catch (error) {

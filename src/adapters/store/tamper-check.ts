@@ -7,7 +7,7 @@ import { routeSigningKey } from './route-key.ts';
 import { isCorrupt, type StoredEntry } from './values.ts';
 
 export interface TamperCheck {
-  readonly signed: (exposure: JupyterRoute) => string;
+  readonly signed: (route: JupyterRoute) => string;
   readonly isForged: (entry: StoredEntry) => boolean;
   /** The value is malformed or forged, or is a route of a past epoch. */
   readonly isTampered: (entry: StoredEntry) => boolean;
@@ -22,15 +22,15 @@ export function createTamperCheck({ key, keyFile, mirror, readKey }: StoreConnec
     }
     return signing;
   };
-  const signed = (exposure: JupyterRoute): string => signJson(signer().privateKey, key.exposure, JSON.stringify(exposure));
+  const signed = (route: JupyterRoute): string => signJson(signer().privateKey, key.route, JSON.stringify(route));
   const isForged = (entry: StoredEntry): boolean =>
-    entry.key === key.exposure && readSigned(signer().publicKey, key.exposure, entry.value) === null;
+    entry.key === key.route && readSigned(signer().publicKey, key.route, entry.value) === null;
   const isTampered = (entry: StoredEntry): boolean =>
-    isCorrupt(entry) || isForged(entry) || (entry.key === key.exposure && epochOf(entry.value) < epochOf(mirror.get(key.exposure)));
+    isCorrupt(entry) || isForged(entry) || (entry.key === key.route && epochOf(entry.value) < epochOf(mirror.get(key.route)));
 
   return { signed, isForged, isTampered };
 }
 
-function epochOf(exposure: string | null): number {
-  return exposure === null ? 0 : (parseRoute(exposure)?.epoch ?? 0);
+function epochOf(route: string | null): number {
+  return route === null ? 0 : (parseRoute(route)?.epoch ?? 0);
 }

@@ -3,7 +3,7 @@
  * which containers are kept or killed.
  */
 import { RegentError } from '../../domain/errors.ts';
-import { parseRoute, type JupyterRoute } from '../../domain/jupyter-route.ts';
+import { parseRoute, storedRouteName, type JupyterRoute } from '../../domain/jupyter-route.ts';
 import { isKernelPlacement, isKernelWaitMs } from '../../domain/kernels.ts';
 import type { NameTable } from '../../domain/naming.ts';
 import { isSize, type StoredCommands } from '../../domain/operator-commands.ts';
@@ -107,14 +107,14 @@ export const parseRollout: Parser<Rollout> = (value) =>
     ? (value as unknown as Rollout)
     : undefined;
 
-export const parseStoredExposure: Parser<JupyterRoute> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
+export const parseStoredRoute: Parser<JupyterRoute> = (value) => parseRoute(JSON.stringify(value)) ?? undefined;
 
 /** The parser for a key; `null` for the lock, secrets, gateway reports and other keys that are not validated here. */
 function parserOf(key: string): Parser<unknown> | null {
   const name = key.split('/').slice(3).join('/');
   if (name === 'framework-id') return parseFrameworkId;
   if (name === 'names') return parseNames;
-  if (name === 'exposure') return parseStoredExposure;
+  if (name === storedRouteName) return parseStoredRoute;
   if (name === 'orders') return parseOrders;
   if (name === 'rollout') return parseRollout;
   return name.startsWith('intents/') ? parseIntent : null;
@@ -130,7 +130,7 @@ function effectOfDeleting(key: string): string {
   const name = key.split('/').slice(3).join('/');
   if (name === 'daemon') return 'a daemon then becomes active';
   if (name === 'names') return 'the hostnames are then reassigned';
-  if (name === 'exposure') return 'the route is then closed and reopened';
+  if (name === storedRouteName) return 'the route is then closed and reopened';
   if (name === 'orders') return 'this clears all drains and the pause';
   if (name === 'rollout') return "new containers then follow the daemon's settings";
   if (name.startsWith('intents/')) return 'its container is then replaced';

@@ -22,7 +22,7 @@ export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, onFa
   onSnapshot(actor, (snapshot) => {
     if (!snapshot.hasTag('serving')) return;
     const { stored, exposed, healthy, leader, reports } = snapshot.context;
-    if (stored !== loaded) tracker.resume(stored.exposure, lastHostOf(stored), refusingSinceMs() ?? now());
+    if (stored !== loaded) tracker.resume(stored.route, lastHostOf(stored), refusingSinceMs() ?? now());
     loaded = stored;
     const routed = exposed.container ?? '';
     // Gateways hold new requests as soon as another container leads. The route counts as open until those in flight have finished.
@@ -32,8 +32,8 @@ export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, onFa
 }
 
 /** After a teardown, the route still names its last container, but the hostnames are gone. */
-function lastHostOf({ exposure, names, intents }: StoredCluster): JupyterHost | null {
-  const taskId = hostOf(exposure)?.container;
+function lastHostOf({ route, names, intents }: StoredCluster): JupyterHost | null {
+  const taskId = hostOf(route)?.container;
   if (taskId === undefined || names.length === 0) return null;
   return { taskId, agent: intents.find((intent) => intent.taskId === taskId)?.hostname ?? null };
 }

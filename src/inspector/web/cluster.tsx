@@ -1,6 +1,6 @@
 /** The Cluster view: agents with their containers, the leader, pending waits and recent events at the selected moment. */
 import { memo, type ReactNode } from 'react';
-import type { ClusterFacts, ContainerFacts } from '../facts.ts';
+import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Json } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf, sayKernels, standingOf } from './containers.ts';
@@ -85,7 +85,7 @@ function hasDaemon({ daemons }: ClusterFacts): boolean {
 function Headline({ facts, isLed }: { readonly facts: ClusterFacts; readonly isLed: boolean }) {
   const containers = Object.values(facts.containers);
   const leader = containers.find(({ taskId }) => taskId === facts.leader?.taskId);
-  const host = containers.find(({ taskId }) => taskId === facts.exposure.container);
+  const host = containers.find(({ taskId }) => taskId === routeIn(facts).container);
   const isFormed = facts.names.some((holder) => holder !== null);
   const { tone, title, why } = headlineOf(facts, isLed);
   return (
@@ -109,8 +109,8 @@ function Headline({ facts, isLed }: { readonly facts: ClusterFacts; readonly isL
         >
           {leader === undefined ? '–' : nameIn(leader)}
         </Figure>
-        <Figure term="Jupyter" note={`epoch ${facts.exposure.epoch}`}>
-          {facts.exposure.container === null ? 'closed' : nameIn(host)}
+        <Figure term="Jupyter" note={`epoch ${routeIn(facts).epoch}`}>
+          {routeIn(facts).container === null ? 'closed' : nameIn(host)}
         </Figure>
         <Figure term="Members" note={`quorum ${Math.floor(facts.size / 2) + 1}`}>{`${membersIn(facts).length} / ${facts.size}`}</Figure>
       </dl>
@@ -378,13 +378,13 @@ function ControlPlane({ facts, moment }: { readonly facts: ClusterFacts; readonl
         notes={[]}
       />
       <Part
-        tone={unresponsive.length > 0 ? 'bad' : facts.exposure.container === null ? 'busy' : 'good'}
+        tone={unresponsive.length > 0 ? 'bad' : routeIn(facts).container === null ? 'busy' : 'good'}
         title="Gateway"
         actor="gateway"
         moment={moment}
-        state={unresponsive.length > 0 ? 'unresponsive' : facts.exposure.container === null ? 'closed' : 'open'}
+        state={unresponsive.length > 0 ? 'unresponsive' : routeIn(facts).container === null ? 'closed' : 'open'}
         notes={[
-          `epoch ${facts.exposure.epoch}`,
+          `epoch ${routeIn(facts).epoch}`,
           ...unresponsive.map(({ address, sinceMs }) => `${address}: no answer ${saySince(moment.atMs - sinceMs)}`),
         ]}
       />

@@ -1,6 +1,7 @@
 /** The page hooks that replace generic actor names, summaries, lanes and layouts with cluster-specific ones. */
 import { sayRoots } from '#inspector/web/model/lanes.ts';
 import type { DisplayHooks } from '#inspector/web/model/display-hooks.ts';
+import { routeIn } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { headlineOf, nameIn } from './headline.ts';
@@ -23,7 +24,7 @@ export const displayHooks: DisplayHooks = {
     );
     const leader = Object.values(facts.containers).find(({ taskId }) => taskId === facts.leader?.taskId);
     const leads = leader === undefined ? 'no leader' : `${nameIn(leader)} leads, term ${facts.leader?.raftTerm ?? ''}`;
-    return [title, leads, `epoch ${facts.exposure.epoch}`];
+    return [title, leads, `epoch ${routeIn(facts).epoch}`];
   },
   explain,
   lanes: lanesOf,

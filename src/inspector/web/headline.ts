@@ -2,7 +2,7 @@
  * The summary at the top of the Cluster view: healthy, or what is wrong or pending. The cluster counts as healthy only if its gateways
  * respond too.
  */
-import type { ClusterFacts, ContainerFacts, GatewayFacts } from '../facts.ts';
+import { routeIn, type ClusterFacts, type ContainerFacts, type GatewayFacts } from '../facts.ts';
 import { labelOf, standingOf, type Tone } from './containers.ts';
 import { sayCount } from '#inspector/web/model/say.ts';
 
@@ -125,7 +125,7 @@ function explainDegraded(facts: ClusterFacts): string {
   const rest =
     facts.leader === null
       ? [facts.names.some((holder) => holder !== null) ? 'etcd is electing a leader' : 'etcd has not bootstrapped yet']
-      : facts.exposure.container !== facts.leader.taskId
+      : routeIn(facts).container !== facts.leader.taskId
         ? ['Jupyter is moving to the leader']
         : [];
   const unresponsiveText = describeUnresponsive(facts);

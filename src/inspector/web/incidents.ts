@@ -3,7 +3,7 @@
  * feed's facts and event log.
  */
 import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
-import type { ClusterFacts, ContainerFacts } from '../facts.ts';
+import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
 import { headlineOf, refusingIn } from './headline.ts';
@@ -127,7 +127,7 @@ class IncidentReader {
       sentences: [],
       lost: [],
       steps: fault === null ? [] : [{ what: 'fault', atMs: fault.atMs, seq: fault.seq }],
-      downtime: new DowntimeMeter(before.exposure.epoch),
+      downtime: new DowntimeMeter(routeIn(before).epoch),
       failures: 0,
       lag: 0,
     };
@@ -144,15 +144,15 @@ class IncidentReader {
     );
     once('lost', open.lost.length > 0);
     once('elected', facts.leader !== null && facts.leader.raftTerm !== before.leader?.raftTerm);
-    once('exposed', facts.exposure.container !== null && facts.exposure.epoch > before.exposure.epoch);
+    once('exposed', routeIn(facts).container !== null && routeIn(facts).epoch > routeIn(before).epoch);
     open.lag = Math.max(open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
     open.downtime.note(routeStateOf(facts), atMs);
   }
 }
 
 function routeStateOf(facts: ClusterFacts): RouteState {
-  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === facts.exposure.container && etcd.healthy);
-  return { ...facts.exposure, isServed, isRefusing: refusingIn(facts).length > 0 };
+  const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === routeIn(facts).container && etcd.healthy);
+  return { ...routeIn(facts), isServed, isRefusing: refusingIn(facts).length > 0 };
 }
 
 function causeOf({ fault, sentences, lost }: OpenIncident): string {

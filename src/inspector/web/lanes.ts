@@ -1,7 +1,7 @@
 /** The timeline lanes of a cluster: incidents, leader, term, epoch and each container's states. */
 import { lifeOf, rootLanes, type Lane, type Span } from '#inspector/web/model/lanes.ts';
 import type { Store } from '#inspector/web/model/store.ts';
-import type { ClusterFacts } from '../facts.ts';
+import { routeIn, type ClusterFacts } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
@@ -31,7 +31,7 @@ export function lanesOf(store: Store): readonly Lane[] {
     ...(faultsOf(store).length > 0 ? [{ name: 'Faults', spans: faultSpans(store) }] : []),
     { name: 'Leader', spans: leaderSpans(store) },
     { name: 'Term', spans: ofCluster(({ leader }) => leader?.raftTerm ?? null) },
-    { name: 'Epoch', spans: ofCluster(({ exposure }) => (exposure.epoch === 0 ? null : String(exposure.epoch))) },
+    { name: 'Epoch', spans: ofCluster((facts) => (routeIn(facts).epoch === 0 ? null : String(routeIn(facts).epoch))) },
     ...Object.values(now.containers)
       .toSorted((a, b) => a.slot - b.slot)
       .map((container) => ({ name: labelOf(container), spans: slotSpans(store, container.slot, labelOf(container)) })),

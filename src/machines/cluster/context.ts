@@ -160,7 +160,7 @@ export function initialContext({ name, size, need, image, onQuorumLoss, placemen
     onQuorumLoss,
     placement,
     frameworkId: null,
-    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), exposure: initialRoute, orders: defaultCommands },
+    stored: { generation: '0', frameworkId: null, intents: [], names: emptyNames(size), route: initialRoute, orders: defaultCommands },
     reports: {},
     names: emptyNames(size),
     addresses: {},
@@ -198,7 +198,7 @@ export function takeOver(before: ClusterContext, stored: StoredCluster): Cluster
     rollout: stored.rollout,
     frameworkId: stored.frameworkId,
     names: resizeNames(stored.names, size),
-    exposed: { epoch: stored.exposure.epoch, container: stored.exposure.container },
+    exposed: { epoch: stored.route.epoch, container: stored.route.container },
   };
 }
 
@@ -256,7 +256,7 @@ export function containerInputs(context: ClusterContext): readonly ContainerInpu
   return Array.from({ length: context.size }, (_, slot) => {
     const adopt = newest(slot) ?? null;
     const replaces = adopt === null ? holderOf(context.names, slot) : adopt.replaces;
-    const keepsJupyter = adopt !== null && adopt.taskId === context.stored.exposure.container;
+    const keepsJupyter = adopt !== null && adopt.taskId === context.stored.route.container;
     return { clusterName: context.name, generation: context.stored.generation, slot, adopt, replaces, keepsJupyter };
   });
 }

@@ -12,7 +12,9 @@ export const serviceActions = {
   noteRouteClosed: assignWith((_, { epoch }: On<'service.withdrawn'>) => ({ exposed: { epoch, container: null } })),
 
   /** Closes a route that finished opening after Mesos had removed the framework. */
-  closeRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) => enqueue.sendTo('gateway', { type: 'jupyter.died', taskId })),
+  closeLateRoute: enqueueWith(({ enqueue }, { taskId }: On<'service.exposed'>) =>
+    enqueue.sendTo('gateway', { type: 'jupyter.died', taskId }),
+  ),
 
   notifyJupyterDied: enqueueWith(({ enqueue }, { service, taskId }: On<'container.died'>) => {
     if (service === 'jupyter') enqueue.sendTo('gateway', { type: 'jupyter.died', taskId });

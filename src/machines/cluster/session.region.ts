@@ -53,7 +53,7 @@ export const session = chart.createStateConfig({
       initial: 'unsubscribed',
       on: {
         'session.lost': { target: '.unsubscribed', actions: dropAllOffers },
-        'service.exposed': { actions: withEvent('closeRoute') },
+        'service.exposed': { actions: withEvent('closeLateRoute') },
         'offers.received': { actions: withEvent('holdOffers') },
       },
       states: {

@@ -24,7 +24,7 @@ export const draining = gateway.createStateConfig({
   invoke: {
     id: 'gatewaysDrain',
     src: 'gatewaysFollow',
-    input: ({ context }) => ({ epoch: context.exposure.epoch }),
+    input: ({ context }) => ({ epoch: context.route.epoch }),
     onDone: 'ending',
     onError: { target: 'ending', actions: reportError('route.drain_failed') },
   },

@@ -16,7 +16,7 @@ const gateways = gateway.createStateConfig({
       invoke: {
         id: 'gatewaysFollow',
         src: 'gatewaysFollow',
-        input: ({ context }) => ({ epoch: context.exposure.epoch }),
+        input: ({ context }) => ({ epoch: context.route.epoch }),
         onDone: 'followed',
         onError: { target: 'lettingGoAgain', actions: reportError('route.gateway_pending') },
       },

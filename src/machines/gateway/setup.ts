@@ -14,11 +14,11 @@ import { promiseSlot } from '../slots.ts';
 import type { StateMeta } from '../labels.ts';
 
 export interface GatewayInput {
-  readonly exposure: JupyterRoute;
+  readonly route: JupyterRoute;
 }
 
 export interface GatewayContext {
-  exposure: JupyterRoute;
+  route: JupyterRoute;
   /** The etcd leader, which should host Jupyter. `null` while no leader is known. */
   leader: ReachableNode | null;
   /** The container in which a Jupyter may be running. That Jupyter must stop or be fenced before another one starts. */
@@ -45,11 +45,11 @@ type On<Type extends ClusterToGateway['type']> = EventOf<ClusterToGateway, Type>
 
 const noFailure: JupyterFailure = { isStorage: false, words: '' };
 
-export function initialContext({ exposure }: GatewayInput): GatewayContext {
+export function initialContext({ route }: GatewayInput): GatewayContext {
   return {
-    exposure,
+    route,
     leader: null,
-    host: hostNode(exposure),
+    host: hostNode(route),
     holder: null,
     hasUnseen: true,
     attempts: 0,
@@ -68,13 +68,16 @@ export function nextHolderOf({ leader, host }: Pick<GatewayContext, 'leader' | '
 
 /** Whether the leadership has left the routed container and that container is not known to have failed. */
 export function isPlannedMove(context: GatewayContext): boolean {
-  return context.exposure.container !== null && context.host !== null && nextHolderOf(context) !== null;
+  return context.route.container !== null && context.host !== null && nextHolderOf(context) !== null;
 }
 
 /** The backoff before the next round of attempts to start Jupyter. */
 export function jupyterBackoffMs({ rounds }: GatewayContext): number {
   return backoffMs(rounds, 1, { firstMs: limits.jupyterBackoffMs, maxMs: limits.jupyterBackoffMaxMs });
 }
+
+/** The ids under which the route's actors are invoked. They are released, in the inspector's actor names and event types. */
+export const routeActorIds = { closeRoute: 'closeExposure', readRoute: 'readExposure', openRoute: 'openExposure' } as const;
 
 export const gateway = setup({
   types: {
@@ -84,9 +87,9 @@ export const gateway = setup({
     meta: {} as StateMeta,
   },
   actors: {
-    closeExposure: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeExposure'),
-    readExposure: promiseSlot<JupyterRoute, Record<string, never>>('readExposure'),
-    openExposure: promiseSlot<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>('openExposure'),
+    closeRoute: promiseSlot<JupyterRoute, { expected: JupyterRoute; drain: boolean }>('closeRoute'),
+    readRoute: promiseSlot<JupyterRoute, Record<string, never>>('readRoute'),
+    openRoute: promiseSlot<OpenRoute, { expected: JupyterRoute; target: ReachableNode }>('openRoute'),
     gatewaysFollow: promiseSlot<void, { epoch: number }>('gatewaysFollow'),
     /** Whether the container's etcd member responds and follows another leader. */
     probeFollower: promiseSlot<boolean, { node: ReachableNode; timeoutMs: number }>('probeFollower'),
@@ -112,7 +115,7 @@ export const gateway = setup({
      * Clears `hasUnseen` if `found`, the lease holder at this daemon's first read, is `null` or a container that is already accounted for.
      */
     noteFirstHolder: assign(({ context }, found: string | null) => {
-      const known = [null, context.holder, hostOf(context.exposure)?.container];
+      const known = [null, context.holder, hostOf(context.route)?.container];
       return { hasUnseen: context.hasUnseen && !known.includes(found) };
     }),
     clearOldJupyter: assign({ host: null, hasUnseen: false }),
@@ -121,13 +124,13 @@ export const gateway = setup({
     notifyRouteOpen: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.exposed',
       taskId: routedNodeOf(context).taskId,
-      epoch: context.exposure.epoch,
+      epoch: context.route.epoch,
     })),
     notifyUnresponsive: sendParent(({ context }): GatewayToCluster => ({
       type: 'service.silent',
       taskId: routedNodeOf(context).taskId,
     })),
-    notifyRouteClosed: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.exposure.epoch })),
+    notifyRouteClosed: sendParent(({ context }): GatewayToCluster => ({ type: 'service.withdrawn', epoch: context.route.epoch })),
     reportLeaseExpired: sendParent(({ context }) => reported(createEvent('jupyter.lease_expired', { taskId: oldHostOf(context).taskId }))),
     reportStopFailure: sendParent(({ context }, reason: string) =>
       reported(createEvent('jupyter.stop_failed', { taskId: oldHostOf(context).taskId, reason })),
@@ -168,7 +171,7 @@ export const gateway = setup({
      */
     settleFailures: enqueueActions(({ context, enqueue }) => {
       const [failed, ...others] = context.failedOn;
-      if (failed !== undefined && others.length === 0 && failed !== context.exposure.container) {
+      if (failed !== undefined && others.length === 0 && failed !== context.route.container) {
         enqueue.sendParent({
           type: 'service.condemn',
           taskId: failed,
@@ -179,14 +182,14 @@ export const gateway = setup({
     }),
   },
   guards: {
-    isRouteOpen: ({ context }) => context.exposure.container !== null,
+    isRouteOpen: ({ context }) => context.route.container !== null,
     isUnresponsive: ({ context }) => context.silences >= limits.jupyterMissesToReport,
     isResponsiveAgain: ({ context }, { output }: { output: JupyterProbeResult }) =>
       output === 'answers' && context.silences >= limits.jupyterMissesToReport,
-    isRoutedContainerGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.exposure.container,
-    isRoutedJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.exposure.container,
+    isRoutedContainerGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.route.container,
+    isRoutedJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.route.container,
     isLeaderJupyterDead: ({ context }, { taskId }: On<'jupyter.died'>) => taskId === context.leader?.taskId,
-    isLeaderElsewhere: ({ context }, { leader }: On<'leader.changed'>) => leader !== null && leader.taskId !== context.exposure.container,
+    isLeaderElsewhere: ({ context }, { leader }: On<'leader.changed'>) => leader !== null && leader.taskId !== context.route.container,
     isLeaderGone: ({ context }, { taskId }: On<'container.gone'>) => taskId === context.leader?.taskId,
     isAnotherLeader: ({ context }, { leader }: On<'leader.changed'>) => leader?.taskId !== context.leader?.taskId,
     hasLeader: ({ context }) => context.leader !== null,
@@ -232,14 +235,14 @@ export const onLeaderChange = (target: string) => ({
 });
 
 /** The container in which a Jupyter may still be running, even if the route is closed. */
-function hostNode(exposure: JupyterRoute): ReachableNode | null {
-  const host = hostOf(exposure);
+function hostNode(route: JupyterRoute): ReachableNode | null {
+  const host = hostOf(route);
   return host === null ? null : { taskId: host.container, address: host.address };
 }
 
 export const leaderOf = ({ leader }: GatewayContext): ReachableNode => required(leader, 'a leader');
 export const oldHostOf = ({ host }: GatewayContext): ReachableNode => required(host, 'the container of the old Jupyter');
 
-export function routedNodeOf({ exposure }: GatewayContext): ReachableNode {
-  return required(exposure.container === null ? null : { taskId: exposure.container, address: exposure.address }, 'an open route');
+export function routedNodeOf({ route }: GatewayContext): ReachableNode {
+  return required(route.container === null ? null : { taskId: route.container, address: route.address }, 'an open route');
 }

@@ -16,7 +16,7 @@ export interface ChaosCluster extends Required<ClusterView> {
   /** Disconnects a part of the cluster. Resolves to a function that restores the network. */
   cutOff(cut: Cut | BlackHole): Promise<() => Promise<void>>;
   /** The current route. */
-  exposure(): Promise<JupyterRoute>;
+  readRoute(): Promise<JupyterRoute>;
   close(): Promise<void>;
 }
 

@@ -53,7 +53,7 @@ async function cutOffLeader({ cluster, leader, followers }: FaultContext, { cut,
   if (agent === undefined || leader.address === null) throw new RegentError('REGENT_CHAOS', `Mesos reports no agent for ${taskId}`);
   const restoreNetwork = await cluster.cutOff(cut(agent, leader.address));
   const hasRouteMoved = async (): Promise<boolean> => {
-    const { container } = await cluster.exposure();
+    const { container } = await cluster.readRoute();
     return container !== null && container !== taskId;
   };
   let seen: string | null = null;

@@ -29,5 +29,5 @@ async function seemsHealthy(cluster: ChaosCluster): Promise<boolean> {
   const statuses = await cluster.etcd.statuses(etcdEndpoints(running), statusTimeoutMs);
   const leader = settledLeader(statuses, cluster.size);
   if (leader === null || statuses.length !== cluster.size || statuses.some(({ isLearner }) => isLearner)) return false;
-  return (await cluster.exposure()).container === leader.taskId;
+  return (await cluster.readRoute()).container === leader.taskId;
 }

@@ -21,17 +21,17 @@ const pollIntervalMs = 15;
  * @param elected supplies the time of the election
  */
 export async function watchRoute(
-  cluster: Pick<ChaosCluster, 'exposure'>,
+  cluster: Pick<ChaosCluster, 'readRoute'>,
   former: string,
   elected: Pick<LeadersWatch, 'leaders'>,
 ): Promise<RouteWatch> {
-  const before = await cluster.exposure();
+  const before = await cluster.readRoute();
   let stopped = before.container !== former;
   let closedMs: number | null = null;
   void (async () => {
     while (!stopped && closedMs === null) {
       // Epochs only increase, so a higher one means that the old route has been closed.
-      const epoch = await cluster.exposure().then(
+      const epoch = await cluster.readRoute().then(
         (route) => route.epoch,
         () => before.epoch,
       );

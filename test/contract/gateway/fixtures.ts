@@ -163,8 +163,8 @@ export class Gateway {
     }
   }
 
-  async expose(exposure: JupyterRoute): Promise<void> {
-    await this.write(signedFor(this.cluster, exposure));
+  async expose(route: JupyterRoute): Promise<void> {
+    await this.write(signedFor(this.cluster, route));
   }
 
   async write(value: string): Promise<void> {
@@ -177,9 +177,9 @@ export class Gateway {
   }
 
   /** Writes a route, and waits until the gateway confirms it. */
-  async follow(exposure: JupyterRoute): Promise<void> {
-    await this.expose(exposure);
-    await this.confirmed(exposure.epoch, exposure.container === null ? 'closed' : 'open');
+  async follow(route: JupyterRoute): Promise<void> {
+    await this.expose(route);
+    await this.confirmed(route.epoch, route.container === null ? 'closed' : 'open');
   }
 
   async confirmed(epoch: number, state: 'open' | 'closed'): Promise<void> {

@@ -27,7 +27,7 @@ describe('the gateway with stalled clients', () => {
       tls: null,
       origins: [],
       isTrustedProxy: () => false,
-      exposure: () => target.under(1),
+      route: () => target.under(1),
     });
     proxies.push(proxy);
     return { port: await listening(proxy.server) };

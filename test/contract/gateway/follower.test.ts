@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { BlockList, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
+import { RouteFollower } from '../../../src/gateway/route-follower.ts';
 import type { JupyterRoute } from '../../../src/domain/jupyter-route.ts';
 import { listening } from '../servers.ts';
 import { until } from '../../deadline.ts';
@@ -22,7 +22,7 @@ describe("the gateway's route follower", () => {
   let etcd: FakeEtcd;
   let follower: RouteFollower;
   /** Each applied route, with the report stored in etcd and the number of etcd requests at that moment. */
-  let acted: { readonly exposure: JupyterRoute; readonly report: string | null; readonly asked: number }[];
+  let acted: { readonly route: JupyterRoute; readonly report: string | null; readonly asked: number }[];
   let logged: string[];
   const start = (endpoints: readonly string[] = [etcd.url]): void => {
     follower = new RouteFollower({
@@ -32,12 +32,12 @@ describe("the gateway's route follower", () => {
       pool: loopback,
       id: 'g',
       leaseTtlSeconds: 3,
-      act: (exposure) => acted.push({ exposure, report: etcd.values.get(reportKey)?.value ?? null, asked: etcd.asked.length }),
+      act: (route) => acted.push({ route, report: etcd.values.get(reportKey)?.value ?? null, asked: etcd.asked.length }),
       log: (event) => logged.push(event),
     });
     follower.start();
   };
-  const isOpen = (epoch: number) => (): boolean => follower.exposure.container !== null && follower.exposure.epoch === epoch;
+  const isOpen = (epoch: number) => (): boolean => follower.route.container !== null && follower.route.epoch === epoch;
 
   beforeEach(async () => {
     [acted, logged] = [[], []];
@@ -59,8 +59,8 @@ describe("the gateway's route follower", () => {
     };
   };
   const neverUnreported = (): void => {
-    for (const { exposure, report } of acted)
-      if (exposure.container !== null) assert.notEqual(report, null, `epoch ${exposure.epoch} was opened while etcd had no report`);
+    for (const { route, report } of acted)
+      if (route.container !== null) assert.notEqual(report, null, `epoch ${route.epoch} was opened while etcd had no report`);
   };
 
   test('opens only after etcd has stored its report, however often that is rejected', async () => {
@@ -75,7 +75,7 @@ describe("the gateway's route follower", () => {
     await until('it is open', isOpen(1));
     etcd.endLeases();
     refusingPuts(2);
-    await until('the route closes', () => follower.exposure.container === null);
+    await until('the route closes', () => follower.route.container === null);
     await until('it is open again', isOpen(1));
     neverUnreported();
   });
@@ -84,7 +84,7 @@ describe("the gateway's route follower", () => {
     start();
     await until('it is open', isOpen(1));
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_000);
-    assert.equal(follower.exposure.container, null);
+    assert.equal(follower.route.container, null);
   });
 
   const invalidRoutes: Readonly<Record<string, () => string>> = {
@@ -116,7 +116,7 @@ describe("the gateway's route follower", () => {
     etcd.isMute = true;
     etcd.put(routeSigningKey, signedFor('c', { epoch: 2, container: null }));
     await until('it has closed', () => etcd.values.get(reportKey)?.value.includes('"epoch":2,"state":"closed"'), 2_000);
-    assert.equal(follower.exposure.container, null);
+    assert.equal(follower.route.container, null);
   });
 
   test('closes if it can renew its lease but cannot read the route', async () => {
@@ -127,7 +127,7 @@ describe("the gateway's route follower", () => {
       outgoing.writeHead(500).end('{}');
       return true;
     };
-    await until('the route closes', () => follower.exposure.container === null, 4_000);
+    await until('the route closes', () => follower.route.container === null, 4_000);
     etcd.intercept = () => false;
     await until('it is open again', isOpen(1));
     const [closed, opened] = acted.slice(-2);
@@ -144,7 +144,7 @@ describe("the gateway's route follower", () => {
     await until('it reports again', () => etcd.values.has(reportKey), 2_000);
     await until('it is open again', isOpen(1));
     assert.deepEqual(
-      acted.map(({ exposure }) => exposure.container),
+      acted.map(({ route }) => route.container),
       ['c1', null, 'c1'],
     );
     neverUnreported();

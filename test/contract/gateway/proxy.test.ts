@@ -59,7 +59,7 @@ async function proxied(t: TestContext, options: Partial<ProxyOptions> = {}) {
     origins: [],
     isTrustedProxy: () => false,
     isFailsafe: () => false,
-    exposure: () => state.route,
+    route: () => state.route,
     ...options,
   });
   const port = await listening(proxy.server);
@@ -170,7 +170,7 @@ test('a save that could not be sent goes to the next Jupyter, or fails at its de
   await impatient.send(put(1, 'x')).receives(/ 502 /);
 
   let asked = 0;
-  const patient = await proxied(t, { exposure: (): JupyterRoute => ((asked += 1) < 4 ? refusing : { ...patient.open, epoch: 3 }) });
+  const patient = await proxied(t, { route: (): JupyterRoute => ((asked += 1) < 4 ? refusing : { ...patient.open, epoch: 3 }) });
   patient.send(put(1, 'x'));
   assert.equal(await bodyOf(await patient.next()), 'x');
 });
@@ -417,7 +417,7 @@ test('a refused connection is retried after a pause under the same route, and at
 
 test('a request is not sent if its route ends while the gateway connects', async (t) => {
   let reads = 0;
-  const context = await proxied(t, { exposure: (): JupyterRoute => ((reads += 1) === 1 ? context.open : { epoch: 2, container: null }) });
+  const context = await proxied(t, { route: (): JupyterRoute => ((reads += 1) === 1 ? context.open : { epoch: 2, container: null }) });
   context.send(put(0, ''));
   await until('it waits for the next route', () => context.proxy.waiting === 1);
   assert.deepEqual(context.requests, []);

@@ -7,5 +7,4 @@ const key = signingKey(Buffer.alloc(32), 'test');
 export const publicKey = createPublicKey(key);
 /** The `--signer` value that makes a gateway trust that key. */
 export const signer = publicKeyText(key);
-export const signedFor = (cluster: string, exposure: object): string =>
-  signJson(key, `/regent/${cluster}/exposure`, JSON.stringify(exposure));
+export const signedFor = (cluster: string, route: object): string => signJson(key, `/regent/${cluster}/exposure`, JSON.stringify(route));

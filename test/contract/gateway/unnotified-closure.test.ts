@@ -11,7 +11,7 @@ import { within } from '../../deadline.ts';
 
 describe('a route that closed without the proxy being notified', () => {
   const received: string[] = [];
-  let exposure: JupyterRoute;
+  let route: JupyterRoute;
   let open: JupyterRoute;
   /** Called when Jupyter accepts a WebSocket. */
   let onAccept: () => void = () => undefined;
@@ -31,11 +31,11 @@ describe('a route that closed without the proxy being notified', () => {
     tls: null,
     origins: [],
     isTrustedProxy: () => false,
-    exposure: () => exposure,
+    route: () => route,
   });
   let url: string;
   before(async () => {
-    open = exposure = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
+    open = route = { epoch: 1, container: 'a', address: '127.0.0.1', port: await listening(jupyter) };
     url = `ws://127.0.0.1:${await listening(proxy.server)}/kernel`;
   });
   after(() => {
@@ -45,10 +45,10 @@ describe('a route that closed without the proxy being notified', () => {
       server.closeAllConnections();
     }
   });
-  const end = (): void => void (exposure = { epoch: 2, container: null });
+  const end = (): void => void (route = { epoch: 2, container: null });
 
   test('data that a client sends on an open WebSocket does not reach Jupyter', async () => {
-    exposure = open;
+    route = open;
     const socket = new WebSocket(url);
     await within('it opens', once(socket, 'open'));
     socket.send('in time');
@@ -60,7 +60,7 @@ describe('a route that closed without the proxy being notified', () => {
   });
 
   test('a WebSocket that Jupyter accepts after the closure is not opened', async () => {
-    exposure = open;
+    route = open;
     onAccept = end;
     const socket = new WebSocket(url);
     const outcome = await within('it is refused', Promise.race([once(socket, 'open').then(() => 'opened'), once(socket, 'error')]));

@@ -66,7 +66,7 @@ function cases(makeWorld: () => Promise<World>): void {
     const store = world.daemon();
     assert.equal(store.holdsLease(), false);
     await assert.rejects(world.until(store.saveNames(['x'])), code('REGENT_DEPOSED'));
-    await assert.rejects(world.until(store.replaceExposure(initialRoute, closing(initialRoute))), code('REGENT_DEPOSED'));
+    await assert.rejects(world.until(store.replaceRoute(initialRoute, closing(initialRoute))), code('REGENT_DEPOSED'));
     await store.close();
   });
 
@@ -93,7 +93,7 @@ function cases(makeWorld: () => Promise<World>): void {
         frameworkId: 'F',
         intents: [{ ...intent('t1'), address: '10.0.0.7' }],
         names: ['t1', null],
-        exposure: initialRoute,
+        route: initialRoute,
         orders: { isPaused: true, drained: ['agent1'], size: null },
       },
     );
@@ -133,22 +133,22 @@ function cases(makeWorld: () => Promise<World>): void {
 
   test('replacing a route requires the expected value and the next epoch, and is idempotent', async () => {
     const store = await activate(world.daemon());
-    const start = await world.until(store.readExposure());
+    const start = await world.until(store.readRoute());
     const closed = closing(start);
-    await world.until(store.replaceExposure(start, closed));
-    await world.until(store.replaceExposure(start, closed));
+    await world.until(store.replaceRoute(start, closed));
+    await world.until(store.replaceRoute(start, closed));
     const open = opening(closed, target);
-    await assert.rejects(world.until(store.replaceExposure(start, open)), code('REGENT_EXPOSURE_CHANGED'));
-    await assert.rejects(world.until(store.replaceExposure(closed, { ...open, epoch: open.epoch + 1 })), code('REGENT_EXPOSURE_CHANGED'));
-    await world.until(store.replaceExposure(closed, open));
+    await assert.rejects(world.until(store.replaceRoute(start, open)), code('REGENT_EXPOSURE_CHANGED'));
+    await assert.rejects(world.until(store.replaceRoute(closed, { ...open, epoch: open.epoch + 1 })), code('REGENT_EXPOSURE_CHANGED'));
+    await world.until(store.replaceRoute(closed, open));
     const other = { ...opening(closed, { ...target, container: 'd' }), epoch: open.epoch + 1 };
     await assert.rejects(
-      world.until(store.replaceExposure(open, other)),
+      world.until(store.replaceRoute(open, other)),
       code('REGENT_EXPOSURE_CHANGED'),
       'an open route must be closed first',
     );
-    assert.deepEqual(await world.until(store.readExposure()), open);
-    await world.until(store.replaceExposure(open, closing(open)));
+    assert.deepEqual(await world.until(store.readRoute()), open);
+    await world.until(store.replaceRoute(open, closing(open)));
     await world.until(store.close());
   });
 
@@ -210,15 +210,15 @@ function cases(makeWorld: () => Promise<World>): void {
 
   test('erasing closes the route and deletes the other state, but keeps the secrets', async () => {
     const store = await activate(world.daemon());
-    const current = await world.until(store.readExposure());
+    const current = await world.until(store.readRoute());
     const open = opening(current, target);
-    await world.until(store.replaceExposure(current, open));
+    await world.until(store.replaceRoute(current, open));
     await world.until(store.saveIntent(intent('t9')));
     const secret = await world.until(store.secret('kept', () => Promise.resolve('x')));
     await world.until(store.erase());
     const loaded = await world.until(store.load());
     assert.deepEqual([loaded.frameworkId, loaded.intents, loaded.names], [null, [], []]);
-    assert.deepEqual(loaded.exposure, closing(open));
+    assert.deepEqual(loaded.route, closing(open));
     assert.equal(await world.until(store.secret('kept', () => Promise.resolve('y'))), secret);
     await world.until(store.close());
   });

@@ -16,7 +16,7 @@ const spec = { image: 'node:1', cpusMillis: 1, memMillis: 1 };
 const rollout = { id: 1, from: spec, to: spec, superseded: [], phase: rolloutPhases[0], reason: '' };
 const orders = { isPaused: true, drained: ['agent1'], size: 3 };
 const open = opening(initialRoute, { container: 't', address: '10.0.0.1', port: 8888 });
-const empty = { frameworkId: null, names: [], orders: defaultCommands, intents: [], exposure: initialRoute };
+const empty = { frameworkId: null, names: [], orders: defaultCommands, intents: [], route: initialRoute };
 const corrupt = { code: 'REGENT_STORE_CORRUPT' };
 const deposed = { code: 'REGENT_DEPOSED' };
 
@@ -47,13 +47,13 @@ describe('the cluster store', { skip: noEtcd }, () => {
       activate,
       valueOf,
       erase: () => within('the store is erased', store.erase()),
-      storedRoute: async () => parseRoute((await valueOf(key.exposure)) ?? ''),
+      storedRoute: async () => parseRoute((await valueOf(key.route)) ?? ''),
       /** Writes what an earlier daemon left. */
       fill: async (): Promise<void> => {
         const values = { [key.frameworkId]: 'id', [key.names]: ['t'], [key.orders]: orders, [key.rollout]: rollout };
         for (const [path, value] of Object.entries({ ...values, [`${key.intents}t`]: intent }))
           await other.put(path, JSON.stringify(value));
-        await other.put(key.exposure, signed(open));
+        await other.put(key.route, signed(open));
       },
       /** Becomes active, runs `work`, and returns the keys that the audit after the first lease renewal restores. */
       restoredAfter: async (work: () => Promise<unknown>): Promise<readonly string[]> => {
@@ -71,9 +71,9 @@ describe('the cluster store', { skip: noEtcd }, () => {
   test('a standby loads and peeks at what is stored, or at the defaults', async (t) => {
     const { store, fill } = await cluster(t);
     assert.deepEqual(await store.load(), { generation: '0', ...empty });
-    assert.deepEqual(await store.peek(), { exposure: initialRoute, orders: defaultCommands, intents: [] });
+    assert.deepEqual(await store.peek(), { route: initialRoute, orders: defaultCommands, intents: [] });
     await fill();
-    const peeked = { exposure: open, orders, intents: [intent] };
+    const peeked = { route: open, orders, intents: [intent] };
     assert.deepEqual(await store.load(), { generation: '0', frameworkId: 'id', names: ['t'], rollout, ...peeked });
     assert.deepEqual(await store.peek(), peeked);
   });
@@ -92,19 +92,19 @@ describe('the cluster store', { skip: noEtcd }, () => {
 
   test('a forged route is not loaded, and only the active daemon closes it', async (t) => {
     const { store, other, key, activate } = await cluster(t);
-    await other.put(key.exposure, JSON.stringify(open));
+    await other.put(key.route, JSON.stringify(open));
     await other.put(`${key.gateways}g`, JSON.stringify({ id: 'g', epoch: 4, state: 'open' }));
-    assert.deepEqual([(await store.load()).exposure, (await store.peek()).exposure], [initialRoute, initialRoute]);
+    assert.deepEqual([(await store.load()).route, (await store.peek()).route], [initialRoute, initialRoute]);
     await activate();
-    const { exposure, generation } = await store.load();
-    assert.deepEqual([exposure, BigInt(generation) > 0n], [{ epoch: 5, container: null }, true]);
+    const { route, generation } = await store.load();
+    assert.deepEqual([route, BigInt(generation) > 0n], [{ epoch: 5, container: null }, true]);
   });
 
   test('what the active daemon has loaded is restored after another client deletes it', async (t) => {
     const { store, other, key, fill, restoredAfter } = await cluster(t);
     await fill();
     await other.put(`${key.secrets}s`, 'sealed');
-    const keys = [key.exposure, key.frameworkId, `${key.intents}t`, key.names, key.orders, key.rollout, `${key.secrets}s`];
+    const keys = [key.route, key.frameworkId, `${key.intents}t`, key.names, key.orders, key.rollout, `${key.secrets}s`];
     const restored = await restoredAfter(async () => {
       await store.load();
       for (const path of keys) await other.delete(path);
@@ -120,15 +120,15 @@ describe('the cluster store', { skip: noEtcd }, () => {
     await fill();
     await erase();
     await erase();
-    assert.deepEqual({ ...(await store.load()), generation: '' }, { ...empty, generation: '', exposure: closing(open) });
+    assert.deepEqual({ ...(await store.load()), generation: '' }, { ...empty, generation: '', route: closing(open) });
   });
 
   test('erasing is not hindered by a corrupt route, and closes one that is written meanwhile', async (t) => {
     const { other, key, signed, meanwhile, activate, erase, storedRoute } = await cluster(t);
     await activate();
-    await other.put(key.exposure, '{');
+    await other.put(key.route, '{');
     await erase();
-    meanwhile.push(() => other.put(key.exposure, signed(open)));
+    meanwhile.push(() => other.put(key.route, signed(open)));
     await erase();
     assert.deepEqual(await storedRoute(), closing(open));
   });
@@ -137,8 +137,8 @@ describe('the cluster store', { skip: noEtcd }, () => {
     for (const isDeleted of [true, false]) {
       const { store, other, key, activate, erase, storedRoute } = await cluster(t);
       await activate();
-      await store.replaceExposure(initialRoute, open);
-      await (isDeleted ? other.delete(key.exposure) : other.put(key.exposure, '{'));
+      await store.replaceRoute(initialRoute, open);
+      await (isDeleted ? other.delete(key.route) : other.put(key.route, '{'));
       await erase();
       assert.deepEqual(await storedRoute(), closing(open));
     }
@@ -161,8 +161,8 @@ describe('the cluster store', { skip: noEtcd }, () => {
     const restored = await restoredAfter(async () => {
       await store.load();
       await store.erase();
-      await other.delete(key.exposure);
+      await other.delete(key.route);
     });
-    assert.deepEqual([restored, await storedRoute()], [[key.exposure], closing(open)]);
+    assert.deepEqual([restored, await storedRoute()], [[key.route], closing(open)]);
   });
 });

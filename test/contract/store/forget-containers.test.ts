@@ -17,10 +17,10 @@ describe('forgetting containers', { skip: noEtcd }, () => {
       const { endpoints, clusterName, keyFile, key, other, signed, valueOf } = parts(t);
       const route = signed({ epoch: 4, container: 'a', address: '10.0.0.1', port: 8888 });
       const stored = { [key.format]: '2', [`${key.secrets}s`]: 'sealed', [key.frameworkId]: frameworkId, [key.names]: '["a"]' };
-      for (const [path, value] of Object.entries({ ...stored, [key.exposure]: route })) await other.put(path, value);
+      for (const [path, value] of Object.entries({ ...stored, [key.route]: route })) await other.put(path, value);
       await deleteContainerState(endpoints, clusterName, keyFile, keepsFramework);
       assert.deepEqual(await Promise.all(Object.keys(stored).map(valueOf)), ['2', 'sealed', kept, undefined]);
-      assert.equal(await valueOf(key.exposure), signed({ epoch: 5, container: null }));
+      assert.equal(await valueOf(key.route), signed({ epoch: 5, container: null }));
     }
   });
 

@@ -72,8 +72,8 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     await created.store.saveFrameworkId('f');
     await created.store.saveIntent(intent('t'));
     await created.store.saveNames(['t', null, null]);
-    const current = await created.store.readExposure();
-    await created.store.replaceExposure(current, closing(current));
+    const current = await created.store.readRoute();
+    await created.store.replaceRoute(current, closing(current));
     assert.equal(await created.store.secret('token', () => Promise.resolve('secret')), 'secret');
     return created;
   };
@@ -260,11 +260,11 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
 
   test('the active daemon ignores and restores corrupted values', async () => {
     const { store, restored } = await populatedDaemon();
-    const [original, route] = [await valuesOf(stateKeys), await store.readExposure()];
+    const [original, route] = [await valuesOf(stateKeys), await store.readRoute()];
     for (const value of invalidValues) {
       restored.length = 0;
       for (const name of corruptedBy(value)) await client.put(key(name), value);
-      assert.deepEqual(await store.readExposure(), route);
+      assert.deepEqual(await store.readRoute(), route);
       await until(`"${value}" is replaced`, () => corruptedBy(value).every((name) => restored.includes(key(name))));
       assert.deepEqual(await valuesOf(stateKeys), original);
     }
@@ -294,7 +294,7 @@ describe('tampering with the keys in a real etcd', { skip: noEtcd }, () => {
     await client.put(key('gateway/g'), JSON.stringify({ id: 'g', epoch: 70, state: 'open' } satisfies GatewayReport));
     await client.delete(key('exposure'));
     const { store } = await daemon();
-    assert.deepEqual(await store.readExposure(), { epoch: 71, container: null });
+    assert.deepEqual(await store.readRoute(), { epoch: 71, container: null });
     await store.close();
   });
 

@@ -70,7 +70,7 @@ function move(): readonly string[] {
   const next = opening(closed, { container: 'b', address: '10.0.0.2', port: 8888 });
   return modelled(
     gatewayMachine,
-    { exposure: open },
+    { route: open },
     [],
     [
       event('leader.changed', { leader: { taskId: 'b', address: '10.0.0.2' } }),

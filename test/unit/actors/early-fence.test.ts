@@ -9,7 +9,7 @@ const nodes = ['a', 'b', 'c'].map((taskId, k) => ({ taskId, address: `10.0.0.${k
 /** The route leads to `a`, which is unresponsive, and the others follow `b`. */
 async function standBy(holder: string | null) {
   const state = { epoch: 1, holder, revision: '1' };
-  const read = async () => ({ exposure: { epoch: state.epoch, container: 'a' }, intents: nodes, orders: { isPaused: false } });
+  const read = async () => ({ route: { epoch: state.epoch, container: 'a' }, intents: nodes, orders: { isPaused: false } });
   const etcd = {
     statuses: async (asked: typeof nodes) =>
       asked.flatMap(({ taskId }) => (taskId === 'a' ? [] : { taskId, memberId: taskId, leaderId: 'b', raftTerm: '2', isLearner: false })),

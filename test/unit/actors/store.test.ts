@@ -18,7 +18,7 @@ const closed: JupyterRoute = { epoch: 8, container: null, last: { container: 'a'
 test('the route closes under the next epoch, replacing the expected route', async () => {
   const { port, calls } = recordingPort<ClusterStore>();
   assert.deepEqual(await ask(defineCloseRouteActor(port), { expected: open }), closed);
-  assert.deepEqual(calls, [['replaceExposure', open, closed]]);
+  assert.deepEqual(calls, [['replaceRoute', open, closed]]);
 });
 
 test('the route opens under the next epoch, and only if it is closed', async () => {
@@ -26,13 +26,13 @@ test('the route opens under the next epoch, and only if it is closed', async () 
   const target = { taskId: 'b', address: '10.0.0.2' };
   const next = { epoch: 9, container: 'b', address: '10.0.0.2', port: 8888 };
   assert.deepEqual(await ask(defineOpenRouteActor(port), { expected: closed, target }), next);
-  assert.deepEqual(calls, [['replaceExposure', closed, next]]);
+  assert.deepEqual(calls, [['replaceRoute', closed, next]]);
   await assert.rejects(ask(defineOpenRouteActor(port), { expected: open, target }), /close it first/);
 });
 
 test('a write that the store rejects fails the actor', async () => {
   const { port } = recordingPort<ClusterStore>({
-    replaceExposure: () => Promise.reject(new Error('another epoch stands')),
+    replaceRoute: () => Promise.reject(new Error('another epoch stands')),
     saveFrameworkId: () => Promise.reject(new Error('deposed')),
   });
   await assert.rejects(ask(defineCloseRouteActor(port), { expected: open }), /another epoch stands/);

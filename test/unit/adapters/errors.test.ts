@@ -130,7 +130,7 @@ const adapters: Readonly<
   "the daemon's own store": {
     ask: async ({ host, port, folder }) => {
       const store = createClusterStore({ endpoints: [`http://${host}:${port}`], clusterName: 'x', keyFile: join(folder, 'key') });
-      return closing(store, store.readExposure());
+      return closing(store, store.readRoute());
     },
     names: () => /infra etcd/,
   },

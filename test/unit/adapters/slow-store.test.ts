@@ -126,19 +126,19 @@ async function withStore(ttlSeconds: number, use: (store: ClusterStore, etcd: Sl
 
 test('a delayed write of the route has no effect once the daemon has read the route', async () => {
   await withStore(60, async (store, etcd) => {
-    const beginning = await store.readExposure();
+    const beginning = await store.readRoute();
     const open: JupyterRoute = opening(beginning, { container: 'a', address: '10.0.0.1', port: 8888 });
-    await store.replaceExposure(beginning, open);
+    await store.replaceRoute(beginning, open);
 
     etcd.isHeld = () => true;
-    const late = store.replaceExposure(open, closing(open));
+    const late = store.replaceRoute(open, closing(open));
     while (etcd.heldCount === 0) await new Promise((resolve) => setImmediate(resolve));
     etcd.isHeld = () => false;
-    assert.deepEqual(await store.readExposure(), open);
+    assert.deepEqual(await store.readRoute(), open);
     etcd.releaseHeld();
 
     await assert.rejects(late, (error) => error instanceof RegentError && error.code === 'REGENT_EXPOSURE_CHANGED');
-    assert.deepEqual(await store.readExposure(), open);
+    assert.deepEqual(await store.readRoute(), open);
   });
 });
 

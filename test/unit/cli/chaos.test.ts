@@ -575,7 +575,7 @@ describe('the time to close the old route', () => {
     const counted: typeof world = {
       ...world,
       etcd: { ...world.etcd, statuses: (endpoints, timeoutMs) => world.etcd.statuses(endpoints, timeoutMs).finally(() => (polls += 1)) },
-      exposure: () => world.exposure().finally(() => (polls += 1)),
+      readRoute: () => world.readRoute().finally(() => (polls += 1)),
     };
     const elected = watchLeaders(counted, first, cluster.containers.slice(1));
     const watch = await watchRoute(counted, 't1', elected);

@@ -152,7 +152,7 @@ export class FakeCluster {
         this.onCut(cut);
         return Promise.resolve(() => Promise.resolve(this.onHeal()));
       },
-      exposure: () => Promise.resolve(this.route),
+      readRoute: () => Promise.resolve(this.route),
       close: () => Promise.resolve(),
     };
   }

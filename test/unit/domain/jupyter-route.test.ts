@@ -20,7 +20,7 @@ const targets = fc.record(
   { noNullPrototype: true },
 );
 const epochs = fc.nat(3);
-const exposures: fc.Arbitrary<JupyterRoute> = fc.oneof(
+const routes: fc.Arbitrary<JupyterRoute> = fc.oneof(
   epochs.map((epoch): JupyterRoute => ({ epoch, container: null })),
   fc.tuple(epochs, targets).map(([epoch, target]): JupyterRoute => ({ epoch, ...target })),
 );
@@ -28,14 +28,14 @@ const exposures: fc.Arbitrary<JupyterRoute> = fc.oneof(
 describe('routes', () => {
   law(
     'can be replaced only under the next epoch, and opened only after a closure',
-    fc.property(exposures, exposures, (stored, next) => {
+    fc.property(routes, routes, (stored, next) => {
       assert.equal(mayReplace(stored, next), next.epoch === stored.epoch + 1 && (stored.container === null || next.container === null));
     }),
   );
 
   law(
     'are closed and opened under the next epoch',
-    fc.property(exposures, targets, (stored, target) => {
+    fc.property(routes, targets, (stored, target) => {
       const closed = closing(stored);
       assert.ok(mayReplace(stored, closed));
       assert.ok(mayReplace(closed, opening(closed, target)));
@@ -46,20 +46,20 @@ describe('routes', () => {
   law(
     'cannot be opened while another is open',
     fc.property(epochs, targets, targets, (epoch, one, other) => {
-      assert.throws(() => opening({ epoch, ...one }, other), /still exposes/);
+      assert.throws(() => opening({ epoch, ...one }, other), /still routes to/);
     }),
   );
 
   law(
     'survive a JSON round trip',
-    fc.property(exposures, (exposure) => {
-      assert.deepEqual(parseRoute(JSON.stringify(exposure)), exposure);
+    fc.property(routes, (route) => {
+      assert.deepEqual(parseRoute(JSON.stringify(route)), route);
     }),
   );
 
   law(
     'compare equal regardless of field order',
-    fc.property(exposures, exposures, (one, other) => {
+    fc.property(routes, routes, (one, other) => {
       const reversed = Object.fromEntries(Object.entries(one).toReversed()) as unknown as JupyterRoute;
       assert.ok(isSameRoute(one, reversed));
       assert.equal(isSameRoute(one, other), JSON.stringify(one) === JSON.stringify(other));
@@ -93,12 +93,12 @@ describe('routes', () => {
           .map((value) => JSON.stringify(value)),
       ),
       (text) => {
-        const exposure = parseRoute(text);
-        if (exposure === null) return;
-        assert.ok(Number.isSafeInteger(exposure.epoch) && exposure.epoch >= 0);
-        if (exposure.container === null) return;
-        assert.ok(exposure.container !== '' && exposure.address !== '');
-        assert.ok(Number.isInteger(exposure.port) && exposure.port > 0 && exposure.port < 65_536, String(exposure.port));
+        const route = parseRoute(text);
+        if (route === null) return;
+        assert.ok(Number.isSafeInteger(route.epoch) && route.epoch >= 0);
+        if (route.container === null) return;
+        assert.ok(route.container !== '' && route.address !== '');
+        assert.ok(Number.isInteger(route.port) && route.port > 0 && route.port < 65_536, String(route.port));
       },
     ),
   );

@@ -21,7 +21,7 @@ import { law } from '../laws.ts';
 const ttlMs = 3_000;
 const open = (epoch: number): JupyterRoute => ({ epoch, container: `c${epoch}`, address: '10.0.0.1', port: 8888 });
 const closed = (epoch: number): JupyterRoute => ({ epoch, container: null });
-const text = (exposure: JupyterRoute): string => JSON.stringify(exposure);
+const text = (route: JupyterRoute): string => JSON.stringify(route);
 
 /** A follower whose etcd responses the test supplies. It requests no proofs: see failsafe.test.ts. */
 class TestFollower {
@@ -53,8 +53,8 @@ class TestFollower {
     return this.take({ type: 'report.taken', lease, report: this.state.sending?.report ?? this.report });
   }
 
-  read(exposure: JupyterRoute | null, report: GatewayReport | null = this.report, atMs = this.nowMs): readonly FollowerCommand[] {
-    return this.take({ type: 'key.read', value: exposure === null ? null : text(exposure), revision: '7', report }, atMs);
+  read(route: JupyterRoute | null, report: GatewayReport | null = this.report, atMs = this.nowMs): readonly FollowerCommand[] {
+    return this.take({ type: 'key.read', value: route === null ? null : text(route), revision: '7', report }, atMs);
   }
 
   /** Returns a follower that is open at epoch 1 and between rounds, with its report stored. */
@@ -79,7 +79,7 @@ describe("the route follower's state machine", () => {
     ]);
     assert.deepEqual(follower.reported(), [{ type: 'read' }]);
     assert.deepEqual(follower.read(open(1)), [
-      { type: 'act', exposure: open(1) },
+      { type: 'act', route: open(1) },
       { type: 'watch', fromRevision: '8' },
       { type: 'put', lease: 'L1', report: { id: 'g', epoch: 1, state: 'open' } },
     ]);

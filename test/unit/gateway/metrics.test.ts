@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
+import type { RouteFollower } from '../../../src/gateway/route-follower.ts';
 import { gatewayMetrics } from '../../../src/gateway/metrics.ts';
 import type { Proxy } from '../../../src/gateway/proxy.ts';
 import type { TlsFiles } from '../../../src/util/tls-files.ts';
 
 async function samples(container: string | null, tls: { expiresMs: number } | null): Promise<readonly string[]> {
   const proxy = { readiness: () => Promise.resolve({ ready: true }), connections: 7, waiting: 3, responses: { '2xx': 5 } };
-  const follower = { exposure: { epoch: 1, container }, isFailsafe: false };
+  const follower = { route: { epoch: 1, container }, isFailsafe: false };
   const text = await gatewayMetrics('demo', proxy as unknown as Proxy, follower as RouteFollower, tls as TlsFiles | null);
   return (text.match(/^regent_(gateway|certificate).*/gm) ?? []).map((line) => line.replace(/\{.*\}/, ''));
 }

@@ -79,7 +79,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
       return connection.run(command, { signal: AbortSignal.timeout(rootCommandTimeoutMs) }).finally(() => connection.close());
     },
     cutOff: (cut) => injectNetworkFault(cluster, cut),
-    exposure: () => store.readExposure(),
+    readRoute: () => store.readRoute(),
     async close() {
       frozen.thaw();
       canary.close();

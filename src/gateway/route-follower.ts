@@ -4,7 +4,7 @@
  */
 import type { KeyObject } from 'node:crypto';
 import type { BlockList } from 'node:net';
-import { parseRoute, parseGatewayReport, type JupyterRoute } from '../domain/jupyter-route.ts';
+import { parseRoute, parseGatewayReport, storedRouteKey, type JupyterRoute } from '../domain/jupyter-route.ts';
 import {
   initialFollowerState,
   follow,
@@ -30,7 +30,7 @@ export interface FollowerOptions {
   readonly id: string;
   readonly leaseTtlSeconds: number;
   /** Applies a route synchronously. The gateway reports the route to etcd only after this has returned. */
-  readonly act: (exposure: JupyterRoute) => void;
+  readonly act: (route: JupyterRoute) => void;
   /** Holds new requests and resolves when those in flight have finished. Default: there are none. */
   readonly drain?: () => Promise<void>;
   readonly log: (event: string, detail?: Readonly<Record<string, unknown>>) => void;
@@ -53,19 +53,19 @@ export class RouteFollower {
   constructor(options: FollowerOptions) {
     this.#options = options;
     this.#etcd = createEtcdJsonClient(options.endpoints, requestTimeoutMs);
-    this.#key = `/regent/${options.clusterName}/exposure`;
+    this.#key = storedRouteKey(options.clusterName);
     this.#reportKey = `/regent/${options.clusterName}/gateway/${options.id}`;
-    this.#state = initialFollowerState(options.id, options.leaseTtlSeconds * 1000, performance.now(), (value) => this.#readExposure(value));
+    this.#state = initialFollowerState(options.id, options.leaseTtlSeconds * 1000, performance.now(), (value) => this.#readRoute(value));
   }
 
-  #readExposure(value: string): JupyterRoute | null {
+  #readRoute(value: string): JupyterRoute | null {
     const { signer, pool } = this.#options;
-    const exposure = parseRoute(signer === 'unsigned' ? value : (readSigned(signer, this.#key, value) ?? ''));
-    return exposure === null || exposure.container === null || pool.check(exposure.address) ? exposure : null;
+    const route = parseRoute(signer === 'unsigned' ? value : (readSigned(signer, this.#key, value) ?? ''));
+    return route === null || route.container === null || pool.check(route.address) ? route : null;
   }
 
   /** The route that may be used now. Expiry is checked on every access, because a process that was frozen handles I/O before its timers. */
-  get exposure(): JupyterRoute {
+  get route(): JupyterRoute {
     if (isOverdue(this.#state, performance.now())) this.#take({ type: 'time.passed' });
     return this.#state.acted;
   }
@@ -100,7 +100,7 @@ export class RouteFollower {
   #execute(command: FollowerCommand): void {
     switch (command.type) {
       case 'act':
-        return this.#options.act(command.exposure);
+        return this.#options.act(command.route);
       case 'drain':
         return this.#dispatchResult(Promise.resolve(this.#options.drain?.()), () => ({ type: 'requests.drained', epoch: command.epoch }));
       case 'prove':

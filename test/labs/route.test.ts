@@ -4,14 +4,14 @@ import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { initialFollowerState, follow, type FollowerInput, type Following } from '../../src/domain/route-follower.ts';
 import { parseRoute } from '../../src/domain/jupyter-route.ts';
-import { exposureMutants } from '../../src/labs/exposure/instances.ts';
-import { exposureScenarios } from '../../src/labs/exposure/scenarios.ts';
+import { routeMutants } from '../../src/labs/route/instances.ts';
+import { routeScenarios } from '../../src/labs/route/scenarios.ts';
 import { scenarioOf } from '../../src/labs/engine/replay.ts';
 import { play, type Frame } from '../../src/labs/engine/scenario.ts';
 import { search } from '../../src/labs/engine/search.ts';
 
 function framesOf(name: string): readonly Frame[] {
-  const scenario = exposureScenarios.find((candidate) => candidate.name === name);
+  const scenario = routeScenarios.find((candidate) => candidate.name === name);
   assert.ok(scenario !== undefined, `there is no scenario ${name}`);
   return play(scenario).frames;
 }
@@ -53,7 +53,7 @@ test('a timed-out write is refused after the daemon has read the route', () => {
   assert.deepEqual(column(framesOf('late-write'), 'infra etcd', 'epoch'), ['1: a', '1: a', '1: a', '1: a']);
 });
 
-for (const scenario of exposureScenarios) {
+for (const scenario of routeScenarios) {
   test(`every invariant holds at every step of ${scenario.name}`, () => {
     assert.deepEqual(
       play(scenario).frames.flatMap(({ broken }) => broken),
@@ -100,7 +100,7 @@ test('a gateway behaves the same when all times are shifted', () => {
 });
 
 describe('mutants', () => {
-  for (const mutant of exposureMutants) {
+  for (const mutant of routeMutants) {
     test(`found: ${mutant.about}`, () => {
       const { counterexample } = search(mutant);
       assert.equal(counterexample?.property, mutant.breaks);

@@ -7,18 +7,18 @@ import { everyNode, type Move, type World } from '../engine/world.ts';
 import { containersId, type ContainersContext } from './containers.machine.ts';
 import { actsOn, daemonMachine, isWaiting, type Core, type DaemonContext, type DaemonEvent } from './daemon.machine.ts';
 import { gatewayNode, isAsking, isDue, type GatewayContext, type GatewayEvent } from './gateway.machine.ts';
-import type { ExposureMessage } from './messages.ts';
+import type { RouteMessage } from './messages.ts';
 import { shippedRules, type Rules } from './rules.ts';
 import { storeNode, type StoreContext, type StoreEvent } from './store.machine.ts';
 
-export interface ExposureOptions {
+export interface RouteOptions {
   readonly daemons?: number;
   readonly gateways?: number;
   readonly rules?: Rules;
   /** Set by `failsafeLab`, which adds the containers' node. */
   readonly hasContainers?: boolean;
   /** The initial route. */
-  readonly exposure?: JupyterRoute;
+  readonly route?: JupyterRoute;
 }
 
 export const store = 'infra etcd';
@@ -40,7 +40,7 @@ function memoize<T>(work: (snapshot: AnyMachineSnapshot) => T): (snapshot: AnyMa
   };
 }
 
-export interface ExposureLab extends Lab<null> {
+export interface RouteLab extends Lab<null> {
   readonly daemons: readonly string[];
   readonly gateways: readonly string[];
 }
@@ -49,34 +49,34 @@ export interface ExposureLab extends Lab<null> {
 interface DaemonView {
   readonly id: string;
   readonly isSure: boolean;
-  readonly exposure: JupyterRoute;
+  readonly route: JupyterRoute;
   /** Whether the gateways have confirmed its closure of the route, and it has not opened another since. */
   readonly isFollowed: boolean;
-  readonly takesForExposed: boolean;
+  readonly assumesOpen: boolean;
   readonly act: ReturnType<typeof actsOn>;
 }
 
 const daemonViewOf = memoize((daemon): DaemonView | null => {
   const { id, core } = daemon.context as DaemonContext;
   if (core === null) return null;
-  const { exposure } = core.context;
+  const { route } = core.context;
   return {
     id,
     isSure: daemon.hasTag('active'),
-    exposure,
-    isFollowed: exposure.container === null && !isWaiting(core),
-    takesForExposed: exposure.container !== null && !isWaiting(core),
+    route,
+    isFollowed: route.container === null && !isWaiting(core),
+    assumesOpen: route.container !== null && !isWaiting(core),
     act: actsOn(core),
   };
 });
 
-export function exposureLab({
+export function routeLab({
   daemons = 2,
   gateways = 1,
   rules = shippedRules,
-  exposure = openAtA,
+  route = openAtA,
   hasContainers = false,
-}: ExposureOptions = {}): ExposureLab {
+}: RouteOptions = {}): RouteLab {
   const ids = { daemons: named('daemon', daemons), gateways: named('gateway', gateways) };
   const gateway = gatewayNode(rules);
   /** The route along which a gateway would forward a request now, or `null`. */
@@ -98,9 +98,9 @@ export function exposureLab({
       name: 'Let Go',
       broken(_before, after) {
         for (const { epoch, container } of servedIn(after)) {
-          const newer = daemonViewsIn(after).find((view) => view.isFollowed && view.exposure.epoch > epoch);
+          const newer = daemonViewsIn(after).find((view) => view.isFollowed && view.route.epoch > epoch);
           if (newer !== undefined)
-            return `${container} is served under epoch ${epoch}, but the gateways confirmed epoch ${newer.exposure.epoch} to ${newer.id}.`;
+            return `${container} is served under epoch ${epoch}, but the gateways confirmed epoch ${newer.route.epoch} to ${newer.id}.`;
         }
         return null;
       },
@@ -114,7 +114,7 @@ export function exposureLab({
         // A daemon that has closed the route may stop the old Jupyter before the gateways have disconnected.
         const newest = Math.max(...servedIn(after).map(({ epoch }) => epoch));
         const acting = daemonViewsIn(after).find(
-          ({ act, isSure, exposure: { epoch } }) =>
+          ({ act, isSure, route: { epoch } }) =>
             rules.mayAct(isSure) && (act?.slot === 'startJupyter' || (act !== null && epoch <= newest)),
         );
         if (acting === undefined) return null;
@@ -125,7 +125,7 @@ export function exposureLab({
     {
       name: 'One After Another',
       broken(before, after) {
-        const [was, is] = [storeOf(before).exposure, storeOf(after).exposure];
+        const [was, is] = [storeOf(before).route, storeOf(after).route];
         if (was === is) return null;
         if (is.epoch < was.epoch) return `Epoch ${is.epoch} follows epoch ${was.epoch}.`;
         if (is.epoch === was.epoch || was.container === null || is.container === null) return null;
@@ -135,12 +135,12 @@ export function exposureLab({
     {
       name: 'Known Exposure',
       broken(_before, after) {
-        const { exposure: stored, inCharge } = storeOf(after);
+        const { route: stored, inCharge } = storeOf(after);
         const wrong = daemonViewsIn(after).find(
-          (view) => view.takesForExposed && view.isSure && view.id === inCharge && view.exposure.epoch !== stored.epoch,
+          (view) => view.assumesOpen && view.isSure && view.id === inCharge && view.route.epoch !== stored.epoch,
         );
         if (wrong === undefined) return null;
-        const { epoch, container } = wrong.exposure;
+        const { epoch, container } = wrong.route;
         return `${wrong.id} assumes a route to ${container} under epoch ${epoch}, but the current epoch is ${stored.epoch}.`;
       },
     },
@@ -149,14 +149,14 @@ export function exposureLab({
     ...ids,
     nodes: [
       ...ids.daemons.map((id) => ({ id, machine: daemonMachine, input: { id, store, hasContainers } })),
-      { id: store, machine: storeNode(rules), input: { id: store, gateways: ids.gateways, exposure } },
+      { id: store, machine: storeNode(rules), input: { id: store, gateways: ids.gateways, route } },
       ...ids.gateways.map((id) => ({ id, machine: gateway, input: { id, store, hasContainers } })),
     ],
     properties,
     ghost: null,
     remember: () => null,
     table: (world) => Object.values(world.nodes).map((snapshot) => rowOf(snapshot, servedBy)),
-    label: (message) => labelOf(message as ExposureMessage),
+    label: (message) => labelOf(message as RouteMessage),
     outside: (world) => [
       ...ids.daemons.flatMap((id) => daemonMoves(world.nodes[id])),
       ...storeMoves(world),
@@ -229,7 +229,7 @@ function rowOf(
     case 'daemon': {
       const { id, core } = snapshot.context as DaemonContext;
       if (core === null) return { node: id, state, epoch: '–', what: '–' };
-      return { node: id, state, epoch: formatRoute(core.context.exposure), what: formatState(core) };
+      return { node: id, state, epoch: formatRoute(core.context.route), what: formatState(core) };
     }
     case 'gateway': {
       const { id, following } = snapshot.context as GatewayContext;
@@ -251,19 +251,19 @@ function rowOf(
       };
     }
     default: {
-      const { id, exposure, inCharge, reports } = snapshot.context as StoreContext;
+      const { id, route, inCharge, reports } = snapshot.context as StoreContext;
       const reported = Object.values(reports).map(({ report }) => `${report.state} under ${report.epoch}`);
       return {
         node: id,
         state,
-        epoch: formatRoute(exposure),
+        epoch: formatRoute(route),
         what: [`${inCharge ?? 'no daemon'} active`, ...reported].join(', reported: '),
       };
     }
   }
 }
 
-function labelOf(message: ExposureMessage): string {
+function labelOf(message: RouteMessage): string {
   const way = `${message.from} → ${message.to}`;
   switch (message.type) {
     case 'question':

@@ -5,7 +5,7 @@ import type { World } from '../engine/world.ts';
 import { containersId, containersMachine, listenerAt, proofAt, type ContainersContext } from './containers.machine.ts';
 import type { DaemonContext } from './daemon.machine.ts';
 import type { GatewayContext } from './gateway.machine.ts';
-import { exposureLab, type ExposureLab } from './lab.ts';
+import { routeLab, type RouteLab } from './lab.ts';
 import type { Rules } from './rules.ts';
 
 const containersOf = (world: World): ContainersContext => world.nodes[containersId]?.context as ContainersContext;
@@ -28,8 +28,8 @@ const latestJupyter = (rules: Rules): Property<null> => ({
   },
 });
 
-export function failsafeLab(rules: Rules): ExposureLab {
-  const lab = exposureLab({ daemons: 1, rules, hasContainers: true });
+export function failsafeLab(rules: Rules): RouteLab {
+  const lab = routeLab({ daemons: 1, rules, hasContainers: true });
   const externalEvent = <Event extends { type: string }>(node: string, event: Event) => ({ kind: 'event' as const, node, event });
   return {
     ...lab,

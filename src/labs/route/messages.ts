@@ -24,12 +24,12 @@ interface Bodies {
   readonly startJupyter: { readonly container: string };
   readonly stopJupyter: { readonly container: string };
   readonly takeCharge: object;
-  readonly charged: { readonly exposure: JupyterRoute };
+  readonly charged: { readonly route: JupyterRoute };
   readonly replace: { readonly given: number; readonly expected: JupyterRoute; readonly next: JupyterRoute };
   readonly readExposure: { readonly given: number };
   readonly awaitGateways: { readonly given: number; readonly epoch: number };
-  /** A successful response. `exposure` is the route that was written or read, or `null` for `awaitGateways`. */
-  readonly done: { readonly given: number; readonly exposure: JupyterRoute | null };
+  /** A successful response. `route` is the route that was written or read, or `null` for `awaitGateways`. */
+  readonly done: { readonly given: number; readonly route: JupyterRoute | null };
   readonly refused: { readonly given: number; readonly why: string };
 }
 
@@ -38,18 +38,18 @@ interface Addressed {
   readonly to: string;
 }
 
-export type ExposureMessage = { [Type in keyof Bodies]: Addressed & Bodies[Type] & { readonly type: Type } }[keyof Bodies];
-export type MessageOf<Type extends ExposureMessage['type']> = Extract<ExposureMessage, { type: Type }>;
+export type RouteMessage = { [Type in keyof Bodies]: Addressed & Bodies[Type] & { readonly type: Type } }[keyof Bodies];
+export type MessageOf<Type extends RouteMessage['type']> = Extract<RouteMessage, { type: Type }>;
 
 /** A node's two outputs, which the lab engine interprets: `send` for messages to other nodes, and `say` for the log. */
 export const speech = {
-  send: (_args: unknown, _params: { readonly messages: readonly ExposureMessage[] }) => undefined,
+  send: (_args: unknown, _params: { readonly messages: readonly RouteMessage[] }) => undefined,
   say: (_args: unknown, _params: { readonly sentence: string }) => undefined,
 };
 
 /** The result of one event: context changes, messages to send and lines to log. */
 export interface Outcome<Context> {
   readonly context: Partial<Context>;
-  readonly messages?: readonly ExposureMessage[];
+  readonly messages?: readonly RouteMessage[];
   readonly sentences?: readonly string[];
 }

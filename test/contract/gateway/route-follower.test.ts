@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { BlockList } from 'node:net';
 import { test, type TestContext } from 'node:test';
-import { RouteFollower } from '../../../src/gateway/exposure-follower.ts';
+import { RouteFollower } from '../../../src/gateway/route-follower.ts';
 import { until } from '../../deadline.ts';
 import { listening } from '../servers.ts';
 import { FakeEtcd } from './fake-etcd.ts';
@@ -41,7 +41,7 @@ async function following(t: TestContext) {
     await follower.stop();
   });
   follower.start();
-  await until('it is open, and watches', () => follower.exposure.container !== null && etcd.watches === 1);
+  await until('it is open, and watches', () => follower.route.container !== null && etcd.watches === 1);
   return { etcd, route, follower, logged, timersBefore, stall: (ms: number): void => void (nowMs += ms) };
 }
 
@@ -50,7 +50,7 @@ test('the watch delivers a new route without a read, and ignores other keys', as
   etcd.intercept = (path) => path === '/v3/kv/txn';
   etcd.put(`${key}-other`, 'no route');
   etcd.put(key, signedFor('c', { epoch: 2, container: null }));
-  await until('it has followed', () => follower.exposure.epoch === 2);
+  await until('it has followed', () => follower.route.epoch === 2);
   assert.doesNotMatch(logged.join(), /refused/);
 });
 
@@ -70,9 +70,9 @@ test('the start and the end of failsafe mode are logged', async (t) => {
   const changes = (): readonly string[] => logged.filter((event) => event.startsWith('failsafe'));
   etcd.intercept = (_, response) => (response.writeHead(500).end('{}'), true);
   stall(3_000);
-  await until('a proof reopens the route', () => follower.exposure.container !== null);
+  await until('a proof reopens the route', () => follower.route.container !== null);
   assert.equal(changes()[0], 'failsafe mode started');
   etcd.intercept = () => false;
-  await until('the lease covers the route again', () => !follower.isFailsafe && follower.exposure.container !== null);
+  await until('the lease covers the route again', () => !follower.isFailsafe && follower.route.container !== null);
   assert.equal(changes().at(-1), 'failsafe mode ended');
 });

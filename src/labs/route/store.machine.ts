@@ -2,7 +2,7 @@
 import { enqueueActions, setup } from 'xstate';
 import type { FollowerInput } from '../../domain/route-follower.ts';
 import { isSameRoute, type JupyterRoute, type GatewayReport } from '../../domain/jupyter-route.ts';
-import { speech, type ExposureMessage, type MessageOf, type Outcome } from './messages.ts';
+import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseSteps, leaseTtlMs, shippedRules, type Rules } from './rules.ts';
 
 interface LeasedReport {
@@ -13,7 +13,7 @@ interface LeasedReport {
 export interface StoreContext {
   readonly id: string;
   readonly gateways: readonly string[];
-  readonly exposure: JupyterRoute;
+  readonly route: JupyterRoute;
   readonly inCharge: string | null;
   /** Standby daemons, in the order in which they will become active. */
   readonly waiting: readonly string[];
@@ -36,7 +36,7 @@ export type StoreEvent =
   | { readonly type: 'charge.ends' }
   | { readonly type: 'time.passes' };
 
-const valueOf = (exposure: JupyterRoute): string => JSON.stringify(exposure);
+const valueOf = (route: JupyterRoute): string => JSON.stringify(route);
 
 /**
  * Executes a gateway's request.
@@ -44,7 +44,7 @@ const valueOf = (exposure: JupyterRoute): string => JSON.stringify(exposure);
  * @returns the response, and the changes to the store
  */
 function answerTo(context: StoreContext, { command, life }: MessageOf<'question'>): readonly [FollowerInput, Partial<StoreContext>] {
-  const { exposure, leases, leasesMade, reports } = context;
+  const { route, leases, leasesMade, reports } = context;
   switch (command.type) {
     case 'grant': {
       const lease = `lease ${leasesMade + 1}`;
@@ -63,19 +63,19 @@ function answerTo(context: StoreContext, { command, life }: MessageOf<'question'
       return [{ type: 'report.taken', lease, report }, { reports: { ...reports, [life]: { report, lease } } }];
     }
     case 'read':
-      return [{ type: 'key.read', value: valueOf(exposure), revision: '0', report: reports[life]?.report ?? null }, {}];
+      return [{ type: 'key.read', value: valueOf(route), revision: '0', report: reports[life]?.report ?? null }, {}];
   }
 }
 
 function replace(rules: Rules, context: StoreContext, { from, given, expected, next }: MessageOf<'replace'>): Outcome<StoreContext> {
-  const { id, exposure, gateways, inCharge, settled } = context;
-  if (isSameRoute(exposure, next)) return { context: {}, messages: [{ type: 'done', from: id, to: from, given, exposure: next }] };
+  const { id, route, gateways, inCharge, settled } = context;
+  if (isSameRoute(route, next)) return { context: {}, messages: [{ type: 'done', from: id, to: from, given, route: next }] };
   const refusal = !rules.mayWrite(from, inCharge)
     ? `${from} is not active`
     : given < (settled[from] ?? 0)
       ? `${from} has abandoned this write`
-      : !isSameRoute(exposure, expected) || !rules.mayReplace(exposure, next)
-        ? `expected epoch ${expected.epoch}, found epoch ${exposure.epoch}`
+      : !isSameRoute(route, expected) || !rules.mayReplace(route, next)
+        ? `expected epoch ${expected.epoch}, found epoch ${route.epoch}`
         : null;
   if (refusal !== null) {
     return {
@@ -85,10 +85,10 @@ function replace(rules: Rules, context: StoreContext, { from, given, expected, n
     };
   }
   return {
-    context: { exposure: next },
+    context: { route: next },
     messages: [
-      { type: 'done', from: id, to: from, given, exposure: next },
-      ...gateways.map((to): ExposureMessage => ({ type: 'news', from: id, to, epoch: next.epoch, value: valueOf(next) })),
+      { type: 'done', from: id, to: from, given, route: next },
+      ...gateways.map((to): RouteMessage => ({ type: 'news', from: id, to, epoch: next.epoch, value: valueOf(next) })),
     ],
     sentences: [
       `Epoch ${next.epoch} is stored: ${next.container === null ? 'the route is closed' : `the route leads to ${next.container}`}.`,
@@ -97,7 +97,7 @@ function replace(rules: Rules, context: StoreContext, { from, given, expected, n
 }
 
 function outcomeOf(rules: Rules, context: StoreContext, event: StoreEvent): Outcome<StoreContext> {
-  const { id, exposure, inCharge, waiting, leases, reports, awaiting } = context;
+  const { id, route, inCharge, waiting, leases, reports, awaiting } = context;
   switch (event.type) {
     case 'question': {
       const [input, changed] = answerTo(context, event);
@@ -106,12 +106,12 @@ function outcomeOf(rules: Rules, context: StoreContext, event: StoreEvent): Outc
     }
     case 'takeCharge':
       if (inCharge !== null) return { context: { waiting: [...waiting, event.from] } };
-      return { context: { inCharge: event.from }, messages: [{ type: 'charged', from: id, to: event.from, exposure }] };
+      return { context: { inCharge: event.from }, messages: [{ type: 'charged', from: id, to: event.from, route }] };
     case 'charge.ends': {
       const [next, ...others] = waiting;
       return {
         context: { inCharge: next ?? null, waiting: others },
-        messages: next === undefined ? [] : [{ type: 'charged', from: id, to: next, exposure }],
+        messages: next === undefined ? [] : [{ type: 'charged', from: id, to: next, route }],
         sentences: [`The lease of ${inCharge} has expired${next === undefined ? '' : `, and ${next} is active`}.`],
       };
     }
@@ -120,7 +120,7 @@ function outcomeOf(rules: Rules, context: StoreContext, event: StoreEvent): Outc
     case 'readExposure':
       return {
         context: rules.isSettledByReading ? { settled: { ...context.settled, [event.from]: event.given } } : {},
-        messages: [{ type: 'done', from: id, to: event.from, given: event.given, exposure }],
+        messages: [{ type: 'done', from: id, to: event.from, given: event.given, route }],
       };
     case 'awaitGateways':
       // A new request replaces the same daemon's pending one.
@@ -145,7 +145,7 @@ function confirmClosures(rules: Rules, context: StoreContext): Outcome<StoreCont
   const over = context.awaiting.filter(({ epoch }) => rules.isClosureConfirmed(epoch, reports));
   return {
     context: over.length === 0 ? {} : { awaiting: context.awaiting.filter((question) => !over.includes(question)) },
-    messages: over.map(({ from, given }) => ({ type: 'done', from: context.id, to: from, given, exposure: null })),
+    messages: over.map(({ from, given }) => ({ type: 'done', from: context.id, to: from, given, route: null })),
     sentences: over.map(({ from, epoch }) => `${from} learns that all gateways have reached epoch ${epoch}.`),
   };
 }
@@ -155,7 +155,7 @@ export function storeNode(rules: Rules = shippedRules) {
     types: {
       context: {} as StoreContext,
       events: {} as StoreEvent,
-      input: {} as Pick<StoreContext, 'id' | 'gateways' | 'exposure'>,
+      input: {} as Pick<StoreContext, 'id' | 'gateways' | 'route'>,
     },
     actions: {
       ...speech,

@@ -7,10 +7,10 @@ import type { JupyterRoute } from '../../domain/jupyter-route.ts';
 import { closing, jupyterPort, opening } from '../../domain/jupyter-route.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import { gatewayMachine } from '../../machines/gateway.machine.ts';
-import type { GatewayContext as CoreContext } from '../../machines/gateway/setup.ts';
+import { routeActorIds, type GatewayContext as CoreContext } from '../../machines/gateway/setup.ts';
 import { runningTimers } from '../engine/world.ts';
 import { containersId } from './containers.machine.ts';
-import { speech, type ExposureMessage, type MessageOf, type Outcome } from './messages.ts';
+import { speech, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { servingSteps } from './rules.ts';
 
 const noop = (): undefined => undefined;
@@ -36,7 +36,9 @@ export interface Core {
   readonly context: CoreContext;
 }
 
-type Slot = 'closeExposure' | 'openExposure' | 'readExposure' | 'gatewaysFollow';
+type Slot = 'closeRoute' | 'openRoute' | 'readRoute' | 'gatewaysFollow';
+
+const actorIds: Readonly<Record<Slot, string>> = { ...routeActorIds, gatewaysFollow: 'gatewaysFollow' };
 
 export interface DaemonContext {
   readonly id: string;
@@ -94,16 +96,16 @@ function requestOf(
   slot: Slot,
   input: unknown,
   addressed: { readonly from: string; readonly to: string; readonly given: number },
-): ExposureMessage {
+): RouteMessage {
   const { expected, target, epoch } = input as { expected: JupyterRoute; target: ReachableNode; epoch: number };
   switch (slot) {
-    case 'closeExposure':
+    case 'closeRoute':
       return { type: 'replace', ...addressed, expected, next: closing(expected) };
-    case 'openExposure': {
+    case 'openRoute': {
       const next = opening(expected, { container: target.taskId, address: target.address, port: jupyterPort });
       return { type: 'replace', ...addressed, expected, next };
     }
-    case 'readExposure':
+    case 'readRoute':
       return { type: 'readExposure', ...addressed };
     case 'gatewaysFollow':
       return { type: 'awaitGateways', ...addressed, epoch };
@@ -111,10 +113,10 @@ function requestOf(
 }
 
 const isSlot = (name: string | undefined): name is Slot =>
-  name === 'closeExposure' || name === 'openExposure' || name === 'readExposure' || name === 'gatewaysFollow';
+  name === 'closeRoute' || name === 'openRoute' || name === 'readRoute' || name === 'gatewaysFollow';
 
 /** The request that is pending in each of these states. */
-const requestByState = { closing: 'closeExposure', opening: 'openExposure', reading: 'readExposure', lettingGo: 'gatewaysFollow' } as const;
+const requestByState = { closing: 'closeRoute', opening: 'openRoute', reading: 'readRoute', lettingGo: 'gatewaysFollow' } as const;
 const pendingRequestIn = (at: Pick<Core, 'value'>): Slot | null =>
   Object.entries(requestByState).find(([state]) => isAt(at, state))?.[1] ?? null;
 
@@ -142,7 +144,7 @@ function toOutcome(context: DaemonContext, [snapshot, actions]: Transition, isAn
   };
 }
 
-function withEffect({ hasContainers }: DaemonContext, outcome: Outcome<DaemonContext>, effect: ExposureMessage): Outcome<DaemonContext> {
+function withEffect({ hasContainers }: DaemonContext, outcome: Outcome<DaemonContext>, effect: RouteMessage): Outcome<DaemonContext> {
   return hasContainers ? { ...outcome, messages: [effect, ...(outcome.messages ?? [])] } : outcome;
 }
 
@@ -165,9 +167,9 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
   const { id, asked, given } = context;
   switch (event.type) {
     case 'charged': {
-      const begun = initialTransition(core, { exposure: event.exposure });
+      const begun = initialTransition(core, { route: event.route });
       const outcome = toOutcome(context, begun as never, false);
-      return { ...outcome, sentences: [`${id} is active and finds epoch ${event.exposure.epoch}.`, ...(outcome.sentences ?? [])] };
+      return { ...outcome, sentences: [`${id} is active and finds epoch ${event.route.epoch}.`, ...(outcome.sentences ?? [])] };
     }
     case 'done':
     case 'refused':
@@ -175,8 +177,8 @@ function outcomeOf(context: DaemonContext, event: DaemonEvent): Outcome<DaemonCo
       return dispatch(
         context,
         (event.type === 'done'
-          ? { type: `xstate.done.actor.${asked}`, output: event.exposure }
-          : { type: `xstate.error.actor.${asked}`, error: new Error(event.why) }) as unknown as EventObject,
+          ? { type: `xstate.done.actor.${actorIds[asked]}`, output: event.route }
+          : { type: `xstate.error.actor.${actorIds[asked]}`, error: new Error(event.why) }) as unknown as EventObject,
         true,
       );
     case 'leader.changed':

@@ -5,7 +5,7 @@
 import { enqueueActions, setup } from 'xstate';
 import { trustMarginMs, wakeAtMs, type FollowerInput, type Following } from '../../domain/route-follower.ts';
 import { containersId } from './containers.machine.ts';
-import { speech, type Channel, type ExposureMessage, type MessageOf, type Outcome } from './messages.ts';
+import { speech, type Channel, type RouteMessage, type MessageOf, type Outcome } from './messages.ts';
 import { leaseTtlMs, newFollowing, servingSteps, shippedRules, stepMs, type Rules } from './rules.ts';
 
 export interface GatewayContext {
@@ -63,7 +63,7 @@ function take(rules: Rules, context: GatewayContext, input: FollowerInput): Outc
   const { state, commands } = rules.follow(context.following, input, 0);
   return {
     context: { following: atZero(state, 0) },
-    messages: commands.flatMap((command): readonly ExposureMessage[] => {
+    messages: commands.flatMap((command): readonly RouteMessage[] => {
       if (command.type === 'prove') return [{ type: 'prove', from: id, to: containersId, address: command.route.address }];
       if (command.type !== 'grant' && command.type !== 'keepAlive' && command.type !== 'put' && command.type !== 'read') return [];
       const channel = command.type === 'put' ? 'put' : 'ask';
@@ -71,7 +71,7 @@ function take(rules: Rules, context: GatewayContext, input: FollowerInput): Outc
     }),
     sentences: commands.flatMap((command) => {
       if (command.type !== 'act') return [];
-      const { epoch, container } = command.exposure;
+      const { epoch, container } = command.route;
       return [container === null ? `${id} is closed under epoch ${epoch}.` : `${id} forwards to ${container} under epoch ${epoch}.`];
     }),
   };

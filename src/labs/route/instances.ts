@@ -5,8 +5,8 @@ import type { Message, World } from '../engine/world.ts';
 import { isWaiting, type DaemonContext } from './daemon.machine.ts';
 import { failsafeLab } from './failsafe.ts';
 import type { GatewayContext } from './gateway.machine.ts';
-import { containers, exposureLab, storeOf, type ExposureLab, type ExposureOptions } from './lab.ts';
-import type { ExposureMessage } from './messages.ts';
+import { containers, routeLab, storeOf, type RouteLab, type RouteOptions } from './lab.ts';
+import type { RouteMessage } from './messages.ts';
 import { shippedRules, type Rules } from './rules.ts';
 
 interface Bounds {
@@ -20,10 +20,10 @@ interface Bounds {
 }
 
 const isWithin =
-  ({ daemons, gateways }: ExposureLab, { epochs, lost, kills = 0, leases }: Bounds) =>
+  ({ daemons, gateways }: RouteLab, { epochs, lost, kills = 0, leases }: Bounds) =>
   (world: World): boolean => {
     const stored = storeOf(world);
-    if (stored.exposure.epoch > epochs || stored.leasesMade > leases) return false;
+    if (stored.route.epoch > epochs || stored.leasesMade > leases) return false;
     return (
       daemons.every((id) => contextOf<DaemonContext>(world, id).given <= lost) &&
       gateways.every((id) => {
@@ -38,8 +38,8 @@ const leaderIn = (event: object): unknown => ('leader' in event ? event.leader :
 const contextOf = <Context>(world: World, id: string): Context => world.nodes[id]?.context as Context;
 
 /** One fault-free daemon, and a gateway whose requests may be delayed, lost, or executed after they timed out. */
-export function gatewayInstance(options: ExposureOptions, bounds: Bounds): Instance<null> {
-  const lab = exposureLab({ ...options, daemons: 1 });
+export function gatewayInstance(options: RouteOptions, bounds: Bounds): Instance<null> {
+  const lab = routeLab({ ...options, daemons: 1 });
   return {
     lab: {
       ...lab,
@@ -61,8 +61,8 @@ export function gatewayInstance(options: ExposureOptions, bounds: Bounds): Insta
  * Daemons that crash, lose their lease and time out, and a gateway that eventually receives every update. A single daemon may see any
  * leader at any time. Two daemons each see a different leader.
  */
-export function daemonsInstance(options: ExposureOptions, bounds: Bounds): Instance<null> {
-  const lab = exposureLab(options);
+export function daemonsInstance(options: RouteOptions, bounds: Bounds): Instance<null> {
+  const lab = routeLab(options);
   const isItsLeader = (node: string, leader: unknown): boolean =>
     lab.daemons.length === 1 || leader === containers[(lab.daemons.indexOf(node) + 1) % containers.length];
   return {
@@ -107,13 +107,13 @@ export function failsafeInstance(rules: Rules = shippedRules): Instance<null> {
 
 /** Whether the daemon is idle with a route to another container, so that this leader change would start a move. */
 function isMoving({ core }: DaemonContext, leader: unknown): boolean {
-  const routed = core?.context.exposure.container ?? null;
+  const routed = core?.context.route.container ?? null;
   return core !== null && !isWaiting(core) && routed !== null && routed !== leader;
 }
 
 /** Whether a message can no longer have an effect: it belongs to an abandoned request, or announces a known epoch. */
 function isStale(message: Message, world: World): boolean {
-  const typed = message as ExposureMessage;
+  const typed = message as RouteMessage;
   switch (typed.type) {
     case 'question':
       // A renewal or a report changes the store even if its sender has abandoned it.
@@ -166,7 +166,7 @@ const failsafe = (name: string, about: string, overrides: Partial<Rules>): LabMu
 /** The production logic, which mutants wrap to falsify one input or one field of the state. */
 const follow = shippedRules.follow;
 
-export const exposureMutants: readonly LabMutant<null>[] = [
+export const routeMutants: readonly LabMutant<null>[] = [
   gateway(
     'trust-from-answer',
     'A gateway times its lease from the response instead of the request.',

@@ -17,7 +17,7 @@ export const shippedRules = {
   fencingSteps: servingSteps as number,
   /** The condition on a daemon's write: that daemon must be the active one. */
   mayWrite: (daemon: string, inCharge: string | null): boolean => daemon === inCharge,
-  /** Whether reading the route also rewrites it, which blocks timed-out writes (`readExposure` in src/adapters/store/cluster-store.ts). */
+  /** Whether reading the route also rewrites it, which blocks timed-out writes (`readRoute` in src/adapters/store/route-store.ts). */
   isSettledByReading: true as boolean,
   /** A daemon whose lease may have expired must not act on containers (src/actors/fence.ts). */
   mayAct: (isSure: boolean): boolean => isSure,

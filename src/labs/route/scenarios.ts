@@ -1,7 +1,7 @@
 /** The named scenarios of the routing lab. Tests assert what each one shows. */
 import { deliver, deliverAll, dropAll, happens, type Beat, type Scenario, type Wanted } from '../engine/scenario.ts';
 import { everyNode } from '../engine/world.ts';
-import { exposureLab, store } from './lab.ts';
+import { routeLab, store } from './lab.ts';
 
 const beat = (title: string, ...moves: readonly (Wanted | readonly Wanted[])[]): Beat => ({ title, moves: moves.flat() });
 const leads = (container: string, ...daemons: readonly string[]): readonly Wanted[] =>
@@ -19,7 +19,7 @@ const watchEvent: Wanted = deliver('news', store, 'gateway');
 const move: Scenario<null> = {
   name: 'move',
   about: 'The etcd leadership moves from a to b, and Jupyter follows: close the route, disconnect, stop, start, open.',
-  lab: exposureLab({ daemons: 1 }),
+  lab: routeLab({ daemons: 1 }),
   beginning: 'Epoch 1 routes to a. The gateway has just started and forwards nothing.',
   beats: [
     beat('The daemon becomes active. The gateway takes a lease, reports, reads the route, and opens.', becomesActive('daemon'), opens),
@@ -39,7 +39,7 @@ const move: Scenario<null> = {
 const silentGateway: Scenario<null> = {
   name: 'silent-gateway',
   about: 'A partitioned gateway disconnects by itself, before the daemon stops waiting for it.',
-  lab: exposureLab({ daemons: 1 }),
+  lab: routeLab({ daemons: 1 }),
   beginning: 'Epoch 1 routes to a.',
   beats: [
     beat('The gateway opens.', becomesActive('daemon'), opens),
@@ -58,7 +58,7 @@ const silentGateway: Scenario<null> = {
 const takeover: Scenario<null> = {
   name: 'takeover',
   about: 'A daemon crashes between closing and opening; its successor resumes from the stored epoch.',
-  lab: exposureLab(),
+  lab: routeLab(),
   beginning: 'Epoch 1 routes to a. Two daemons compete for the lease.',
   beats: [
     beat('Daemon 1 is active, daemon 2 is on standby.', becomesActive('daemon 1'), deliver('takeCharge', 'daemon 2', store)),
@@ -88,7 +88,7 @@ const takeover: Scenario<null> = {
 const lateWrite: Scenario<null> = {
   name: 'late-write',
   about: 'A write that timed out arrives late and has no effect.',
-  lab: exposureLab({ daemons: 1 }),
+  lab: routeLab({ daemons: 1 }),
   beginning: 'Epoch 1 routes to a.',
   beats: [
     beat(
@@ -108,4 +108,4 @@ const lateWrite: Scenario<null> = {
   ],
 };
 
-export const exposureScenarios: readonly Scenario<null>[] = [move, silentGateway, takeover, lateWrite];
+export const routeScenarios: readonly Scenario<null>[] = [move, silentGateway, takeover, lateWrite];
