@@ -8,8 +8,7 @@ import time
 
 from jupyter_client.jsonutil import json_default
 from jupyter_server.services.contents.largefilemanager import AsyncLargeFileManager
-
-from regent_contents import AtomicContentsManager
+from regent_jupyter.contents.manager import AtomicContentsManager
 
 # The second mount is below the first, whose lookups must not count.
 root = f"/proc/self/fd/{os.open(sys.argv[2], os.O_PATH)}/notebooks"

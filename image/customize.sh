@@ -29,8 +29,8 @@ chroot "$root" /usr/bin/python3 -m venv --without-pip /opt/jupyter
 # --no-deps: the lists are complete, and leave out on purpose what only slows the start (see there). pip stays, for `%pip install`.
 chroot "$root" /opt/jupyter/bin/python "$(cd "$root" && echo tmp/wheels/pip-*.whl)/pip" --isolated install \
   --quiet --no-index --find-links /tmp/wheels --no-deps --no-cache-dir --no-compile \
-  $(cd "$root" && for list in tmp/wheels/*.txt; do echo "-r /$list"; done | grep -vE 'requirements-(widgets|uv)')
-for name in widgets uv; do
+  $(cd "$root" && for list in tmp/wheels/*.txt; do echo "-r /$list"; done | grep -vE 'requirements-(widgets|uv|build)')
+for name in widgets uv build; do
   chroot "$root" /opt/jupyter/bin/python -B -m pip --isolated install --quiet --no-index --find-links /tmp/wheels --no-deps --no-cache-dir \
     --no-compile --target /opt/$name -r /tmp/wheels/requirements-$name.txt
 done

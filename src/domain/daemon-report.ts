@@ -1,4 +1,4 @@
-/** What the active daemon tells the serving Jupyter, whose status bar cannot ask the control plane. regent_status.py reads it. */
+/** What the active daemon tells the serving Jupyter, whose status bar cannot ask the control plane. server/status.py reads it. */
 export interface DaemonReport {
   /** `ClusterStatus.whole`. */
   readonly isHealthy: boolean;

@@ -1,4 +1,4 @@
-/** A Jupyter's statement that its container holds the serving lease. `regent_lease_proof.py` is the container's side. */
+/** A Jupyter's statement that its container holds the serving lease. `lease/proof.py` is the container's side. */
 import { parseObject, type JupyterRoute } from './jupyter-route.ts';
 import { servingLeaseMs } from './right-to-serve.ts';
 

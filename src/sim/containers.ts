@@ -87,7 +87,7 @@ const deathDetectionMs = 5;
 /** Interval at which `startJupyter` restarts a Jupyter that failed to start, as in the SSH adapter. */
 const jupyterRestartMs = 1_000;
 
-/** How long an initial member waits for the share, as in regent_etcd_seed.py. */
+/** How long an initial member waits for the share, as in etcd/seed.py. */
 const seedWaitMs = 12_000;
 
 const addressAt = (k: number): string => `10.60.${k >> 8}.${k & 255}`;

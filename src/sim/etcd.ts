@@ -221,7 +221,7 @@ export class SimEtcd {
     return revision;
   }
 
-  /** Derives a new cluster's first revision from the clock, as regent_etcd_seed.py does. */
+  /** Derives a new cluster's first revision from the clock, as etcd/seed.py does. */
   #bumped(log: Log): Log {
     return { ...log, revision: Math.max(log.revision + 1, Math.floor(this.#clock.now()) * 100) };
   }

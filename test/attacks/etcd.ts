@@ -54,7 +54,7 @@ export function etcdAttacks(): void {
     assert.match((await inside(id, readJsonWithoutLogin)).out, /user name is empty|permission denied/);
     const asServer = 'pem=$(sed -n s/^ETCD_CERT_FILE=//p /etc/regent/etcd.env); etcdctl --cert $pem --key $pem get /regent/serves';
     assert.match((await inside(id, asServer, '0:0')).err, /etcdserver: permission denied/);
-    const asUpkeep = `cd /usr/lib/regent/python && python3 -Bc 'import regent_etcd_client as c; print(c.Client().call("maintenance/status"))'`;
+    const asUpkeep = `cd /usr/lib/regent/python && python3 -Bc 'from regent_jupyter.etcd import client as c; print(c.Client().call("maintenance/status"))'`;
     for (const each of [id, await follower()]) assert.match((await inside(each, asUpkeep, '0:0')).out, /dbSizeInUse/);
     assert.equal((await inside(id, probeWithoutCertificate)).out, '');
     assert.equal((await inside(id, 'etcdctl get /regent/serves', '0:0')).status, 0, 'control: root may read the key');

@@ -8,9 +8,8 @@ import os
 from pathlib import Path
 from unittest.mock import patch
 
+from regent_jupyter.contents.manager import AtomicContentsManager
 from tornado.web import HTTPError
-
-from regent_contents import AtomicContentsManager
 
 manager = AtomicContentsManager(root_dir="/shared")
 

@@ -128,7 +128,7 @@ function cases(): void {
     for (const folder of notebooks) await api('PUT', `/api/contents/${folder}`, { type: 'directory' });
     const code = `import os
 parent = open(f"/proc/{os.getppid()}/cmdline").read()
-print(os.path.basename(os.getcwd()), os.path.basename(__session__), parent.count("regent_supervisor"))`;
+print(os.path.basename(os.getcwd()), os.path.basename(__session__), parent.count("regent-supervisor"))`;
     assert.deepEqual(
       await Promise.all(notebooks.map((name) => run(code, `${name}/${name}.ipynb`))),
       notebooks.map((name) => `${name} ${name}.ipynb 1`),
@@ -136,7 +136,7 @@ print(os.path.basename(os.getcwd()), os.path.basename(__session__), parent.count
   });
 
   test('the spare kernel becomes the next kernel, and is replaced when it dies or the packages of the user change', async () => {
-    const spare = (): string => node.inside('pgrep -f "^[^ ]*python -m regent_spare_kernel"; true').trim();
+    const spare = (): string => node.inside('pgrep -f "^[^ ]*python -m regent_jupyter.kernels.spare"; true').trim();
     const next = (former: string): Promise<string> =>
       until('there is a new spare kernel', () => (['', former].includes(spare()) ? null : spare()), 30_000, 100);
     const first = await next('');

@@ -108,7 +108,7 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     await save('expired', 'old');
     await save('expired', 'begun', 1);
     asUser('touch -d "2 days ago" /shared/.jupyter/staging/upload-*');
-    asUser('PYTHONPATH=/usr/lib/regent/python /usr/bin/python3 -Bc "import regent_atomic; regent_atomic._sweep()"');
+    asUser('PYTHONPATH=/usr/lib/regent/python /usr/bin/python3 -Bc "from regent_jupyter.contents import atomic; atomic._sweep()"');
     await assert.rejects(save('expired', 'end', -1), /: 409 /);
     assert.equal(read('expired'), 'old');
   });

@@ -66,7 +66,9 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   const prepareHome = [...asUser, '/usr/lib/regent/prepare-home'];
   const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-Bc', program];
   const save = (name: string): string[] =>
-    python(`from regent_atomic import replacing\nwith replacing("/shared/${name}") as path, open(path, "w") as file: file.write("new")`);
+    python(
+      `from regent_jupyter.contents.atomic import replacing\nwith replacing("/shared/${name}") as path, open(path, "w") as file: file.write("new")`,
+    );
 
   test('does not move the notebooks aside, nor a link to them', async () => {
     for (const setup of ['mkdir notebooks', 'mkdir data; ln -s data notebooks'])
@@ -125,7 +127,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
     fillShare(`mkdir -p .regent/snapshots; printf keys > .regent/snapshots/${name}`);
     execFileSync('chown', ['-R', '0:0', onShare('.regent')]);
     const seed = [
-      'import regent_etcd_seed as seed',
+      'from regent_jupyter.etcd import seed',
       'seed.SCRATCH.mkdir()',
       'seed.install = lambda database, *_: print(database.read_text())',
       'print(seed.from_snapshot(b"key", 0)["skipped"])',
@@ -145,7 +147,8 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
 
   test('does not make an upload succeed without its file', async () => {
     const staged = `.jupyter/staging/upload-${execFileSync('sha256sum', { input: '/shared/file', encoding: 'utf8' }).slice(0, 64)}`;
-    const upload = 'from regent_uploads import Upload; u = Upload("/shared/file"); u.add(1, b"ne"); u.add(-1, b"w"); u.finish()';
+    const upload =
+      'from regent_jupyter.contents.uploads import Upload; u = Upload("/shared/file"); u.add(1, b"ne"); u.add(-1, b"w"); u.finish()';
     await failEachLookup('printf old > file', [staged], python(upload), (exitCode) => {
       assert.equal(read('file'), exitCode === 0 ? 'new' : 'old');
     });

@@ -10,11 +10,10 @@ from unittest.mock import patch
 
 from jupyter_server.services.contents.filemanager import AsyncFileContentsManager
 from nbformat.sign import NotebookNotary
-from tornado.web import HTTPError
-
-from regent_contents import AtomicContentsManager
+from regent_jupyter.contents.manager import AtomicContentsManager
+from regent_jupyter.versions.manager import VersionedContentsManager
 from regent_signatures import FolderSignatureStore
-from regent_versions.manager import VersionedContentsManager
+from tornado.web import HTTPError
 
 ROOT = "/mnt/regent/share/notebooks"
 notary = NotebookNotary(secret=b"secret", store_factory=FolderSignatureStore)

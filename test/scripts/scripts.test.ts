@@ -23,7 +23,7 @@ const checks = [
   {
     lint: pyright,
     language: 'python',
-    scope: /^(src|image|packages)\//,
+    scope: /^(src|image(?!\/python\/tests)|packages)\//,
     sample: '#!/usr/bin/python3 -I\nimport regent_sockets\nfrom jupyter_server.utils import url_path_join\n',
     defect: 'path: int = url_path_join("a")\n',
     finding: /reportAssignmentType/,

@@ -1,4 +1,4 @@
-/** What the page exchanges with regent_outputs. A run is one execution of one cell, named by the id of its request. */
+/** What the page exchanges with regent_jupyter/outputs. A run is one execution of one cell, named by the id of its request. */
 import { Notification } from '@jupyterlab/apputils';
 import type { IOutput } from '@jupyterlab/nbformat';
 import type { KernelMessage } from '@jupyterlab/services';

@@ -1,4 +1,4 @@
-/** Kept outputs in the page. The server's side is regent_outputs. */
+/** Kept outputs in the page. The server's side is regent_jupyter/outputs. */
 import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { NotebookActions, type INotebookModel, type NotebookPanel } from '@jupyterlab/notebook';
 import { KernelConnection } from '@jupyterlab/services';

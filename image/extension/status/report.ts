@@ -1,4 +1,4 @@
-/** Turns the response of regent_status.py into text. */
+/** Turns the response of server/status.py into text. */
 
 interface Variables {
   readonly state: 'off' | 'saving' | 'saved' | 'partial' | 'failed';

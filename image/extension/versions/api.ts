@@ -1,4 +1,4 @@
-/** The routes of regent_versions/handlers.py. */
+/** The routes of regent_jupyter/versions/handlers.py. */
 import { request } from '../request.ts';
 
 export interface Version {

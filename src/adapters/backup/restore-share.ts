@@ -15,7 +15,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 
 const run = promisify(execFile);
 const ownFolder = '.regent';
-/** The staging folder of a restore. regent_archive.py refuses to back up the share while it exists. */
+/** The staging folder of a restore. backup/archive.py refuses to back up the share while it exists. */
 const stagingOf = (share: string): string => join(share, ownFolder, 'restore');
 
 /** @throws {RegentError} `REGENT_CLUSTER_EXISTS` if the share has data, other than from an unfinished restore of that backup */

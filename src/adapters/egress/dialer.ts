@@ -33,7 +33,7 @@ const socketOptions = {
   autoSelectFamilyAttemptTimeout: 2_000,
 };
 
-/** The message is one line of ASCII. regent_egress.py recognizes it by the words "Regent's egress". */
+/** The message is one line of ASCII. container/egress.py recognizes it by the words "Regent's egress". */
 export class ProxyFailure extends Error {
   readonly status: number;
 

@@ -12,7 +12,7 @@ export interface TunnelLogin {
   readonly fingerprint: string;
 }
 
-/** Read by regent_egress.py. */
+/** Read by container/egress.py. */
 const socketPath = '/run/regent/egress.sock';
 const maxConnections = 256;
 const setupTimeoutMs = 10_000;

@@ -147,7 +147,7 @@ export function createEtcdCluster(members: Pick<EtcdAuthority, 'issueClient'>): 
 /** The container's space monitor can raise the alarm again between two attempts. */
 const quotaAttempts = 4;
 
-/** Clears the quota alarm for one write. etcd's own quota leaves room for it, and regent_etcd_space.py raises the alarm again. */
+/** Clears the quota alarm for one write. etcd's own quota leaves room for it, and etcd/space.py raises the alarm again. */
 async function despiteQuota<T>(client: Etcd3, shortDeadline: () => { deadline: number }, write: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -8,7 +8,7 @@ import { script } from './scripts.ts';
 
 type EtcdCommands = Pick<NodeShell, 'startEtcd' | 'rebuildEtcd' | 'readEtcdUsage' | 'listSnapshots' | 'saveSnapshot' | 'restoreSnapshot'>;
 
-/** These paths also appear in the image's `etcdctl` wrapper and in regent_etcd_client.py. */
+/** These paths also appear in the image's `etcdctl` wrapper and in etcd/client.py. */
 export const etcdFiles = {
   authority: '/etc/regent/etcd_ca.pem',
   own: '/etc/regent/etcd_server.pem',

@@ -16,7 +16,7 @@ export interface JupyterOptions {
   readonly baseUrl?: string;
   /** Which kernels save their variables. Default: those that load the extension. */
   readonly checkpoints?: 'opt-in' | 'all';
-  /** For these three settings, regent_settings.py has the defaults. */
+  /** For these three settings, container/settings.py has the defaults. */
   readonly keepOutputs?: 'on' | 'off' | undefined;
   readonly versionsSizeMib?: number | undefined;
   readonly timezone?: string | undefined;

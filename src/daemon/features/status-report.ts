@@ -5,7 +5,7 @@ import type { Node } from '../../ports/node-shell.ts';
 import type { Feature } from '../context.ts';
 import { storedNodesReader } from '../stored-nodes.ts';
 
-/** regent_status.py calls the daemon unresponsive after 20 s without a report. */
+/** server/status.py calls the daemon unresponsive after 20 s without a report. */
 const reportEveryMs = 5_000;
 /** How soon a new leader gets its first report. */
 const checkEveryMs = 1_000;

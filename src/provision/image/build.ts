@@ -25,6 +25,7 @@ import {
   renewedFile,
   rootfsDirectory,
   defaultPackages,
+  wheelSources,
   type NodeImage,
   type NotebookPackages,
 } from './image.ts';
@@ -96,6 +97,7 @@ async function packArchive(cache: string, image: NodeImage, renewed: string | un
   await inTemporaryFolder(cache, async (folder) => {
     const rootfs = join(folder, 'rootfs');
     await cp(rootfsDirectory, rootfs, { recursive: true, verbatimSymlinks: true });
+    await run(join(imageSources, 'install-wheel.sh'), [image.basePath, rootfs, ...wheelSources], { folder });
     await buildExtension(rootfs);
     await packLayer(rootfs, join(folder, 'rootfs.tar'));
     const tars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath, join(folder, 'rootfs.tar')].filter(

@@ -51,9 +51,9 @@ export function pythonLocks(kind: NotebookPackages['kind']): readonly string[] {
   );
 }
 
-/** All Python packages of the base. Unlike those of `pythonLocks`, the widgets and uv do not constrain the user's requirements. */
+/** All Python packages of the base. Only those of `pythonLocks` constrain the user's requirements. */
 export function baseLocks(kind: NotebookPackages['kind']): readonly string[] {
-  return [...pythonLocks(kind), join(imageSources, 'requirements-widgets.txt'), join(imageSources, 'requirements-uv.txt')];
+  return [...pythonLocks(kind), ...['widgets', 'uv', 'build'].map((name) => join(imageSources, `requirements-${name}.txt`))];
 }
 
 /** Regent's own files, which go into the top layer unchanged. */
@@ -61,6 +61,12 @@ export const rootfsDirectory: string = join(imageSources, 'rootfs');
 
 /** The sources of the JupyterLab extension, which is built into the top layer. */
 export const extensionDirectory: string = join(imageSources, 'extension');
+
+/** The Python distribution, whose wheel is installed into the top layer. */
+export const pythonDirectory: string = join(imageSources, 'python');
+
+/** The wheel's inputs, without those in `rootfsDirectory`. */
+export const wheelSources: readonly string[] = ['pyproject.toml', 'src', 'forwarding'].map((entry) => join(pythonDirectory, entry));
 
 export interface NodeImage {
   /** Name in the Docker engine, `regent-node:<hash>`. */
@@ -108,7 +114,8 @@ export function nodeImage(
   const etcdHash = shortDigest(etcd);
 
   const image = createHash('sha256').update(`${baseHash} ${etcdHash} ${archiveLayout}`).update(JSON.stringify(imageConfig));
-  for (const file of [...filesUnder(rootfsDirectory), ...filesUnder(extensionDirectory), join(import.meta.dirname, 'extension.ts')]) {
+  const builders = [join(import.meta.dirname, 'extension.ts'), join(imageSources, 'install-wheel.sh')];
+  for (const file of [rootfsDirectory, extensionDirectory, ...wheelSources, ...builders].flatMap(filesUnder)) {
     const executable = (statSync(file).mode & 0o100) !== 0;
     image.update(`\0${relative(rootfsDirectory, file)}\0${executable ? 'x' : '-'}\0`).update(readFileSync(file));
   }
@@ -151,9 +158,11 @@ export const imageConfig = {
   StopSignal: 'SIGTERM',
 };
 
-function filesUnder(directory: string): string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => !entry.isDirectory())
+/** Ignores bytecode, which tests leave beside the sources. */
+function filesUnder(path: string): string[] {
+  if (!statSync(path).isDirectory()) return [path];
+  return readdirSync(path, { recursive: true, withFileTypes: true })
+    .filter((entry) => !entry.isDirectory() && basename(entry.parentPath) !== '__pycache__')
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
 }

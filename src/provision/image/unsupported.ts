@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UsageError } from '../../domain/errors.ts';
-import { nodeImage, rootfsDirectory, type NotebookPackages } from './image.ts';
+import { nodeImage, pythonDirectory, type NotebookPackages } from './image.ts';
 
 interface Feature {
   /** Normalized names. */
@@ -11,7 +11,7 @@ interface Feature {
 }
 
 /** The containers read the same list. */
-const listFile = join(rootfsDirectory, 'usr/lib/regent/python/regent_packages/unsupported.json');
+const listFile = join(pythonDirectory, 'src/regent_jupyter/packages/unsupported.json');
 
 /** @param text requirements, or their lock file */
 function unsupportedIn(text: string): readonly Feature[] {

@@ -12,7 +12,7 @@ export interface Installation {
 
 /** These determine everything else: the lock file pins Node and the modules, and `image` pins etcd's minor release. */
 const sources = ['package.json', 'package-lock.json', 'src', 'tools', 'image', 'packages/inspector/package.json', 'packages/inspector/src'];
-const notSource = /^\.|^__pycache__$|~$/;
+const notSource = /^\.|^(__pycache__|tests)$|~$/;
 /** Nested modules have their own entries in the lock file. */
 const notLoaded = /^node_modules$|\.(map|[cm]?ts)$/;
 const page = 'node_modules/.regent-page';

@@ -23,7 +23,8 @@ export function archiver(share: string, { isMounted = true, wrapper = '' } = {})
   const snapshot = newFolder();
   mkdirSync(join(snapshot, '.regent/snapshots'), { recursive: true });
   writeFileSync(join(snapshot, '.regent/snapshots/new.db'), 'keys');
-  const python = 'from regent_archive import *; enter_share(sys.argv[1]); print(write_archive(sys.argv[2]), file=sys.stderr)';
+  const python =
+    'from regent_jupyter.backup.archive import *; enter_share(sys.argv[1]); print(write_archive(sys.argv[2]), file=sys.stderr)';
   const script = `${isMounted ? 'mount --bind "$1" "$1" &&' : ''} PYTHONPATH=$3 exec ${wrapper} python3 -B -c "$0" "$1" "$2"`;
   return ['--mount', 'sh', '-c', script, python, share, snapshot, join(rootfsDirectory, 'usr/lib/regent/python')];
 }

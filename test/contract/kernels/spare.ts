@@ -10,7 +10,7 @@ with multiprocessing.Pool(1) as pool: squares = pool.map(square, [2, 3])
 with multiprocessing.get_context("spawn").Pool(1) as pool: squares += pool.map(abs, [-5])
 status = [line for line in open("/proc/self/status") if line.startswith(("Umask", "SigBlk", "SigIgn", "SigCgt"))]
 print(json.dumps({
-    "isSpare": "regent_spare_kernel" in open("/proc/self/cmdline").read(),
+    "isSpare": "regent_jupyter.kernels.spare" in open("/proc/self/cmdline").read(),
     "random": [hash("text"), random.random(), numpy.random.rand()],
     "same": {
         "environment": {k: v for k, v in os.environ.items() if k != "COLD"}, "cwd": os.getcwd(), "path": sys.path, "status": status,

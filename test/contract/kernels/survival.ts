@@ -124,7 +124,7 @@ export function survivalCases(current: () => Fleet): void {
     const client = await KernelClient.start(fleet);
     const { taskId, address } = fleet.follower;
     const ask = (target: string): Promise<string> =>
-      client.run(`from regent_kernels import link
+      client.run(`from regent_jupyter.kernels import link
 try:
     peer = await link.connect("${target}", "${address}")
     peer.send({"purpose": "manage", "epoch": [1, 0], "endsWithServer": False})

@@ -10,10 +10,10 @@ from contextlib import suppress
 from pathlib import Path
 from unittest.mock import patch
 
-from regent_outputs import journals, store
-from regent_outputs.merge import File, merge
-from regent_outputs.notebook_file import ChangedError, NotebookFile
-from regent_outputs.runs import Piece, Run, Runs, stream
+from regent_jupyter.outputs import journals, store
+from regent_jupyter.outputs.merge import File, merge
+from regent_jupyter.outputs.notebook_file import ChangedError, NotebookFile
+from regent_jupyter.outputs.runs import Piece, Run, Runs, stream
 
 CELL = {"id": "c", "cell_type": "code", "source": "old", "metadata": {}, "outputs": [], "execution_count": None}
 NOTEBOOK = {"cells": [CELL], "metadata": {}, "nbformat": 4, "nbformat_minor": 5}

@@ -8,13 +8,12 @@ import tempfile
 from pathlib import Path
 
 import nbformat
-
-from regent_outputs import store
-from regent_outputs.area import NOTICE
-from regent_outputs.flusher import Flusher
-from regent_outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, MOST_RUNS, Journal
-from regent_outputs.notebook_file import normalized, serialized
-from regent_outputs.runs import stream
+from regent_jupyter.outputs import store
+from regent_jupyter.outputs.area import NOTICE
+from regent_jupyter.outputs.flusher import Flusher
+from regent_jupyter.outputs.journal import CELL_BYTES, KERNEL_BYTES, LEAST_CELL_BYTES, MOST_RUNS, Journal
+from regent_jupyter.outputs.notebook_file import normalized, serialized
+from regent_jupyter.outputs.runs import stream
 
 
 def parts(content, header=None, metadata=None, parent=None):

@@ -12,9 +12,9 @@ import sys
 from collections import Counter
 from dataclasses import replace
 
-from regent_outputs.ledger import Record
-from regent_outputs.merge import DROPPED, Entry, File, code_checksum, is_behind, merge, saved_entries
-from regent_outputs.runs import Piece, Run, stream
+from regent_jupyter.outputs.ledger import Record
+from regent_jupyter.outputs.merge import DROPPED, Entry, File, code_checksum, is_behind, merge, saved_entries
+from regent_jupyter.outputs.runs import Piece, Run, stream
 
 SEEDS, STEPS = 600, 50
 covered = Counter()

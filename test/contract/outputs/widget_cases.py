@@ -3,9 +3,9 @@
 import asyncio
 import json
 
-from regent_kernels.supervisor.widget_models import MOST_BYTES
-from regent_kernels.supervisor.widget_text import VIEW
-from regent_kernels.supervisor.widgets import Cause, Widgets
+from regent_jupyter.kernels.supervisor.widget_models import MOST_BYTES
+from regent_jupyter.kernels.supervisor.widget_text import VIEW
+from regent_jupyter.kernels.supervisor.widgets import Cause, Widgets
 
 CELL = {"msg_id": "cell", "msg_type": "execute_request", "session": "first"}
 CALLBACK = {"msg_id": "click", "msg_type": "comm_msg", "session": "first"}

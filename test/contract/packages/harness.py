@@ -246,7 +246,7 @@ class Container:
         """Starts regent-packages. `prepare` runs in its process first."""
 
         def main():
-            from regent_packages import command
+            from regent_jupyter.packages import command
 
             sys.argv[1:] = arguments
             prepare()
@@ -282,7 +282,7 @@ class Container:
         limit = used() + spare_mib * MIB
 
         def prepare():
-            from regent_packages import disk
+            from regent_jupyter.packages import disk
 
             disk.free_bytes = lambda: disk.reserve_bytes() + limit - used()
 

@@ -228,15 +228,15 @@ def test_a_backup_has_the_archives_of_its_manifest_although_a_package_is_upgrade
     reader, writer = os.pipe()
 
     def back_up():
-        import regent_backup
+        from regent_jupyter.backup import command
 
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
         os.dup2(writer, 1)
         scratch = tempfile.TemporaryDirectory(dir=world.folder)
         tempfile.TemporaryDirectory = lambda **_: scratch
-        regent_backup.enter_share = lambda _: os.chdir(world.home.parent)
-        regent_backup.save_snapshot = lambda _, folder: (folder / ".regent").mkdir()
-        regent_backup.main()
+        command.enter_share = lambda _: os.chdir(world.home.parent)
+        command.save_snapshot = lambda _, folder: (folder / ".regent").mkdir()
+        command.main()
 
     backup = first.fork(back_up)
     os.close(writer)
@@ -378,7 +378,7 @@ def follow(container, polls):
     """Runs the service's loop in virtual time."""
 
     def action():
-        from regent_packages import follower
+        from regent_jupyter.packages import follower
 
         now = 0
         service = follower.Follower(lambda: now)
@@ -458,7 +458,7 @@ def test_the_search_path_in_a_checkpoint_works_after_an_upgrade_and_after_a_roll
     a = world.container("a")
     kernel = a.kernel()
     old, local = (["mine", f"{venv}/{SITE}", "image"] for venv in (a.root / "shared/home/python", a.venv))
-    assert kernel(f"from regent_packages.search_path import *; print(from_stored({old}))") == str(local)
+    assert kernel(f"from regent_jupyter.packages.search_path import *; print(from_stored({old}))") == str(local)
     assert kernel(f"print(to_stored({local}))") == str(old)
     assert kernel(f"sys.path.append({old[1]!r}); print(from_stored({old}))") == str([*local[:2], *old[1:]])
 

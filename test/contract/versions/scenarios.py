@@ -14,20 +14,19 @@ from datetime import UTC, datetime
 from pathlib import Path
 from unittest.mock import patch
 
+from regent_jupyter.container import settings
+from regent_jupyter.contents.manager import AtomicContentsManager, remove_tree
+from regent_jupyter.versions import retention
+from regent_jupyter.versions.compare import compare, sections
+from regent_jupyter.versions.interim import without_versions
+from regent_jupyter.versions.manager import VersionedContentsManager
+from regent_jupyter.versions.store import FOLDER
+from regent_jupyter.versions.version import Version
 from tornado.web import HTTPError
-
-import regent_settings
-from regent_contents import AtomicContentsManager, remove_tree
-from regent_versions import retention
-from regent_versions.compare import compare, sections
-from regent_versions.interim import without_versions
-from regent_versions.manager import VersionedContentsManager
-from regent_versions.store import FOLDER
-from regent_versions.version import Version
 
 ROOT = "/mnt/regent/share/notebooks"
 MIB = 1 << 20
-regent_settings.FOLDER = Path("/tmp")
+settings.FOLDER = Path("/tmp")
 scenarios = []
 scenario = scenarios.append
 
@@ -514,7 +513,7 @@ async def unknown_limit(server):
     sh("mkdir d; touch d/a; head -c 2M /dev/urandom > d/b")
     await server.delete("d")
     Path("/tmp/versions-size").unlink()
-    with patch("regent_settings.DEFAULT_VERSIONS_MIB", 1):
+    with patch("settings.DEFAULT_VERSIONS_MIB", 1):
         await server.purge_history("d/a")
         server.maintain()
         same(len(await server.contents("d/b")), 1)

@@ -15,8 +15,8 @@ from unittest import mock
 sys.path.insert(0, sys.argv[1])
 # This module needs the Python of the image.
 sys.modules["regent_kernels.tasks"] = mock.Mock()
-from regent_kernels import share
-from regent_kernels.server import open_list
+from regent_jupyter.kernels import share
+from regent_jupyter.kernels.server import open_list
 dead = OSError(errno.ENOTCONN, "dead mount")
 open_list.RETRY_S = share.RETRY_S = 0
 ${code}`;

@@ -6,6 +6,8 @@ Before a cell returns, the kernel writes a small *head* that says which names th
 
 Stored pickles name the `make_*` and `set_*` functions of this package, so their names and signatures are part of the stored format.
 The package also runs in users' own environments, so it is limited to Python 3.10.
+
+May import: container.share, packages.search_path, regent.
 """
 
 from .startup import start

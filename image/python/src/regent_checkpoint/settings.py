@@ -14,7 +14,7 @@ from typing import Any
 
 import cloudpickle
 
-from regent_packages.search_path import from_stored, to_stored
+from regent_jupyter.packages.search_path import from_stored, to_stored
 
 from .records import describe
 

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 import regent
-from regent_kernels.share import is_outage
+from regent_jupyter.container.share import is_outage
 
 from .records import Chunk, Head, Snapshot
 

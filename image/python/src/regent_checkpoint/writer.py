@@ -22,7 +22,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import NoReturn
 
-from regent_kernels.share import is_outage
+from regent_jupyter.container.share import is_outage
 
 from . import memory
 from .debugger import UntracedThread, stop_tracing

@@ -1,3 +1,3 @@
 # shellcheck shell=sh
-# After the share was remounted, regent_remount.py sends SIGURG to each shell whose working directory is on the dead mount.
+# After the share was remounted, container/remount.py sends SIGURG to each shell whose working directory is on the dead mount.
 trap 'cd -- "$PWD"' URG

@@ -19,7 +19,7 @@ const timeZone: ValueKind<string> = {
   normalize: (text) => zoneName(text) ?? text,
 };
 
-/** regent_settings.py has the defaults. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
+/** container/settings.py has the defaults. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
 export const notebookSettings = topic('Notebooks:', [
   setting('keepOutputs', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
     help: 'write the output of cells to the notebook, even if no page is open (default: on)',

@@ -30,7 +30,7 @@ PATH_MAX = 4096
 MAX_WARNINGS = 20
 CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File shrank by .*)")
 REMOVED = re.compile(r"tar: (.*): File removed before we read it")
-# Jupyter appends to its history and expires parts of it at any time. regent_versions opens whatever such a copy holds.
+# Jupyter appends to its history and expires parts of it at any time. The version store opens whatever such a copy holds.
 HISTORY_CHANGED = re.compile(
     r"tar: \./\.jupyter/versions/.*: "
     r"(?:file changed as we read it|(?<!/index\.jsonl: )(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"

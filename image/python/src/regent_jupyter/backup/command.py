@@ -11,11 +11,11 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(__file__))
 import regent_snapshot
-from regent_archive import enter_share, write_archive
-from regent_etcd_client import retry
-from regent_packages.pin import pinned_archives
+from regent_jupyter.etcd.client import retry
+from regent_jupyter.packages.pin import pinned_archives
+
+from .archive import enter_share, write_archive
 
 QUORUM_TIMEOUT_S = 15
 
@@ -43,7 +43,3 @@ def main() -> None:
         sys.exit(error.stderr.decode(errors="replace").strip() or str(error))
     except OSError as error:
         sys.exit(str(error))
-
-
-if __name__ == "__main__":
-    main()

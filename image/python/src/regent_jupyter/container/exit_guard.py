@@ -8,7 +8,6 @@ has started Jupyter in another container.
 import os
 import select
 import signal
-import sys
 from contextlib import suppress
 
 KILL_KERNELS = "/etc/service/kernels/finish"
@@ -24,7 +23,3 @@ def main(init: int, tini: int) -> None:
     with suppress(ProcessLookupError):
         os.killpg(init, signal.SIGKILL)
     os.execv(KILL_KERNELS, [KILL_KERNELS])
-
-
-if __name__ == "__main__":
-    main(*map(int, sys.argv[1:]))

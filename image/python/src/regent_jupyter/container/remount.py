@@ -17,7 +17,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from regent_stale_mount import MOUNTINFO, SHARE, StaleProcess, mounts, stale_processes, stale_target
+from .stale_mount import MOUNTINFO, SHARE, StaleProcess, mounts, stale_processes, stale_target
 
 RETRY_S = 0.1
 # Time for processes to recover by themselves, and to close the files of a failed operation.
@@ -77,7 +77,7 @@ def watch_container(log: logging.Logger) -> None:
 def _restart_or_report(process: StaleProcess, warn: Callable[[str], None]) -> None:
     command = Path(f"/proc/{process.pid}/cmdline").read_bytes()
     is_kernel = KERNEL_ARGUMENT in command and os.getsid(process.pid) == process.pid
-    is_ipython = is_kernel and (b"regent_spare_kernel" in command or b"ipykernel" in command)
+    is_ipython = is_kernel and (b"regent_jupyter.kernels.spare" in command or b"ipykernel" in command)
     if not process.files and (is_ipython or command == b"/bin/bash\0-l\0"):
         # It is busy or waiting for input, and re-enters its directory before it runs the next command.
         return

@@ -2,7 +2,7 @@
 Finds processes that still refer to a dead mount of the share. When the storage client restarts, the share is mounted again at the same
 path, but working directories, open files and memory mappings stay on the old mount, where every access fails.
 
-Run as a program, it prints one line for each such process of the calling user.
+`main` prints one line for each such process of the calling user.
 """
 
 import errno
@@ -81,6 +81,6 @@ def stale_processes() -> list[StaleProcess]:
     return found
 
 
-if __name__ == "__main__":
+def main() -> None:
     for process in stale_processes():
         print(process.describe())

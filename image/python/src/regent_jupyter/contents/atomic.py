@@ -16,7 +16,7 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, Any
 
-from regent_kernels.share import is_outage
+from regent_jupyter.container.share import is_outage
 
 STAGING = "/shared/.jupyter/staging"
 UPLOAD_PREFIX = "upload-"

@@ -23,10 +23,11 @@ from jupyter_server.utils import ApiPath, to_os_path
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_atomic import KeepPrevious, replacement_file, replacing, staged_path
-from regent_kernels.share import is_outage
-from regent_listing import describe_file, list_folder
-from regent_uploads import FIRST, LAST, OutOfOrderError, Upload
+from regent_jupyter.container.share import is_outage
+
+from .atomic import KeepPrevious, replacement_file, replacing, staged_path
+from .listing import describe_file, list_folder
+from .uploads import FIRST, LAST, OutOfOrderError, Upload
 
 Model = dict[str, Any]
 

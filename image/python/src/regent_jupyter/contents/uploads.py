@@ -10,7 +10,7 @@ import shutil
 from contextlib import suppress
 from typing import NamedTuple
 
-from regent_atomic import STAGING, UPLOAD_PREFIX, KeepPrevious, commit, replacing, staging_folder, writable_target
+from .atomic import STAGING, UPLOAD_PREFIX, KeepPrevious, commit, replacing, staging_folder, writable_target
 
 FIRST, LAST = 1, -1
 

@@ -3,10 +3,10 @@
 import asyncio
 from contextlib import suppress
 
-from regent_hostnames import task_ids
-from regent_kernels.link import CONNECT_TIMEOUT_S, Link
-from regent_kernels.server.host import Host
-from regent_kernels.server.registry import registry
+from regent_jupyter.container.hostnames import task_ids
+from regent_jupyter.kernels.link import CONNECT_TIMEOUT_S, Link
+from regent_jupyter.kernels.server.host import Host
+from regent_jupyter.kernels.server.registry import registry
 
 LOOPBACK = ("localhost", "127.0.0.1", "0.0.0.0")
 

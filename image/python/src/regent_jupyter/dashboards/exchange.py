@@ -10,8 +10,8 @@ from http import HTTPStatus
 from tornado.httputil import HTTPHeaders, HTTPInputError
 from tornado.iostream import IOStream
 
-from regent_kernels.link import Link
-from regent_kernels.tasks import spawn
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.kernels.link import Link
 
 from . import heads
 from .tunnel import CHUNK_BYTES

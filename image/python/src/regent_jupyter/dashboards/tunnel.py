@@ -7,8 +7,8 @@ import socket
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from regent_kernels.link import CONNECT_TIMEOUT_S, PORT, Link
-from regent_kernels.tasks import spawn
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.kernels.link import CONNECT_TIMEOUT_S, PORT, Link
 from regent_sockets import listeners
 
 CONFIG = Path("/etc/regent/jupyter_server_config.json")

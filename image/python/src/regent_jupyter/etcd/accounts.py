@@ -5,7 +5,8 @@ import subprocess
 from collections.abc import Iterator
 
 from regent_etcd import encoded
-from regent_etcd_client import ROOT_PASSWORD, Client, Json, RefusedError
+
+from .client import ROOT_PASSWORD, Client, Json, RefusedError
 
 # The serving lease, and the probes of `chaos` and `verify`. Sorted.
 RESERVED_PREFIXES = (b"/regent/", b"regent-chaos/", b"regent-verify/")

@@ -4,8 +4,9 @@ import hashlib
 from collections.abc import Iterable, Iterator
 
 from regent_etcd import decoded, encoded
-from regent_etcd_client import Client, Json, RefusedError, retry
-from regent_etcd_space import clear_alarms
+
+from .client import Client, Json, RefusedError, retry
+from .space import clear_alarms
 
 # Names the Jupyter that may serve now: src/domain/right-to-serve.ts.
 SERVING_LEASE = b"/regent/serves"

@@ -17,9 +17,9 @@ import time
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(__file__))
 import regent_snapshot
-from regent_etcd_client import Json, private_etcd, retry
+
+from .client import Json, private_etcd, retry
 
 MEMBER = Path("/var/lib/etcd/member")
 SCRATCH = Path("/var/lib/etcd-seed")
@@ -112,7 +112,3 @@ def main() -> None:
         sys.exit(error.stderr.decode(errors="replace").strip()[-300:])
     finally:
         shutil.rmtree(SCRATCH, ignore_errors=True)
-
-
-if __name__ == "__main__":
-    main()

@@ -7,7 +7,7 @@ the daemon can always clear the alarm for the one write that a failover needs.
 
 import time
 
-from regent_etcd_client import Client, Json, RefusedError
+from .client import Client, Json, RefusedError
 
 DEFRAGMENT_EVERY_S = 10
 REMEASURE_EVERY_S = 2

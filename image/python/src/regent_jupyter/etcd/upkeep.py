@@ -2,19 +2,18 @@
 
 import os
 import subprocess
-import sys
 import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(__file__))
 from regent_etcd import settings
-from regent_etcd_accounts import enable_authentication, reset_root_password
-from regent_etcd_client import FAILURES, Client, RefusedError
-from regent_etcd_space import Space, is_leader
-from regent_etcd_status import serve_status
-from regent_etcd_usage import REQUEST, detect_writes, record_use
-from regent_inotify import FolderWatch
+from regent_jupyter.container.inotify import FolderWatch
+
+from .accounts import enable_authentication, reset_root_password
+from .client import FAILURES, Client, RefusedError
+from .space import Space, is_leader
+from .status import serve_status
+from .usage import REQUEST, detect_writes, record_use
 
 DATABASE = Path("/var/lib/etcd/member/snap/db")
 JOINED = Path("/run/regent/etcd-joined")

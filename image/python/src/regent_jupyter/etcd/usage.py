@@ -4,20 +4,19 @@ Records whether users write to etcd. A lagging survivor cannot tell that from it
 The notebook user gets the login for writing only after the record is stored, and root's `etcdctl` waits for the same. A client with its
 own certificate bypasses that; a watch records its first write a moment later.
 
-As a program, prints `used` or `unused`, and fails if the share is unavailable.
+`main` prints `used` or `unused`, and fails if the share is unavailable.
 """
 
 import os
-import sys
 import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(__file__))
 from regent_etcd import decoded, encoded
-from regent_etcd_accounts import RESERVED_PREFIXES, notebook_password, user_ranges
-from regent_etcd_client import FAILURES, Client
 from regent_snapshot import open_folder
+
+from .accounts import RESERVED_PREFIXES, notebook_password, user_ranges
+from .client import FAILURES, Client
 
 RECORD = "etcd-in-use"
 # /usr/local/bin/etcd-login creates the first and waits for the second.
@@ -62,5 +61,5 @@ def store_record() -> None:
         os.close(folder)
 
 
-if __name__ == "__main__":
+def main() -> None:
     print("used" if LOGIN.exists() or RECORD in os.listdir(open_folder((".regent",))) else "unused")

@@ -27,7 +27,3 @@ def main() -> int:
         print(f"the kernel cannot run a cell: {reply['content'].get('evalue')}", file=sys.stderr)
         return 1
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

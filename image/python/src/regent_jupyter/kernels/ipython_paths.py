@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from IPython.core import interactiveshell
 
-from regent_stale_mount import SHARE
+from regent_jupyter.container.stale_mount import SHARE
 
 
 def _environment() -> list[str | None]:

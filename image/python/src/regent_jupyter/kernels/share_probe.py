@@ -4,8 +4,9 @@ import asyncio
 import os
 from collections.abc import Callable
 
+from regent_jupyter.container.share import HOME
+
 from .link import Json
-from .share import HOME
 
 TIMEOUT_S = 2
 

@@ -1,6 +1,6 @@
 """
 A kernel that has done everything that does not depend on its notebook, and reads the rest from standard input; see
-regent_kernels/supervisor/launcher.py. The user's settings and history are read after that.
+supervisor/launcher.py. The user's settings and history are read after that.
 """
 
 import importlib
@@ -17,7 +17,7 @@ del sys.path[0]
 from ipykernel.kernelapp import IPKernelApp  # noqa: E402
 from jupyter_client import localinterfaces  # noqa: E402
 
-import regent_ipython_paths  # noqa: E402
+from . import ipython_paths  # noqa: E402
 
 # A kernel would import these while it starts its shell.
 PRELOADED = (
@@ -49,7 +49,7 @@ class SpareKernelApp(IPKernelApp):
             with suppress(ImportError):
                 importlib.import_module(name)
         localinterfaces.local_ips()
-        regent_ipython_paths.cache_lookups()
+        ipython_paths.cache_lookups()
         launcher = importlib.util.find_spec("ipykernel_launcher")
         order = json.loads(sys.stdin.buffer.read() or sys.exit())
         with open(os.devnull) as nothing:

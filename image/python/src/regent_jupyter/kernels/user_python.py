@@ -2,7 +2,7 @@
 
 import os
 
-from regent_packages import layout
+from regent_jupyter.packages import layout
 
 USER_PYTHON = layout.PYTHON
 EXPENDABLE = "/usr/lib/regent/expendable"

@@ -3,7 +3,7 @@
 import socket
 import time
 
-from regent_lease_socket import PATH
+from .publisher import PATH
 
 ROUTE = "/.regent/lease"
 TIMEOUT_S = 0.5

@@ -1,4 +1,6 @@
 """
 Keeps the output of cells whose page is gone. The kernel supervisor records it (`journal`, `area`, `store`), and the Jupyter server merges
 it into the notebook's file (`reconciler`, `merge`, `ledger`) and shows it to other pages (`handlers`).
+
+May import: container, contents, kernels.server, versions.
 """

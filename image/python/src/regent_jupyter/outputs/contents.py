@@ -9,9 +9,9 @@ from typing import Any, override
 
 from tornado.web import HTTPError
 
-from regent_contents import Model
-from regent_kernels.tasks import spawn
-from regent_settings import keeps_outputs
+from regent_jupyter.container.settings import keeps_outputs
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.contents.manager import Model
 
 from .ledger import Record
 from .merge import DROPPED, PARTIAL, Entry, File, positions, saved_entries

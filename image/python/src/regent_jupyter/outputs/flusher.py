@@ -7,7 +7,7 @@ import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from regent_kernels.tasks import spawn
+from regent_jupyter.container.tasks import spawn
 
 from . import store
 from .journal import Journal

@@ -12,7 +12,7 @@ from jupyter_server.serverapp import ServerApp
 from jupyter_server.utils import url_path_join
 from tornado.web import HTTPError, authenticated
 
-from regent_kernels.tasks import spawn
+from regent_jupyter.container.tasks import spawn
 
 from .merge import DROPPED, Entry, is_behind
 from .reconciler import WAIT_S, Reconciler

@@ -6,8 +6,8 @@ import time
 from collections import defaultdict
 from dataclasses import replace
 
-from regent_kernels.server.host import RefusedError
-from regent_kernels.tasks import spawn
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.kernels.server.host import RefusedError
 
 from . import store
 from .ledger import Ledger

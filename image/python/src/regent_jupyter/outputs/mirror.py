@@ -4,7 +4,7 @@ import asyncio
 import time
 from dataclasses import replace
 
-from regent_kernels.server.registry import registry
+from regent_jupyter.kernels.server.registry import registry
 
 from . import store
 from .merge import Entry

@@ -13,7 +13,7 @@ from typing import cast
 from nbformat import from_dict, v4
 from nbformat.sign import NotebookNotary
 
-from regent_atomic import KeepPrevious, replacement_file, staged_path, writable_target
+from regent_jupyter.contents.atomic import KeepPrevious, replacement_file, staged_path, writable_target
 
 from .runs import Json
 

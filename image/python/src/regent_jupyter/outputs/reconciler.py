@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Any
 from weakref import WeakValueDictionary
 
-from regent_kernels.server.registry import registry
-from regent_kernels.tasks import spawn
-from regent_versions.interim import without_versions
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.kernels.server.registry import registry
+from regent_jupyter.versions.interim import without_versions
 
 from .journals import Journals
 from .ledger import Record

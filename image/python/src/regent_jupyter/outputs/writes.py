@@ -15,8 +15,8 @@ from typing import IO, Any, cast, override
 
 from tornado.web import HTTPError
 
-from regent_contents import Model
-from regent_versions.manager import VersionedContentsManager
+from regent_jupyter.contents.manager import Model
+from regent_jupyter.versions.manager import VersionedContentsManager
 
 from .notebook_file import serialized
 from .runs import Json

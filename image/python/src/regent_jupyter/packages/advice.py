@@ -5,7 +5,7 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
-from regent_hostnames import hostnames
+from regent_jupyter.container.hostnames import hostnames
 
 from . import layout, prebuilt, unsupported
 from .distributions import Installed

@@ -11,7 +11,7 @@ import os
 import sys
 from importlib import machinery
 
-from regent_packages import layout
+from . import layout
 
 # Importing `typing` would slow down the start of every Python.
 TYPE_CHECKING = False

@@ -5,10 +5,7 @@ import site
 import sys
 import time
 
-import regent_bytecode
-import regent_import_hooks
-
-from . import layout
+from . import bytecode, import_hooks, layout
 
 _PACKAGES = f"{layout.VENV}/{layout.SITE_PACKAGES}"
 # After a failed update, imports use the local copy for this long.
@@ -105,8 +102,8 @@ def _yield_to_jupyter() -> None:
 
 def _start() -> None:
     _yield_to_jupyter()
-    regent_bytecode.install()
-    regent_import_hooks.install()
+    bytecode.install()
+    import_hooks.install()
     if layout.INSTALLING in os.environ:
         return
     # sys.argv does not name the module yet. In the original it may be attached to its option, as in -Impip.

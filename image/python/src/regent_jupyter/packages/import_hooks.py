@@ -12,10 +12,10 @@ if TYPE_CHECKING:
 
 # For each module, the module and the name of the function that gets it once it has loaded.
 ADAPTERS = {
-    "jupyter_core.paths": ("regent_packages.jupyter", "find_image"),
-    "asyncssh.connection": ("regent_ssh.libraries", "adapt_asyncssh"),
-    "paramiko.client": ("regent_ssh.libraries", "adapt_paramiko"),
-    "distributed.deploy.ssh": ("regent_dashboards.dask", "adapt_ssh_cluster"),
+    "jupyter_core.paths": ("regent_jupyter.packages.jupyter", "find_image"),
+    "asyncssh.connection": ("regent_jupyter.ssh.libraries", "adapt_asyncssh"),
+    "paramiko.client": ("regent_jupyter.ssh.libraries", "adapt_paramiko"),
+    "distributed.deploy.ssh": ("regent_jupyter.dashboards.dask", "adapt_ssh_cluster"),
 }
 
 

@@ -11,7 +11,7 @@ SITE_PACKAGES = f"lib/python3.{sys.version_info.minor}/site-packages"
 IMAGE = f"{ROOT}/opt/jupyter"
 IMAGE_PYTHON = f"{IMAGE}/bin/python"
 IMAGE_PACKAGES = f"{IMAGE}/{SITE_PACKAGES}"
-MODULES = os.path.dirname(os.path.dirname(__file__))
+MODULES = __file__.rsplit("/", 3)[0]
 PROGRAMS = f"{os.path.dirname(MODULES)}/bin"
 
 HOME = f"{ROOT}/shared/home"

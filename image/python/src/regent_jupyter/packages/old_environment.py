@@ -6,7 +6,7 @@ a rollback it gets the earlier release's module, and works as before.
 import os
 import sys
 
-from regent_packages import layout
+from . import layout
 
 
 def _redirect() -> None:

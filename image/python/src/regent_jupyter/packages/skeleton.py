@@ -26,13 +26,13 @@ def create() -> None:
         (venv / folder).mkdir(parents=True, exist_ok=True)
     _write(venv / "pyvenv.cfg", _CONFIG)
     # addsitedir also runs the .pth files of the image.
-    paths = f"{layout.IMAGE_PACKAGES}\nimport site; site.addsitedir({layout.IMAGE_PACKAGES!r})\nimport regent_packages.explain\n"
+    paths = f"{layout.IMAGE_PACKAGES}\nimport site; site.addsitedir({layout.IMAGE_PACKAGES!r})\nimport regent_jupyter.packages.explain\n"
     _write(venv / layout.SITE_PACKAGES / "regent.pth", paths)
     _link(venv / "pip.conf", f"{layout.OLD_VENV}/pip.conf")
     for version in ("", "3", f"3.{sys.version_info.minor}"):
         _link(venv / f"bin/python{version}", _INTERPRETER)
         _write(venv / f"bin/pip{version}", f'#!/bin/sh\nexec {layout.PYTHON} -m pip "$@"\n', 0o755)
-    _write(venv / HOOK, f"{layout.MODULES}\nimport regent_packages.hook\n")
+    _write(venv / HOOK, f"{layout.MODULES}\nimport regent_jupyter.packages.hook\n")
 
 
 def _write(path: Path, text: str, mode: int = 0o644) -> None:

@@ -16,7 +16,7 @@ from tornado.httpserver import HTTPServer
 from tornado.ioloop import IOLoop
 from tornado.iostream import IOStream
 
-from regent_lease_proof import ROUTE, Proof
+from regent_jupyter.lease.proof import ROUTE, Proof
 
 PROOF_REQUEST = f"GET {ROUTE} ".encode()
 LONGEST_REQUEST = 4096

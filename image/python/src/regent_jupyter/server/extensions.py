@@ -11,8 +11,8 @@ from typing import Any, override
 from jupyter_server.serverapp import ServerApp
 from jupyter_server.services.contents.manager import ContentsManager
 
-from regent_kernels.tasks import spawn
-from regent_packages import unsupported
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.packages import unsupported
 
 # These do nothing without a request, and a standby needs them to prepare its first page.
 BUILT_IN = ("jupyter_server_terminals", "jupyterlab", "notebook_shim")

@@ -14,7 +14,7 @@ from jupyterlab_server import handlers, settings_handler
 from jupyterlab_server.settings_utils import save_settings
 from jupyterlab_server.workspaces_handler import WorkspacesManager
 
-from regent_atomic import replacing
+from regent_jupyter.contents.atomic import replacing
 
 
 def install() -> None:

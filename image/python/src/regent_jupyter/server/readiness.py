@@ -10,7 +10,7 @@ from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.serverapp import ServerApp
 from tornado.web import RequestHandler
 
-from regent_atomic import staged_path, writable_target
+from regent_jupyter.contents.atomic import staged_path, writable_target
 
 # Below the gateway's timeout, so that a hanging share is not reported as a frozen Jupyter.
 TIMEOUT_S = 2

@@ -15,11 +15,11 @@ from jupyter_server.utils import url_path_join
 from tornado.web import authenticated
 
 from regent_checkpoint.status import read_status
-from regent_hostnames import hostnames
-from regent_kernels.link import Json
-from regent_kernels.server.host import Host, RefusedError
-from regent_kernels.server.registry import registry
-from regent_kernels.share_probe import TIMEOUT_S, read_share, storage_state
+from regent_jupyter.container.hostnames import hostnames
+from regent_jupyter.kernels.link import Json
+from regent_jupyter.kernels.server.host import Host, RefusedError
+from regent_jupyter.kernels.server.registry import registry
+from regent_jupyter.kernels.share_probe import TIMEOUT_S, read_share, storage_state
 
 SMALLEST_CLUSTER = 3
 # Its format is src/domain/daemon-report.ts. The daemon replaces it every 5 s.

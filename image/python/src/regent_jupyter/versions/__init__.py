@@ -8,4 +8,6 @@ Earlier versions of the files that Jupyter saves and deletes. Only the Jupyter t
     trash/        deleted files and folders, unchanged
 
 A backup reads these in alphabetical order, so it finds a version that moves from `copies` or `incoming` to `objects` meanwhile.
+
+May import: container, contents.
 """

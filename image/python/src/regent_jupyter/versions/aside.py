@@ -4,7 +4,7 @@ import itertools
 import os
 import shutil
 
-from regent_atomic import staged_path, writable_target
+from regent_jupyter.contents.atomic import staged_path, writable_target
 
 from .files import status_of
 

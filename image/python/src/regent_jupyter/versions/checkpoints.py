@@ -19,9 +19,9 @@ import nbformat
 from jupyter_server.services.contents.checkpoints import AsyncCheckpoints, AsyncGenericCheckpointsMixin
 from tornado.web import HTTPError
 
-from regent_contents import AtomicCheckpoints, Model
-from regent_kernels.share import is_outage
-from regent_settings import versions_bytes
+from regent_jupyter.container.settings import versions_bytes
+from regent_jupyter.container.share import is_outage
+from regent_jupyter.contents.manager import AtomicCheckpoints, Model
 
 from . import legacy
 from .errors import http_errors

@@ -19,7 +19,7 @@ from jupyter_server.serverapp import ServerApp
 from jupyter_server.utils import url_path_join
 from tornado.web import HTTPError, authenticated
 
-from regent_settings import versions_bytes
+from regent_jupyter.container.settings import versions_bytes
 
 from . import legacy
 from .checkpoints import modified_at

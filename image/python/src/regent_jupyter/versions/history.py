@@ -9,9 +9,9 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from regent_atomic import KeepPrevious
-from regent_kernels.share import is_outage
-from regent_settings import versions_bytes
+from regent_jupyter.container.settings import versions_bytes
+from regent_jupyter.container.share import is_outage
+from regent_jupyter.contents.atomic import KeepPrevious
 
 from . import incoming, legacy, outside, retention, trash, upkeep
 from .batch import Batch, is_repeated

@@ -11,7 +11,7 @@ import shutil
 from contextlib import suppress
 from urllib.parse import unquote
 
-from regent_atomic import staged_path
+from regent_jupyter.contents.atomic import staged_path
 
 from .version import Kind
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 
-from regent_atomic import replacement_file
+from regent_jupyter.contents.atomic import replacement_file
 
 from .files import is_full, status_of, unless_full
 from .version import Version

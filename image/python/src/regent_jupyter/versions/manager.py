@@ -17,10 +17,10 @@ import nbformat
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_atomic import KeepPrevious, replacement_file
-from regent_contents import AtomicCheckpoints, AtomicContentsManager, Model, decode_file, move
-from regent_settings import versions_bytes
-from regent_uploads import LAST, Upload
+from regent_jupyter.container.settings import versions_bytes
+from regent_jupyter.contents.atomic import KeepPrevious, replacement_file
+from regent_jupyter.contents.manager import AtomicCheckpoints, AtomicContentsManager, Model, decode_file, move
+from regent_jupyter.contents.uploads import LAST, Upload
 
 from . import legacy
 from .aside import set_aside

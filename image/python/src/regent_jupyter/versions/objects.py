@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from regent_atomic import replacement_file
+from regent_jupyter.contents.atomic import replacement_file
 
 from .files import status_of, stored_bytes
 

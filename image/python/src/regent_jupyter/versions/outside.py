@@ -5,7 +5,7 @@ import stat
 from collections.abc import Iterable
 from functools import cache
 
-from regent_kernels.share import is_outage
+from regent_jupyter.container.share import is_outage
 
 from .objects import name_of_file
 from .version import Version, is_within

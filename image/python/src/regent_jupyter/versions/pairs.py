@@ -5,7 +5,7 @@ from typing import Any
 
 from tornado.web import HTTPError
 
-from regent_settings import versions_bytes
+from regent_jupyter.container.settings import versions_bytes
 
 
 async def update_pair(manager: Any, path: str) -> None:

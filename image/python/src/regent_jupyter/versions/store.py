@@ -12,8 +12,8 @@ import threading
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
-import regent_settings
-from regent_atomic import RETAIN_S, staged_bytes
+from regent_jupyter.container import settings
+from regent_jupyter.contents.atomic import RETAIN_S, staged_bytes
 
 from . import copies, incoming, legacy, outside, retention, trash
 from .batch import Batch
@@ -332,7 +332,7 @@ def _free_bytes() -> int:
 
 def _limit_bytes() -> int:
     """The daemon of an earlier release installs no setting. The default would then cut down a history that has a larger limit."""
-    return regent_settings.versions_bytes() if (regent_settings.FOLDER / "versions-size").exists() else sys.maxsize
+    return settings.versions_bytes() if (settings.FOLDER / "versions-size").exists() else sys.maxsize
 
 
 def _age(index: Index, last_saves: list[Version]) -> None:

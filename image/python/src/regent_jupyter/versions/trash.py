@@ -6,7 +6,7 @@ from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
-from regent_contents import remove_tree
+from regent_jupyter.contents.manager import remove_tree
 
 from . import retention
 from .files import BLOCK_BYTES, status_of, stored_bytes

@@ -3,7 +3,7 @@
 import threading
 import time
 
-from regent_atomic import RETAIN_S
+from regent_jupyter.contents.atomic import RETAIN_S
 
 from .files import status_of
 from .store import FOLDER, Store, log

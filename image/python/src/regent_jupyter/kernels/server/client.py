@@ -17,8 +17,9 @@ from jupyter_client.asynchronous.client import AsyncKernelClient
 from jupyter_client.session import DELIM, Session
 from traitlets import default
 
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json, Link
-from ..tasks import spawn
 from .registry import registry
 
 RETRY_S = 0.2

@@ -5,9 +5,10 @@ import itertools
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 
+from regent_jupyter.container.tasks import spawn
+
 from .. import link
 from ..link import Json, Link
-from ..tasks import spawn
 
 FIRST_RETRY_S, SLOWEST_RETRY_S = 0.05, 1
 

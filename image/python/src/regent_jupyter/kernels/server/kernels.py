@@ -11,8 +11,9 @@ from jupyter_server.prometheus.metrics import KERNEL_CURRENTLY_RUNNING_TOTAL
 from jupyter_server.services.kernels.kernelmanager import AsyncMappingKernelManager, ServerKernelManager
 from traitlets import default
 
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json
-from ..tasks import spawn
 from .client import RelayedClient
 from .provisioner import SupervisedProvisioner
 from .registry import registry

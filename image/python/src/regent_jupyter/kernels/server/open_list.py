@@ -9,9 +9,10 @@ import os
 from collections.abc import Callable
 from typing import Any
 
+from regent_jupyter.container.share import is_outage
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json
-from ..share import is_outage
-from ..tasks import spawn
 
 PATH = "/shared/.jupyter/open.json"
 RETRY_S = 1

@@ -8,8 +8,9 @@ import socket
 from collections import Counter
 from collections.abc import Callable, Sequence
 
+from regent_jupyter.container.tasks import Changes, spawn
+
 from ..link import Json, Link
-from ..tasks import Changes, spawn
 from . import open_list, placement
 from .host import Host
 

@@ -16,8 +16,9 @@ from tornado.iostream import IOStream
 from tornado.web import HTTPError
 from tornado.websocket import WebSocketClosedError
 
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json, Link
-from ..tasks import spawn
 from .registry import registry
 
 REACHABLE_TIMEOUT_S, PREVIOUS_TIMEOUT_S = 60, 15

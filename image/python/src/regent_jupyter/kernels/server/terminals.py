@@ -10,8 +10,9 @@ import terminado.websocket
 from jupyter_server_terminals.handlers import TermSocket
 from jupyter_server_terminals.terminalmanager import TerminalManager
 
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json
-from ..tasks import spawn
 from .host import RefusedError
 from .open_list import terminal_record
 from .provisioner import additions

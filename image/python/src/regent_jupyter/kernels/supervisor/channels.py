@@ -15,8 +15,9 @@ from pathlib import Path
 import zmq
 import zmq.asyncio
 
+from regent_jupyter.container.tasks import spawn
+
 from ..link import Json
-from ..tasks import spawn
 
 DELIMITER = b"<IDS|MSG>"
 SOCKET_TYPES = {"shell": zmq.DEALER, "control": zmq.DEALER, "stdin": zmq.DEALER, "iopub": zmq.SUB}

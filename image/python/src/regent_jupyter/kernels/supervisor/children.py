@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from regent_settings import timezone_environment
+from regent_jupyter.container.settings import timezone_environment
 
 PR_SET_CHILD_SUBREAPER = 36
 EGRESS_ENVIRONMENT = Path("/etc/regent/egress.env")

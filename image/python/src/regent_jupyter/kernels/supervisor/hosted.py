@@ -7,8 +7,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
+from regent_jupyter.container.tasks import Changes, spawn
+
 from ..link import Json, Link
-from ..tasks import Changes, spawn
 from .backlog import Backlog, Entry
 from .children import Child
 

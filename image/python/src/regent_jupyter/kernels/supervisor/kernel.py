@@ -10,11 +10,11 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-import regent_settings
-from regent_outputs.flusher import Flusher
+from regent_jupyter.container import settings
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.outputs.flusher import Flusher
 
 from ..link import Json
-from ..tasks import spawn
 from .backlog import Backlog, Entry
 from .channels import Channels, message
 from .hosted import Client, Hosted
@@ -103,7 +103,7 @@ class Kernel(Hosted):
             self.send(header["channel"], client.owner, parts)
             if header["channel"] == "stdin":
                 self.journal.on_input_reply(parts)
-            elif header["channel"] == "shell" and regent_settings.keeps_outputs():
+            elif header["channel"] == "shell" and settings.keeps_outputs():
                 self.journal.on_request(client.owner, parts, self.record["sessions"], self.record.get("fileless", ()))
 
     def answer(self, run_id: str, prompt_id: str, value: str) -> None:

@@ -11,15 +11,15 @@ import subprocess
 from contextlib import suppress
 from typing import NamedTuple
 
-from regent_packages import layout
+from regent_jupyter.container.share import wait_for_mount
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.packages import layout
 
-from ..share import wait_for_mount
-from ..tasks import spawn
 from ..user_python import EXPENDABLE, USER_PYTHON, user_command
 from .children import Child, Children, environment, existing_folder
 
-# regent_remount.py recognizes kernels by the last argument.
-SPARE = [EXPENDABLE, USER_PYTHON, "-m", "regent_spare_kernel", "-f", "/run/regent/jupyter/kernel-spare"]
+# container/remount.py recognizes kernels by the last argument.
+SPARE = [EXPENDABLE, USER_PYTHON, "-m", "regent_jupyter.kernels.spare", "-f", "/run/regent/jupyter/kernel-spare"]
 IPYKERNEL = [USER_PYTHON, "-m", "ipykernel_launcher"]
 # Any other variable might have changed how the interpreter starts.
 LATE_VARIABLES = {"JPY_SESSION_NAME", "REGENT_RESTORE"}

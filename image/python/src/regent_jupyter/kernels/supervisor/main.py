@@ -8,10 +8,11 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
-import regent_remount
-from regent_dashboards.links import link_environment
-from regent_kernels.link import PORT, SOCKET, tls_context
-from regent_kernels.supervisor.service import Service, log
+from regent_jupyter.container import remount
+from regent_jupyter.dashboards.links import link_environment
+from regent_jupyter.kernels.link import PORT, SOCKET, tls_context
+
+from .service import Service, log
 
 CONFIG = Path("/etc/regent/jupyter_server_config.json")
 RETRY_S = 0.2
@@ -27,12 +28,13 @@ async def listen_to_other_containers(service: Service) -> asyncio.Server:
         await asyncio.sleep(RETRY_S)
 
 
-async def main() -> None:
+async def serve() -> None:
     logging.basicConfig(format="kernels: %(message)s")
     service = Service()
-    regent_remount.watch_container(log)
+    remount.watch_container(log)
     async with await asyncio.start_unix_server(service.accept, SOCKET):
         await (await listen_to_other_containers(service)).serve_forever()
 
 
-asyncio.run(main())
+def main() -> None:
+    asyncio.run(serve())

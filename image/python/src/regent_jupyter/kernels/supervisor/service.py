@@ -6,11 +6,11 @@ from contextlib import closing, suppress
 
 import regent_sessions
 from regent_checkpoint.memory import available_bytes
-from regent_dashboards.tunnel import serve_port
+from regent_jupyter.container.tasks import spawn
+from regent_jupyter.dashboards.tunnel import serve_port
 
 from ..link import Json, Link
 from ..share_probe import storage_state
-from ..tasks import spawn
 from .kernel import Kernel
 from .saving import FLUSH_TIMEOUT_S, save_all
 from .table import Table

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
 
-from regent_kernel_lease import LEASE_SOCKET, SESSIONS
+from regent_jupyter.lease.kernels import LEASE_SOCKET, SESSIONS
 
 from ..link import Json
 from .children import Children

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from regent_outputs.area import Area, output_of, text_of
-from regent_outputs.runs import Piece
+from regent_jupyter.outputs.area import Area, output_of, text_of
+from regent_jupyter.outputs.runs import Piece
 
 from ..link import Json
 

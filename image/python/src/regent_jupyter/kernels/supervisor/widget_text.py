@@ -5,7 +5,7 @@ import math
 import re
 from typing import Any
 
-from regent_outputs.area import text_of
+from regent_jupyter.outputs.area import text_of
 
 from ..link import Json
 from .widget_models import Model

@@ -1,4 +1,8 @@
-"""Adapts server extensions whose assumptions do not hold here. test/compat has a case for each adaptation."""
+"""
+Adapts server extensions whose assumptions do not hold here. test/compat has a case for each adaptation.
+
+May import: kernels.
+"""
 
 import contextlib
 import sys

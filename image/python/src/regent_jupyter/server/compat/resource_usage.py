@@ -12,9 +12,9 @@ from jupyter_server.utils import url_path_join
 from tornado.routing import PathMatches, Rule
 from tornado.web import authenticated
 
-from regent_kernels.link import Json
-from regent_kernels.server.host import Host, RefusedError
-from regent_kernels.server.registry import registry
+from regent_jupyter.kernels.link import Json
+from regent_jupyter.kernels.server.host import Host, RefusedError
+from regent_jupyter.kernels.server.registry import registry
 
 ANSWER_TIMEOUT_S = 3
 

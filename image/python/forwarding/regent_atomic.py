@@ -1,0 +1,1 @@
+from regent_jupyter.contents.atomic import start_sweeping

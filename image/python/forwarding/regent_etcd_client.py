@@ -1,0 +1,1 @@
+from regent_jupyter.etcd.client import FAILURES, Client, private_etcd, retry

@@ -1,0 +1,1 @@
+from regent_jupyter.etcd.restore import write_back

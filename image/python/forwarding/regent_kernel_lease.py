@@ -1,0 +1,1 @@
+from regent_jupyter.lease.kernels import KernelLease

@@ -1,0 +1,1 @@
+from regent_jupyter.kernels.server.registry import registry

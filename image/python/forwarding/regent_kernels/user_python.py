@@ -1,0 +1,1 @@
+from regent_jupyter.kernels.user_python import USER_PYTHON

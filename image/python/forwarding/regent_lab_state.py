@@ -1,0 +1,1 @@
+from regent_jupyter.server.lab_state import install

@@ -1,0 +1,1 @@
+from regent_jupyter.lease.proof import now, read_proof

@@ -1,0 +1,1 @@
+from regent_jupyter.lease.publisher import LeaseSocket

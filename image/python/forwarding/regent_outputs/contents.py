@@ -1,0 +1,1 @@
+from regent_jupyter.outputs.contents import OutputsContentsManager

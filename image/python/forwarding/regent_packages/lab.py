@@ -1,0 +1,1 @@
+from regent_jupyter.packages.lab import install

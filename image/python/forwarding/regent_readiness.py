@@ -1,0 +1,1 @@
+from regent_jupyter.server.readiness import install

@@ -1,0 +1,1 @@
+from regent_jupyter.container.remount import load_ipython_extension

@@ -1,0 +1,1 @@
+from regent_jupyter.server.extensions import DeferringServerApp

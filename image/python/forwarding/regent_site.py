@@ -1,0 +1,1 @@
+from regent_jupyter.packages import old_environment

@@ -1,0 +1,1 @@
+from regent_jupyter.versions.handlers import install
