@@ -17,12 +17,29 @@ const mayImport: Record<string, readonly string[]> = {
   embedded: ['protocols', 'util'],
   gateway: ['domain', 'protocols', 'util'],
   inspector: ['domain', 'protocols', 'util'],
+  demo: ['sim', 'inspector'],
+  'lab-runner': ['labs', 'inspector', 'domain', 'util'],
   api: ['domain', 'util'],
   provision: ['adapters', 'domain', 'util'],
   verify: ['api', 'ports', 'adapters', 'machines', 'domain', 'util'],
   daemon: ['api', 'composition', 'machines', 'adapters', 'inspector', 'provision', 'ports', 'domain', 'util'],
   targets: ['provision', 'verify', 'daemon', 'config', 'api', 'labs', 'machines', 'ports', 'adapters', 'protocols', 'domain', 'util'],
-  cli: ['targets', 'provision', 'verify', 'daemon', 'config', 'api', 'inspector', 'labs', 'sim', 'machines', 'ports', 'domain', 'util'],
+  cli: [
+    'targets',
+    'provision',
+    'verify',
+    'daemon',
+    'config',
+    'api',
+    'inspector',
+    'demo',
+    'lab-runner',
+    'labs',
+    'machines',
+    'ports',
+    'domain',
+    'util',
+  ],
 };
 /** For each module, the further modules from which it may import types only. */
 const mayImportTypes: Record<string, readonly string[]> = { machines: ['ports'] };
@@ -35,12 +52,14 @@ const mayImportPaths: Record<string, string> = {
   targets: 'sim/random.ts',
 };
 /** The modules that may import the inspector package. */
-const knowInspector = ['inspector', 'daemon', 'cli'];
+const knowInspector = ['inspector', 'demo', 'lab-runner', 'daemon', 'cli'];
 
 /** Deterministic modules without I/O: the same input always gives the same output. */
 const pure = ['domain', 'machines', 'labs'];
 /** Modules whose clock and randomness are injected, so that tests and the simulator can control them. */
 const clockless = [...pure, 'protocols', 'ports', 'actors', 'sim', 'inspector'];
+/** The test code that drives the simulator. A seed replays a run only if this code has no clock or randomness of its own either. */
+const simulationRuns = 'test/sim/{history,schedule,shrink,fill-disk}.ts';
 
 const clocks = ['setTimeout', 'setInterval', 'setImmediate', 'performance', 'Date', 'globalThis', 'global'];
 const ioGlobals = ['process', 'fetch', 'console', 'crypto', 'WebSocket', 'Buffer'];
@@ -129,7 +148,7 @@ const layers: OxlintOverride[] = [
     restrict([`src/daemon/${file}.ts`], 'daemon', noCalico, noUnfencedAdapter(further), noOpenAdapters),
   ),
   ...clockless.map((module): OxlintOverride => ({
-    files: [...filesOf(module)],
+    files: [...filesOf(module), ...(module === 'sim' ? [simulationRuns] : [])],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -3,7 +3,7 @@
  * grows faster than the logarithm of the input size.
  */
 import { chooseOffers, type PlacementOffer } from '../src/domain/placement.ts';
-import { runHistory } from '../src/sim/history.ts';
+import { runHistory } from '../test/sim/history.ts';
 import { SimWorld } from '../src/sim/world.ts';
 import { cost } from './cost.ts';
 

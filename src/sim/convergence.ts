@@ -14,17 +14,6 @@ const maxOfferAgeMs = 30_000;
 /** A probe file older than this counts as leaked. It covers the age at which probes delete it, plus the probe interval. */
 const maxProbeFileAgeMs = 100_000;
 
-/** Describes what a teardown left behind; `null` if nothing. */
-export function leakedResources(world: SimWorld): string | null {
-  const living = world.containers.livingOf(world.name).map(({ taskId }) => taskId);
-  if (living.length > 0) return `the teardown left containers running: ${living.join(', ')}`;
-  const frameworks = world.mesos.frameworksLeft();
-  if (frameworks.length > 0) return `the teardown left frameworks in Mesos: ${frameworks.join(', ')}`;
-  if (world.store.intents.size > 0 || world.store.frameworkId !== null) return 'the teardown left records in the infra etcd';
-  if (world.store.route.container !== null) return `the teardown left a route to ${world.store.route.container}`;
-  return null;
-}
-
 /** Describes the first convergence check that fails; `null` if the cluster is healthy. */
 export function failedCheck(world: SimWorld): string | null {
   const { isPaused, drained } = world.store.orders;

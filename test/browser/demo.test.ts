@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { startDemo } from '../../src/cli/demo/start.ts';
+import { startDemo } from '../../src/demo/start.ts';
 import { openBrowser, Visitor } from './visitor.ts';
 
 let browser: Browser;

@@ -1,5 +1,5 @@
 /** `histories.ts FIRST LAST`: runs the simulation with these seeds, and prints each result as the test reporter does. */
-import { runHistory } from '../../src/sim/history.ts';
+import { runHistory } from '../sim/history.ts';
 import { marker, type Result } from './reporter.ts';
 
 for (let seed = Number(process.argv[2]); seed <= Number(process.argv[3]); seed += 1) {

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { runHistory, formatLog } from '../../src/sim/history.ts';
+import { runHistory, formatLog } from './history.ts';
 import { runHistories } from './pool.ts';
 
 const seeds = [2, 3, 5];
@@ -17,7 +17,7 @@ test('the same seed gives the same event log alone, concurrently, and in a proce
   for (const [k, seed] of seeds.entries()) assert.equal(formatLog(await runHistory({ seed, rounds: 1 })), here[k]);
 
   const program = `
-    import { runHistory, formatLog } from ${JSON.stringify(new URL('../../src/sim/history.ts', import.meta.url).href)};
+    import { runHistory, formatLog } from ${JSON.stringify(new URL('./history.ts', import.meta.url).href)};
     process.stdout.write(formatLog(await runHistory({ seed: ${seeds[0]}, rounds: 1 })));`;
   // The time zone, the locale and the working directory must not matter either.
   for (const env of [{}, { TZ: 'Asia/Kathmandu', LANG: 'tr_TR.UTF-8', LC_ALL: 'tr_TR.UTF-8' }, { TZ: 'Pacific/Chatham', LC_ALL: 'C' }]) {

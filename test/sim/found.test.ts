@@ -1,8 +1,8 @@
 /** Regression tests: minimized schedules of simulation runs that once failed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeSchedule, formatLog } from '../../src/sim/history.ts';
-import type { Schedule, ScheduledFault } from '../../src/sim/schedule.ts';
+import { executeSchedule, formatLog } from './history.ts';
+import type { Schedule, ScheduledFault } from './schedule.ts';
 
 interface Regression {
   readonly what: string;

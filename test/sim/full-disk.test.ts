@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultCommands } from '../../src/domain/operator-commands.ts';
 import type { SimContainer } from '../../src/sim/containers.ts';
-import { fillDisk } from '../../src/sim/faults/disks.ts';
+import { fillDisk } from './fill-disk.ts';
 import { SimWorld } from '../../src/sim/world.ts';
 
 const leaderOf = (world: SimWorld): SimContainer => world.containers.all.get(world.leader ?? '') ?? assert.fail('no leader');

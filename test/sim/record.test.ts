@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { clusterIn } from '../../src/inspector/facts.ts';
 import { openRecording } from '#inspector/recording.ts';
-import { drawSchedule } from '../../src/sim/schedule.ts';
+import { drawSchedule } from './schedule.ts';
 import { recordSchedule } from './record.ts';
 
 test('a simulation run is recorded for the inspector, with its statecharts, events and faults', async () => {

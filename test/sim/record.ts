@@ -1,8 +1,8 @@
 /** Records a simulation run for the inspector: the daemons' statecharts in virtual time, with the faults in the event log. */
 import { createDaemonsFacts } from '../../src/inspector/daemons-facts.ts';
 import { createRecorder } from '#inspector/recording.ts';
-import { executeSchedule } from '../../src/sim/history.ts';
-import type { Schedule } from '../../src/sim/schedule.ts';
+import { executeSchedule } from './history.ts';
+import type { Schedule } from './schedule.ts';
 import type { SimWorld } from '../../src/sim/world.ts';
 
 /** Replays a schedule and writes a recording that `regent inspect FILE` opens. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { shrink } from '../../src/sim/shrink.ts';
-import { drawSchedule, strikesOf, withStrikes } from '../../src/sim/schedule.ts';
+import { shrink } from './shrink.ts';
+import { drawSchedule, strikesOf, withStrikes } from './schedule.ts';
 
 test('shrinking keeps exactly the items that cause the failure', async () => {
   await fc.assert(

@@ -1,8 +1,8 @@
 /** A worker thread of the pool. It executes one run at a time, and returns the event log only on failure or with `trace`. */
 import { parentPort } from 'node:worker_threads';
 import { faultNamed } from '../../src/sim/faults.ts';
-import { runHistory, shrinkHistory, formatLog, type History } from '../../src/sim/history.ts';
-import type { ScheduledFault } from '../../src/sim/schedule.ts';
+import { runHistory, shrinkHistory, formatLog, type History } from './history.ts';
+import type { ScheduledFault } from './schedule.ts';
 import { recordSchedule } from './record.ts';
 
 export interface Job {

@@ -1,14 +1,12 @@
 /** `regent lab`: steps through a consensus protocol in the terminal, or model-checks it and its mutants. */
 import { UsageError } from '../../domain/errors.ts';
-import { scenarioOf } from '../../labs/engine/replay.ts';
+import { mutantNamed, protocolNamed, scenarioNamed } from '../../lab-runner/catalog.ts';
+import { checkInstance, findCounterexample } from '../../lab-runner/model-check.ts';
+import { inspectScenario, showScenario } from '../../lab-runner/show.ts';
 import { play, type Scenario } from '../../labs/engine/scenario.ts';
-import { search } from '../../labs/engine/search.ts';
-import { protocols, type Protocol } from '../../labs/labs.ts';
-import { briefText, frameText, headText } from '../lab/render.ts';
+import type { Protocol } from '../../labs/labs.ts';
 import type { Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
-import { untilInterrupted } from '../../util/interrupted.ts';
-import { playFromInput, playInTerminal } from '../lab/interactive.ts';
 import { integerOption } from '../integer-option.ts';
 
 type LabOptions = Options & {
@@ -71,21 +69,6 @@ async function compare({ name }: Protocol, scenario: Scenario, options: LabOptio
   return 0;
 }
 
-function protocolNamed(name: string | undefined): Protocol {
-  const protocol = protocols.find((candidate) => candidate.name === name);
-  const names = protocols.map((candidate) => candidate.name).join(', ');
-  if (protocol === undefined)
-    throw new UsageError(`there is no lab "${name ?? ''}"; there are ${names}`, { next: 'Run: ./regent lab raft' });
-  return protocol;
-}
-
-function scenarioNamed({ name, scenarios }: Protocol, wanted: string | undefined): Scenario {
-  const scenario = wanted === undefined ? scenarios[0] : scenarios.find((candidate) => candidate.name === wanted);
-  if (scenario !== undefined) return scenario;
-  const names = scenarios.map((candidate) => candidate.name).join(', ');
-  throw new UsageError(`${name} has no scenario "${wanted}"; it has ${names}`, { next: `Run: ./regent lab ${name} --list` });
-}
-
 function list({ name, source, scenarios, mutants }: Protocol, { out, json }: Output): number {
   const named = (all: readonly { readonly name: string; readonly about: string }[]) =>
     all.map(({ name: one, about }) => ({ name: one, about }));
@@ -96,67 +79,29 @@ function list({ name, source, scenarios, mutants }: Protocol, { out, json }: Out
   return 0;
 }
 
-/** Checks the invariants in every reachable state of the protocol's small instances. */
 function check({ name, instances }: Protocol, { out, json }: Output): number {
-  const results = instances.map(({ says, instance, published }) => {
-    const startedMs = performance.now();
-    const { states, steps, depth, isComplete, counterexample: broken } = search(instance);
-    const tookMs = Math.round(performance.now() - startedMs);
-    const ok = broken === null && isComplete && states === (published ?? states);
-    const held = published === undefined ? 'all invariants hold' : `the published count is ${published} states`;
-    const verdict = isComplete ? held : (broken?.sentence ?? 'the search is incomplete');
-    if (!json) out(`${says}: ${states} states, ${steps} steps, depth ${depth}, in ${tookMs} ms: ${verdict}\n`);
-    return { instance: says, ok, states, steps, depth, tookMs };
+  const results = instances.map((instance) => {
+    const { verdict, ...result } = checkInstance(instance);
+    const { states, steps, depth, tookMs } = result;
+    if (!json) out(`${instance.says}: ${states} states, ${steps} steps, depth ${depth}, in ${tookMs} ms: ${verdict}\n`);
+    return result;
   });
   const ok = results.every((result) => result.ok);
   if (json) out(`${JSON.stringify({ lab: name, ok, instances: results })}\n`);
   return ok ? 0 : 1;
 }
 
-/** Finds the shortest trace in which a mutant violates an invariant, and plays it as a scenario. */
-async function counterexample({ name, mutants }: Protocol, wanted: string, options: LabOptions, output: Output): Promise<number> {
-  const mutant = mutants.find((candidate) => candidate.name === wanted);
-  if (mutant === undefined) {
-    const names = mutants.map((candidate) => candidate.name).join(', ');
-    throw new UsageError(`${name} has no mutant "${wanted}"; it has ${names}`, { next: `Run: ./regent lab ${name} --list` });
-  }
+async function counterexample(protocol: Protocol, wanted: string, options: LabOptions, output: Output): Promise<number> {
+  const mutant = mutantNamed(protocol, wanted);
   if (!output.quiet && !output.json) output.err('searching …\n');
-  const { counterexample: found, states } = search(mutant);
-  if (found === null) {
-    output.err(`regent: no counterexample within the bounds, in ${states} states\n`);
-    return 1;
-  }
-  await show(scenarioOf(mutant, found), options, output);
-  return 0;
+  const { scenario, states } = findCounterexample(mutant);
+  if (scenario !== null) return show(scenario, options, output);
+  output.err(`regent: no counterexample within the bounds, in ${states} states\n`);
+  return 1;
 }
 
 async function show(scenario: Scenario, options: LabOptions, output: Output): Promise<number> {
-  if (options.inspect === true) return inspect(scenario, options, output);
-  if (output.json) {
-    const { frames } = play(scenario);
-    output.out(`${JSON.stringify({ scenario: scenario.name, about: scenario.about, steps: frames })}\n`);
-    return 0;
-  }
-  const isPlayed = options.auto !== true && process.stdin.isTTY === true && process.stdout.isTTY === true;
-  if (isPlayed) await playInTerminal(scenario, output, options.free === true);
-  else if (options.free === true) await playFromInput(scenario, output);
-  else {
-    const { frames } = play(scenario);
-    const text = options.brief === true ? briefText : frameText;
-    output.out(headText(scenario) + frames.map((frame) => text(frame, frames.length)).join(''));
-  }
-  return 0;
-}
-
-/** Serves the scenario in the inspector until interrupted. */
-async function inspect(scenario: Scenario, { port }: LabOptions, { out, err, json, quiet }: Output): Promise<number> {
-  const number = integerOption('port', port, 0, 65_535);
-  const interrupted = untilInterrupted();
-  const { startLab } = await import('../lab/live-lab.ts');
-  const running = await startLab(scenario, number);
-  out(json ? `${JSON.stringify({ url: running.url })}\n` : `inspector: ${running.url}\n`);
-  if (!quiet && !json) err('Step through the scenario or choose any move in the page. Press Ctrl-C to stop.\n');
-  await interrupted;
-  await running.close();
+  if (options.inspect === true) await inspectScenario(scenario, integerOption('port', options.port, 0, 65_535), output);
+  else await showScenario(scenario, options, output);
   return 0;
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
-import { startDemo } from '../../../src/cli/demo/start.ts';
+import { startDemo } from '../../../src/demo/start.ts';
 import { clusterIn } from '../../../src/inspector/facts.ts';
 import type { DemoCommand, FeedEvent, HelloMessage, ServerMessage } from '#inspector/feed-format.ts';
 import { faults } from '../../../src/sim/faults.ts';

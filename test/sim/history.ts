@@ -1,17 +1,16 @@
 /** One seeded simulation run: the cluster forms, suffers rounds of faults, must be healthy after each, and is torn down. */
 import type { InspectionEvent } from 'xstate';
-import type { composeCluster } from '../composition.ts';
-import type { ClusterActor } from './daemons.ts';
-import { etcdAnswersWithinMs } from './etcd-clients.ts';
-import { faultNamed, faults, type Fault } from './faults.ts';
-import { inject } from './faults/fault.ts';
-import type { Place } from './network.ts';
-import { followAdvice } from './operator.ts';
-import { Random } from './random.ts';
+import type { composeCluster } from '../../src/composition.ts';
+import type { ClusterActor } from '../../src/sim/daemons.ts';
+import { etcdAnswersWithinMs } from '../../src/sim/etcd-clients.ts';
+import { faultNamed, faults, type Fault } from '../../src/sim/faults.ts';
+import { inject } from '../../src/sim/faults/fault.ts';
+import type { Place } from '../../src/sim/network.ts';
+import { followAdvice } from '../../src/sim/operator.ts';
+import { Random } from '../../src/sim/random.ts';
 import { drawSchedule, strikesOf, withStrikes, type Schedule, type ScheduledFault } from './schedule.ts';
 import { shrink } from './shrink.ts';
-import { leakedResources } from './convergence.ts';
-import { SimWorld, type LogLine } from './world.ts';
+import { SimWorld, type LogLine } from '../../src/sim/world.ts';
 
 export interface HistoryOptions {
   readonly seed: number;
@@ -183,4 +182,15 @@ function kindOf(why: string | null): string {
 /** Formats a run's event log: time in seconds, source and message on each line. */
 export function formatLog({ story }: History): string {
   return story.map(({ atMs, source, sentence }) => `${(atMs / 1000).toFixed(3).padStart(9)} ${source.padEnd(10)} ${sentence}`).join('\n');
+}
+
+/** Describes what a teardown left behind; `null` if nothing. */
+function leakedResources(world: SimWorld): string | null {
+  const living = world.containers.livingOf(world.name).map(({ taskId }) => taskId);
+  if (living.length > 0) return `the teardown left containers running: ${living.join(', ')}`;
+  const frameworks = world.mesos.frameworksLeft();
+  if (frameworks.length > 0) return `the teardown left frameworks in Mesos: ${frameworks.join(', ')}`;
+  if (world.store.intents.size > 0 || world.store.frameworkId !== null) return 'the teardown left records in the infra etcd';
+  if (world.store.route.container !== null) return `the teardown left a route to ${world.store.route.container}`;
+  return null;
 }

@@ -1,7 +1,7 @@
 /** A lab's moves and messages as rows of the inspector's Nodes view. */
-import type { Traffic } from '../../inspector/lab-facts.ts';
-import type { Lab } from '../../labs/engine/lab.ts';
-import type { Envelope, Message, Move } from '../../labs/engine/world.ts';
+import type { Traffic } from '../inspector/lab-facts.ts';
+import type { Lab } from '../labs/engine/lab.ts';
+import type { Envelope, Message, Move } from '../labs/engine/world.ts';
 
 export function messageRow({ label }: Pick<Lab, 'label'>, message: Message, kind: Traffic['kind']): Traffic {
   const { from, to } = message;

@@ -1,18 +1,18 @@
 /** Runs the simulator in step with real time, and streams its events to an inspector feed. */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '#inspector/clock.ts';
-import { createDaemonsFacts } from '../../inspector/daemons-facts.ts';
+import { createDaemonsFacts } from '../inspector/daemons-facts.ts';
 import { createFactsTeller } from '#inspector/facts-teller.ts';
 import { createFeed, type Feed } from '#inspector/feed.ts';
-import { createGateways, type Gateways } from '../../inspector/gateways.ts';
+import { createGateways, type Gateways } from '../inspector/gateways.ts';
 import { createRedactor, type Redactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
-import { faultNamed } from '../../sim/faults.ts';
-import { inject } from '../../sim/faults/fault.ts';
-import { followAdvice } from '../../sim/operator.ts';
-import { Random } from '../../sim/random.ts';
-import type { SimGateway } from '../../sim/sim-gateway.ts';
-import { SimWorld } from '../../sim/world.ts';
+import { faultNamed } from '../sim/faults.ts';
+import { inject } from '../sim/faults/fault.ts';
+import { followAdvice } from '../sim/operator.ts';
+import { Random } from '../sim/random.ts';
+import type { SimGateway } from '../sim/sim-gateway.ts';
+import { SimWorld } from '../sim/world.ts';
 
 /** Interval between the simulated client's probes of the gateways, in virtual time. */
 const probeIntervalMs = 25;

@@ -1,7 +1,7 @@
 /** Renders a lab as text: each step, its effects, and the state of every node. */
-import type { Frame, Scenario } from '../../labs/engine/scenario.ts';
-import { frameAt, lengthOf, type Choice, type Player } from '../../labs/engine/player.ts';
-import { table } from '../../util/output.ts';
+import type { Frame, Scenario } from '../labs/engine/scenario.ts';
+import { frameAt, lengthOf, type Choice, type Player } from '../labs/engine/player.ts';
+import { table } from '../util/output.ts';
 
 /**
  * @param of the total number of steps

@@ -1,7 +1,7 @@
 import { createDemo } from '#inspector/demo.ts';
-import { faults } from '../../sim/faults.ts';
+import { faults } from '../sim/faults.ts';
 import { LiveWorld } from './live-world.ts';
-import { serveSimulation } from './serve.ts';
+import { serveSimulation } from '../inspector/serve-simulation.ts';
 
 /** The faults whose buttons are visible before the user expands the list. */
 const shownFirst = ['kill-leader', 'kill-follower', 'move-leader', 'kill-jupyter', 'kill-daemon', 'lose-agent', 'kill-master'];

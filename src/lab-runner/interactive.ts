@@ -1,10 +1,10 @@
 /** Plays a lab interactively: with single keys on a terminal, or with lines from standard input. */
 import { emitKeypressEvents } from 'node:readline';
 import { createInterface } from 'node:readline/promises';
-import { back, beginPlay, choices, choose, frameAt, lengthOf, next, toTheEnd, type Player } from '../../labs/engine/player.ts';
-import type { Scenario } from '../../labs/engine/scenario.ts';
+import { back, beginPlay, choices, choose, frameAt, lengthOf, next, toTheEnd, type Player } from '../labs/engine/player.ts';
+import type { Scenario } from '../labs/engine/scenario.ts';
 import { frameText, headText, screenText } from './render.ts';
-import type { Output } from '../../util/output.ts';
+import type { Output } from '../util/output.ts';
 
 /** Plays one step per key press. @param isFree whether to start in free play, in which the user chooses the moves */
 export async function playInTerminal(scenario: Scenario, { out, move }: Output, isFree: boolean): Promise<void> {

@@ -2,7 +2,7 @@
  * The fault schedule of a simulation run. It is generated from the seed in advance, so that it can be printed, shrunk and replayed. Each
  * fault has its own seed, so omitting one does not change the random choices of the others.
  */
-import { Random } from './random.ts';
+import { Random } from '../../src/sim/random.ts';
 
 /** One fault injection. `atMs` is virtual time since the start of the run. */
 export interface ScheduledFault {

@@ -1,8 +1,8 @@
 /** A full disk on one host, and the daemon's disk guard. */
-import { createDiskGuard, diskCheckEveryMs } from '../../composition.ts';
-import { defaultMinFreeMib, type DiskUsage } from '../../domain/disk-guard.ts';
-import type { Place } from '../network.ts';
-import type { SimWorld } from '../world.ts';
+import { createDiskGuard, diskCheckEveryMs } from '../../src/composition.ts';
+import { defaultMinFreeMib, type DiskUsage } from '../../src/domain/disk-guard.ts';
+import type { Place } from '../../src/sim/network.ts';
+import type { SimWorld } from '../../src/sim/world.ts';
 
 const gib = 1024 ** 3;
 

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { pageFolder } from '../../inspector/built-page.ts';
-import { installationRoot } from '../../util/installation.ts';
-import { leave } from '../leave.ts';
+import { pageFolder } from '../src/inspector/built-page.ts';
+import { installationRoot } from '../src/util/installation.ts';
+import { leave } from '../src/cli/leave.ts';
 
 async function fail(message: string): Promise<never> {
   process.stderr.write(`regent: ${message}\n`);
@@ -22,5 +22,5 @@ const build = spawnSync(process.execPath, [vite, 'build', '--config', config, '-
 if (build.status !== 0) await fail("the inspector's page could not be built.");
 
 // Imported late, because it needs the dependencies.
-const { main } = await import('../main.ts');
+const { main } = await import('../src/cli/main.ts');
 await leave(await main(['demo', ...process.argv.slice(2)]));

@@ -1,7 +1,7 @@
 /** Shows a lab in the inspector. Its nodes are live actors, driven by buttons for the scenario's next step and for every legal move. */
 import { randomUUID } from 'node:crypto';
 import { createActor, type AnyActorRef } from 'xstate';
-import type { LabFacts, Traffic } from '../../inspector/lab-facts.ts';
+import type { LabFacts, Traffic } from '../inspector/lab-facts.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
 import { createDemo } from '#inspector/demo.ts';
 import { createFactsTeller, type FactsTeller } from '#inspector/facts-teller.ts';
@@ -9,11 +9,11 @@ import { createFeed, type Feed } from '#inspector/feed.ts';
 import type { DemoFault } from '#inspector/feed-format.ts';
 import { createRedactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
-import { networkMachine, type NetworkContext } from '../../labs/engine/network.machine.ts';
-import { beginPlay, choices, choose, frameAt, next, type Player } from '../../labs/engine/player.ts';
-import type { Frame, Scenario } from '../../labs/engine/scenario.ts';
+import { networkMachine, type NetworkContext } from '../labs/engine/network.machine.ts';
+import { beginPlay, choices, choose, frameAt, next, type Player } from '../labs/engine/player.ts';
+import type { Frame, Scenario } from '../labs/engine/scenario.ts';
 import { messageRow, moveRows } from './traffic.ts';
-import { serveSimulation } from '../demo/serve.ts';
+import { serveSimulation } from '../inspector/serve-simulation.ts';
 
 export interface LiveLab {
   readonly url: string;

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { startInspector } from '#inspector/server.ts';
-import { MachineError } from '../../domain/errors.ts';
-import { commandName } from '../../util/installation.ts';
-import { builtPage } from '../../inspector/built-page.ts';
+import { MachineError } from '../domain/errors.ts';
+import { commandName } from '../util/installation.ts';
+import { builtPage } from './built-page.ts';
 
 type Simulation = Pick<Parameters<typeof startInspector>[0], 'feed' | 'clock' | 'redactor' | 'demo' | 'port'>;
 
