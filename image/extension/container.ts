@@ -32,7 +32,8 @@ export function register(name: string, imports: readonly string[], style: string
 }
 
 async function loadShared(scope: ShareScope, id: string): Promise<unknown> {
-  // Another extension may offer a further version. Tokens are compared by identity, so the one in use is needed.
+  // Another extension may share a second version of the package. JupyterLab compares tokens by identity, so use the version that it has
+  // already loaded.
   const versions = Object.values(scope[id] ?? {});
   const shared = versions.find(({ loaded }) => loaded) ?? versions[0];
   if (shared === undefined) throw new Error(`JupyterLab does not share the package ${id}`);

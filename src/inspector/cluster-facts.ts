@@ -46,7 +46,10 @@ export interface ClusterFactsOptions {
   readonly gateways?: () => readonly GatewayFacts[];
 }
 
-/** The returned function remembers what one snapshot lacks: when each container entered its state, and which agents have made offers. */
+/**
+ * Returns a function that converts a snapshot to facts. It keeps what a single snapshot lacks: when each container entered its state, and
+ * which agents have made offers.
+ */
 export function createClusterFacts({
   clock,
   masters,
@@ -102,7 +105,7 @@ export function createClusterFacts({
     const regions = regionsOf(value);
     const lost = reports.filter(({ phase, taskId }) => phase === 'member' && !context.healthy.includes(taskId));
     const alarms = new Set(statuses.flatMap((status) => status.alarms ?? []));
-    // A full quota stops neither Jupyter nor repairs.
+    // A full etcd quota is reported apart from other alarms, because Jupyter and repairs keep working.
     const isEtcdFull = alarms.delete('NOSPACE');
     const isOperational =
       // Without a Mesos subscription, no container could be replaced.

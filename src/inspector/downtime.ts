@@ -9,7 +9,7 @@ export interface RouteState {
   readonly container: string | null;
   /** Whether the routed container is believed to serve. */
   readonly isServed: boolean;
-  /** Whether a gateway fails its probes. These alone miss a short failover, because the gateway queues them. */
+  /** Whether a gateway fails its probes. Probes alone miss a short failover, because the gateway queues requests during one. */
   readonly isRefusing: boolean;
 }
 
@@ -24,7 +24,7 @@ export class DowntimeMeter {
     this.#epoch = epoch;
   }
 
-  /** Returns the start of the outage that this state ends, or `null` if it ends none. */
+  /** Records the route's state. If an outage has just ended, it returns the outage's start time, and otherwise `null`. */
   note({ epoch, container, isServed, isRefusing }: RouteState, atMs: number): number | null {
     if (epoch > this.#epoch) {
       this.#downSinceMs = Math.min(this.#downSinceMs ?? atMs, this.#suspectSinceMs ?? atMs);

@@ -62,7 +62,7 @@ export interface ContainerFacts {
   readonly phase: string;
   /** State path of its statechart. */
   readonly state: string;
-  /** The labels of that state. Absent in recordings of earlier releases, like `waits`. */
+  /** The labels of that state. Absent in recordings of earlier releases. */
   readonly words?: StateWords;
   readonly sinceMs: Millis;
   readonly agentId: string | null;

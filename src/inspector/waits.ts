@@ -20,7 +20,7 @@ interface Wait extends WaitLabels {
   readonly reason: string;
 }
 
-/** In dependency order: the others make no progress without the Mesos subscription. */
+/** The child actors to report, in dependency order: the later ones make no progress without the Mesos subscription. */
 const parts: readonly (readonly [child: string, subject: string])[] = [
   ['mesosSession', 'the Mesos subscription'],
   ['membership', 'the etcd membership'],

@@ -1,14 +1,19 @@
-/** What the page exchanges with regent_jupyter/outputs. A run is one execution of one cell, named by the id of its request. */
+/**
+ * The client of the server's API for kept outputs (regent_jupyter/outputs).
+ *
+ * A run is one execution of one cell, and has the id of its execute request. The server records each run's output in a journal. If no page
+ * will save that output, the server merges it into the notebook's file. A run's revision increases whenever its output changes.
+ */
 import { Notification } from '@jupyterlab/apputils';
 import type { IOutput } from '@jupyterlab/nbformat';
 import type { KernelMessage } from '@jupyterlab/services';
 import { request } from '../request.ts';
 
-/** In place of a revision: the page has an unknown part of a run's output, or all of it. */
+/** Special revisions: `partial` means that the page has an unknown part of a run's output, and `complete` that it has all of it. */
 export const partial = 0;
 export const complete = -1;
 
-/** Describes the notebook that ran. It is sent with each request. A hint of 0.4.0 lacks the optional fields. */
+/** Sent with each execute request, so that the server can later find the cell in the file. Hints from 0.4.0 lack the optional fields. */
 export type Hint = {
   readonly path: string;
   /** The hash of the file that the page last read or saved, before any merges. */
@@ -22,9 +27,9 @@ export type Hint = {
   readonly previous?: number | null;
   /** The run that the cell showed before. */
   readonly replaces?: string;
-  /** The cell above it. Only `id` is read, but a supervisor of 0.4.0 requires this shape and the next two fields. */
+  /** The cell above the one that ran. Only `id` is used, but a supervisor of 0.4.0 requires all three fields, and `saved` and `earlier`. */
   readonly after: { readonly id: string; readonly source: string; readonly ordinal: number } | null;
-  /** In place of `previous`, 0.4.0 sent the code that the cell had earlier. */
+  /** Release 0.4.0 sent the cell's earlier code in these two fields, instead of a checksum in `previous`. */
   readonly saved: { readonly source: string } | null;
   readonly earlier: string[];
 };
@@ -43,33 +48,39 @@ export interface Run {
   readonly source: string;
   readonly hint: Hint | null;
   readonly state: 'queued' | 'running' | 'ended';
-  /** The state in which its kernel was lost. */
+  /** The run's state when its kernel was lost; null if the kernel was not lost. */
   readonly lost: 'queued' | 'running' | null;
-  /** The server holds it back, because the file is not the notebook that ran. */
+  /** The server does not merge this run, because the file no longer matches the notebook in which it ran. */
   readonly isConflict: boolean;
-  /** Its page is gone, and it has or will have something that no file has. */
+  /** The page that started the run has disconnected, and the run is unfinished or has output that is in no file. */
   readonly isUnsaved: boolean;
   readonly count: number | null;
   readonly prompt: Prompt | null;
   readonly revision: number;
-  /** Null stands for what the page has. */
+  /** The output, in numbered pieces; null if nothing has changed. A piece's `output` is null if the page already has that piece. */
   readonly pieces: readonly (readonly [number: number, revision: number, output: IOutput | null])[] | null;
 }
 
 export type Position = readonly [index: number, revision: number];
 export type Cursor = readonly [shownRevision: number, heldRevision: number] | null;
 
-/** The file had the hash `origin` until the server merged `runs` into it. Nothing else has written it since. */
+/**
+ * The server's merges into a file since anything else last wrote it. `origin` and `modifiedMs` are the file's hash and modification time
+ * before these merges.
+ */
 export interface Lineage {
   readonly origin: string;
   readonly modifiedMs: number;
-  /** The revision that a save must have. Any will do while the journal can supply the rest. */
+  /**
+   * For each merged run, the revision that a page must show if its save is to lose no output. It is `partial` while the journal still has
+   * the run, because the server can then merge it again.
+   */
   readonly runs: Readonly<Record<string, number>>;
 }
 
 export interface FileState {
   readonly lineage: Lineage | null;
-  /** The runs of which the file has a part. */
+  /** For each run that has output in the file: the index of its cell, and the revision of that output. */
   readonly placed: Readonly<Record<string, Position>>;
   /** The value for `Hint.base`. A server of 0.4.0 sends none. */
   readonly base?: string;
@@ -91,7 +102,7 @@ const attempts = 5;
 const retryMs = 1000;
 let changes: Promise<void> = Promise.resolve();
 
-/** A request that outlives its page may have 64 kB. */
+/** Browsers limit the body of a `keepalive` request to 64 kB, so a longer list is sent as an ordinary request. */
 const mostRunsKeptAlive = 500;
 
 /** The request starts at once and outlives the page, because the user may close it right after deleting a cell. */
@@ -105,5 +116,5 @@ export function change(action: 'clear' | 'discard' | 'dismiss', path: string, ru
   if (runs.length > 0) changes = Promise.all([changes, attempt(attempts - 1)]).then(() => undefined);
 }
 
-/** A read must not overtake a change, or it would bring back what the user has removed. */
+/** Await this before reading runs or a notebook. An earlier read would bring back output that the user has removed. */
 export const pendingChanges = (): Promise<void> => changes;

@@ -1,4 +1,4 @@
-/** A line above a notebook about runs that were lost, that the server holds back, or that another page has started. */
+/** The banner above a notebook. It reports runs that lost their kernel, that the server could not merge, or that another page started. */
 import { NotebookActions, type NotebookPanel } from '@jupyterlab/notebook';
 import { Widget } from '@lumino/widgets';
 import type { Run } from './api.ts';

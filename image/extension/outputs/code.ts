@@ -25,7 +25,7 @@ export class Code {
     return (this.#checksum ??= checksum(this.slots.map((id) => this.#sources.get(id)).join('\0')));
   }
 
-  /** Without surrounding whitespace. Undefined unless this is a code cell. */
+  /** Returns the cell's code without surrounding whitespace, or undefined if it is not a code cell. */
   source(cellId: string): string | undefined {
     return this.#sources.get(cellId);
   }

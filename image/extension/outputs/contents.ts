@@ -1,6 +1,7 @@
 /**
- * Ties the reads and saves of notebooks to their runs. A document's context passes on only the standard fields of a model, so this wraps
- * the contents manager and the notebook model, and recognizes a notebook by the identity of its content.
+ * Passes the state of runs along with each read and save of a notebook. JupyterLab's document context drops non-standard fields of a
+ * contents model, so this wraps both the contents manager and the notebook model. The two wrappers see the same content object, which
+ * serves as the key.
  */
 import type { Contents } from '@jupyterlab/services';
 import { pendingChanges, type FileState, type Lineage } from './api.ts';
@@ -12,7 +13,7 @@ export class ContentsBridge {
   readonly #open = new Set<NotebookRuns>();
   readonly #reads = new WeakMap<object, FileState>();
   readonly #saves = new WeakMap<object, PendingSave>();
-  /** The origin of each merged file that this page has seen, by hash. */
+  /** Maps the hash of each merged file that this page has seen to the file's hash before the merges. */
   readonly #origins = new Map<string, string>();
 
   constructor(contents: Contents.IManager) {
@@ -55,12 +56,15 @@ export class ContentsBridge {
     return state?.lineage && model.content === null ? this.#hideMerges(model, state.lineage) : model;
   }
 
-  /** Before a save, JupyterLab checks whether the file has changed. A merge of runs that the page shows is no such change. */
+  /**
+   * Before a save, JupyterLab checks whether the file has changed on disk. If the server has only merged output that this page also shows,
+   * this reports the file as unchanged, so that the user gets no conflict dialog.
+   */
   #hideMerges(model: Model, lineage: Lineage): Contents.IModel {
     const runs = Array.from(this.#open).find(({ context }) => context.path === model.path);
     const known = runs?.context.contentsModel;
     if (!known || !runs.covers(lineage)) return model;
-    // After Overwrite, the page has only the time.
+    // After the user has chosen Overwrite, JupyterLab has no hash and compares modification times.
     if (!known.hash) return { ...model, last_modified: new Date(lineage.modifiedMs).toISOString() };
     return [known.hash, this.#origins.get(known.hash)].includes(lineage.origin) ? { ...model, hash: known.hash } : model;
   }

@@ -1,4 +1,4 @@
-/** Kept outputs in the page. The server's side is regent_jupyter/outputs. */
+/** The plugin for kept outputs: it shows cell output that the server recorded while this page was not receiving it. */
 import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { NotebookActions, type INotebookModel, type NotebookPanel } from '@jupyterlab/notebook';
 import { KernelConnection } from '@jupyterlab/services';
@@ -9,7 +9,10 @@ import { NotebookRuns, type NotebookContext } from './notebook-runs.ts';
 import { warnOfDiscard, warnOfSaveAs } from './warnings.ts';
 import './style.css';
 
-/** A console can share a notebook's session, and its requests have cell ids too. This marks every request that no notebook describes. */
+/**
+ * A console can share a notebook's session, and its execute requests have cell ids too. This gives a null path to every such request that
+ * has no hint, so that the server does not attribute it to the notebook.
+ */
 function markOtherRequests(): void {
   const { prototype } = KernelConnection;
   // oxlint-disable-next-line typescript/unbound-method

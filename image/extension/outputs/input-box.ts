@@ -1,4 +1,4 @@
-/** JupyterLab's input box, for a request for input that the kernel sent to another page. */
+/** Shows JupyterLab's input box when a cell that another page started calls `input()`. The kernel asks only that other page. */
 import { showErrorMessage } from '@jupyterlab/apputils';
 import { CodeCell } from '@jupyterlab/cells';
 import type { Notebook } from '@jupyterlab/notebook';

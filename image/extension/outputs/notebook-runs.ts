@@ -1,4 +1,4 @@
-/** The runs of one open notebook: it describes its own to the journal, and shows those of other pages. */
+/** Tracks the runs of one open notebook. It adds a hint to this page's execute requests, and shows the output of other pages' runs. */
 import { Notification } from '@jupyterlab/apputils';
 import type { ICellModel, ICodeCellModel } from '@jupyterlab/cells';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
@@ -25,7 +25,7 @@ import { ShownRun } from './shown-run.ts';
 
 export type NotebookContext = DocumentRegistry.IContext<INotebookModel>;
 
-/** Taken when the notebook is serialized, because cells go on running while it is saved. */
+/** The state of the runs when the notebook was serialized. Cells keep running during a save, so it cannot be read later. */
 export interface PendingSave {
   readonly path: string;
   readonly positions: Record<string, Position | null>;
@@ -33,7 +33,7 @@ export interface PendingSave {
   onDone(base: string | undefined): void;
 }
 
-/** After a load, this many polls ask for runs of other paths. They go on only if this notebook has some. */
+/** After a load, this many polls also ask for runs that were recorded under other paths. A poll that finds one resets the count. */
 const pollsForOtherPaths = 3;
 
 export class NotebookRuns {
@@ -42,30 +42,30 @@ export class NotebookRuns {
   /** The server's last report. */
   reported: readonly Run[] = [];
   readonly #poller = new Poller(() => this.#poll());
-  /** By cell id. */
+  /** The run that each cell shows, by cell id. */
   readonly #shown = new Map<string, ShownRun>();
   readonly #own = new Set<string>();
   /** Runs that this page has replaced or discarded. */
   readonly #past = new Set<string>();
   /** Runs that the server had merged into the file when this page read it. */
   #loaded: ReadonlySet<string> = new Set();
-  /** Discarded since the last save. The next save names them, in case the request to discard them has failed. */
+  /** Runs that were discarded since the last save. The next save lists them, in case the request to discard them has failed. */
   readonly #discarded = new Set<ShownRun>();
-  /** Runs of another state of the notebook. They are shown only if the user restores them. */
+  /** Runs whose code does not match this page's notebook. They are shown only if the user restores them. */
   readonly #skipped = new Set<string>();
-  /** Own runs of which the supervisor's buffer has dropped messages. The journal has more. */
+  /** This page's runs for which the kernel's supervisor has dropped buffered messages. Their output is fetched from the journal. */
   readonly #incomplete = new Set<string>();
-  /** The run of each request for input that this page has not answered. Another page may have. */
+  /** Maps each input request that this page has not answered to its run. Another page may have answered it. */
   readonly #unanswered = new Map<string, string>();
   /** Changes that are sent together, at the end of the current task. */
   readonly #queued = { clear: [] as string[], discard: [] as string[] };
   /** The code as this page last read or saved it, and the hash of that file. */
   #saved: Code;
   #base: string | undefined;
-  /** The present code, until it is edited. */
+  /** A cache of the current code. Every edit clears it. */
   #code: Code | undefined;
   #pollsForOtherPaths = 0;
-  /** Counts the events that outdate a poll in flight. */
+  /** Incremented by every change that makes the response to a pending poll stale. */
   #generation = 0;
   #isEnabled = false;
 
@@ -79,13 +79,14 @@ export class NotebookRuns {
     model.cells.changed.connect((_, { newValues }) => this.#onCellsChanged(newValues));
     let isDirty = false;
     model.stateChanged.connect(() => (isDirty = model.dirty));
-    // Output that arrives during a save leaves the document modified. Closing with Save disposes it in the task in which the save ends.
+    // Output that arrives during a save leaves the document dirty, even if the user closes it with Save. That case is recognized by timing:
+    // the document is disposed in the same event loop task in which the save completes.
     let hasJustSaved = false;
     context.saveState.connect((_, state) => {
       hasJustSaved = state === 'completed';
       setTimeout(() => (hasJustSaved = false));
     });
-    // Closing the browser disposes nothing, so this is Discard.
+    // Closing the browser disposes nothing, so a document that is disposed while dirty was closed with Discard.
     context.disposed.connect(() => isDirty && !hasJustSaved && this.#discardOwn(() => true));
   }
 
@@ -144,7 +145,7 @@ export class NotebookRuns {
     };
   }
 
-  /** Whether a save of this page loses nothing of what these merges wrote. */
+  /** Whether this page can save over the server's merges without losing any of the merged output. */
   covers({ runs }: Lineage): boolean {
     return Object.entries(runs).every(([id, needed]) => {
       const shown = this.shownRun(id);
@@ -171,7 +172,7 @@ export class NotebookRuns {
     this.#invalidate();
   }
 
-  /** Ends the report of lost or offered runs, in every page. */
+  /** Dismisses lost runs or discards offered ones on the server, which removes them from the banner of every page. */
   settle(action: 'dismiss' | 'discard', runs: readonly Run[]): void {
     const ids = runs.map(({ id }) => id);
     change(action, this.context.path, ids);
@@ -196,19 +197,19 @@ export class NotebookRuns {
   #onCellsChanged(added: readonly ICellModel[]): void {
     this.#code = undefined;
     for (const cell of added) cell.sharedModel.changed.connect((_, { sourceChange }) => sourceChange && this.#onEdited(cell));
-    // Undo reconnects a deleted cell to its run, but the journal has erased it.
+    // Undoing the deletion of a running cell resumes its output in this page, but the journal has already erased the run.
     if (Array.from(this.#discarded).some((run) => run.isDirect && run.isUnfinished && added.some(({ id }) => id === run.cellId)))
       Notification.warning('This cell was deleted while it ran, so its output is kept only while the page stays open.', {
         autoClose: false,
       });
-    // A move removes a cell and adds it again, and a reload replaces all cells.
+    // Discard the runs of deleted cells. The check is deferred, because a move or a reload removes cells and adds them again.
     queueMicrotask(() => {
       if (this.context.isDisposed) return;
       for (const run of this.#shown.values()) if (this.#presentCode().source(run.cellId) === undefined) this.#discard(run);
     });
   }
 
-  /** A running cell keeps its run through an edit. */
+  /** Editing a cell discards its finished run. An unfinished run is kept. */
   #onEdited(cell: ICellModel): void {
     this.#code = undefined;
     const shown = this.#shown.get(cell.id);
@@ -237,7 +238,7 @@ export class NotebookRuns {
     this.#shown.set(run.cellId, run);
   }
 
-  /** JupyterLab's cell executor has no hook for the metadata of a request. */
+  /** Adds a hint to each execute request. It wraps `requestExecute`, because JupyterLab has no hook for a request's metadata. */
   #watch(kernel: Kernel.IKernelConnection): void {
     const requestExecute = kernel.requestExecute.bind(kernel);
     kernel.requestExecute = (content, disposeOnDone, metadata) => {
@@ -312,7 +313,8 @@ export class NotebookRuns {
     const runs = this.#ofThisNotebook(report.runs);
     this.#pollsForOtherPaths = runs.some((run) => this.#isOfOtherPath(run)) ? pollsForOtherPaths : this.#pollsForOtherPaths - 1;
     this.#apply(runs, report.isCurrent);
-    // The server leaves a run that has ended to the page that sent it, but after a reload from disk this page does not show it.
+    // The server stops reporting a finished run, because it expects the page that started the run to save it. After a reload from disk this
+    // page no longer shows that output, so it keeps offering the run itself.
     const isReplaced = (cellId: string): boolean => this.#shown.get(cellId)?.isDirect === true;
     const ended = this.offered.filter(({ id, cellId }) => this.#own.has(id) && !isReplaced(cellId) && !runs.some((run) => run.id === id));
     this.reported = [...runs, ...ended];
@@ -320,19 +322,22 @@ export class NotebookRuns {
     return !report.isCurrent || runs.some(({ id, state }) => state !== 'ended' && !this.shownRun(id)?.isDirect);
   }
 
-  /** A server of 0.4.0 names no path. */
+  /** A server of 0.4.0 sends no path, and reports only the runs of the requested one. */
   #isOfOtherPath({ path }: Partial<Run>): boolean {
     return path !== undefined && path !== this.context.path;
   }
 
-  /** Another path counts with all of its runs, if one of them is recognized. */
+  /** Filters the runs of other paths. If one run of a path belongs to this notebook, all runs of that path are kept. */
   #ofThisNotebook(runs: readonly Run[]): Run[] {
     const isKnown = (run: Run): boolean => !this.#isOfOtherPath(run) || this.#skipped.has(run.id) || this.shownRun(run.id) !== undefined;
     const paths = new Set(runs.filter((run) => isKnown(run) || belongsTo(this.context.model, run, this.#base)).map(({ path }) => path));
     return runs.filter(({ path }) => paths.has(path));
   }
 
-  /** The server or the other page saves these outputs, unless they are held back. Otherwise two tabs would overwrite each other. */
+  /**
+   * Shows the reported output. Another page's output does not make the document dirty, because that page or the server saves it, and two
+   * tabs would otherwise overwrite each other. The exception is a run that the server could not merge.
+   */
   #apply(runs: readonly Run[], isCurrent: boolean): void {
     const { model } = this.context;
     for (const run of runs) if (!this.shownRun(run.id) && !this.#skipped.has(run.id) && !this.#past.has(run.id)) this.#adopt(run);
@@ -356,7 +361,7 @@ export class NotebookRuns {
     else this.#skipped.add(run.id);
   }
 
-  /** Undefined unless the file that this page has read is the notebook that ran. */
+  /** Returns the id of the run's cell, or undefined if the file that this page has read is not the notebook in which it ran. */
   #cellThatRan({ hint, cellId, isConflict }: Run): string | undefined {
     if (hint?.base === undefined) return isConflict ? undefined : cellId;
     return hint.base === this.#base && hint.code === this.#saved.checksum ? this.#saved.slots[hint.slot ?? -1] : undefined;

@@ -1,7 +1,10 @@
 /** Polls only while something happens, so that an idle notebook causes no requests. */
 const shortestPauseMs = 150;
 const pauseMs = 1000;
-/** A request for input, the reply to a cell and the loss of a container are not broadcast, but follow something that is. */
+/**
+ * The number of polls after the last activity. The kernel does not broadcast an input request, an execute reply or the loss of its
+ * container, but these follow a message that it does broadcast.
+ */
 const extraPolls = 3;
 
 export class Poller {
@@ -27,7 +30,7 @@ export class Poller {
       this.#isWoken = false;
       const startMs = performance.now();
       if (await this.#poll().catch(() => true)) this.#left = extraPolls;
-      // A large output is rendered less often.
+      // The pause grows with the duration of the poll, so that a large output is rendered less often.
       await sleep(shortestPauseMs + Math.min(performance.now() - startMs, pauseMs));
       while (!this.#isWoken && performance.now() < startMs + pauseMs) await sleep(shortestPauseMs);
     }

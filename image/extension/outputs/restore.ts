@@ -1,4 +1,7 @@
-/** Puts runs that the server has held back into a page. It overwrites no code but that from which a run's own code was derived. */
+/**
+ * Restores runs that the server could not merge into the open notebook. A cell's code is overwritten only if it is an earlier version of
+ * the code that ran.
+ */
 import type { ICellModel } from '@jupyterlab/cells';
 import type { INotebookModel } from '@jupyterlab/notebook';
 import type { Run } from './api.ts';
@@ -13,7 +16,10 @@ function isAncestorOf(cell: ICellModel, { hint }: Run): boolean {
   return cell.type === 'code' && (checksum(sourceOf(cell)) === hint?.previous || sources.includes(sourceOf(cell)));
 }
 
-/** Whether a run of another path comes from this notebook. Cells without stored ids get new ones in each page, so their code decides. */
+/**
+ * Whether a run that was recorded under another path belongs to this notebook, for example after the file was moved. If the file stores no
+ * cell ids, each page generates its own, so the cells are matched by their code.
+ */
 export function belongsTo(model: INotebookModel, run: Run, base: string | undefined): boolean {
   if (base !== undefined && run.hint?.base === base) return true;
   const hasStoredIds = model.nbformatMinor >= 5 && model.getMetadata('jupytext') === undefined;
@@ -30,7 +36,7 @@ export function belongsTo(model: INotebookModel, run: Run, base: string | undefi
 export function cellsFor(model: INotebookModel, runs: readonly Run[], taken: Iterable<string>): Map<Run, ICellModel> {
   const used = new Set(taken);
   const found = new Map<Run, ICellModel>();
-  // In the order of the notebook, a new cell comes after the new cell that it follows.
+  // Process the runs from top to bottom, so that a cell is inserted before any cell that must be placed below it.
   for (const run of runs.toSorted((one, other) => (one.hint?.index ?? 0) - (other.hint?.index ?? 0))) {
     const cells = Array.from(model.cells);
     const own = cells.find(({ id }) => id === run.cellId);
@@ -43,14 +49,17 @@ export function cellsFor(model: INotebookModel, runs: readonly Run[], taken: Ite
   return found;
 }
 
-/** A cell that the page had added is in no file, however much another one resembles it. */
+/**
+ * Returns the candidate cells, nearest to the run's position first. There are none if the run's cell was never saved, because a similar
+ * cell in the file is then a different one.
+ */
 function byDistance(cells: readonly ICellModel[], { hint }: Run): ICellModel[] {
   if (hint?.previous === null) return [];
   const distance = (cell: ICellModel): number => Math.abs(cells.indexOf(cell) - (hint?.index ?? 0));
   return cells.toSorted((one, other) => distance(one) - distance(other));
 }
 
-/** @param own the cell with the run's id, which has other code */
+/** @param own the cell that has the run's cell id but cannot be reused. The new cell goes below it. */
 function insert({ cells, sharedModel }: INotebookModel, { cellId, source, hint }: Run, own: ICellModel | undefined): ICellModel {
   const anchor = Array.from(cells).findIndex(({ id }) => id === (own?.id ?? hint?.after?.id));
   const index = anchor >= 0 ? anchor + 1 : Math.min(hint?.index ?? Infinity, cells.length);

@@ -1,4 +1,4 @@
-/** A run that has a cell in this page. */
+/** A run whose output is shown in a cell of this page. */
 import type { ICodeCellModel } from '@jupyterlab/cells';
 import type { IOutput } from '@jupyterlab/nbformat';
 import { complete, partial, type Cursor, type Run } from './api.ts';
@@ -8,9 +8,9 @@ export class ShownRun {
   readonly cellId: string;
   /** The code that ran, without surrounding whitespace. */
   readonly source: string;
-  /** How much of its output the cell has. */
+  /** The revision of the output that the cell shows, or `partial` or `complete`. */
   revision: number;
-  /** JupyterLab itself gets its messages, because this page sent it. Otherwise the output comes from the journal. */
+  /** Whether JupyterLab receives the output from the kernel, because this page sent the request. Otherwise it comes from the journal. */
   isDirect = false;
   /** True until the page knows that it has ended. */
   isUnfinished: boolean;
@@ -45,10 +45,10 @@ export class ShownRun {
       this.#pieces = new Map(run.pieces.map(([number, , output]) => [number, output ?? (this.#pieces.get(number) as IOutput)]));
       this.revision = this.#heldRevision = run.revision;
       const outputs = joinStreams(this.#pieces.values());
-      // The journal of a dead container lacks the last seconds, which this page may have received.
+      // The journal of a dead container lacks the last seconds of output. Keep the cell's output if this page has received more.
       const hasMore = run.lost && this.#hasReceived && JSON.stringify(cell.outputs.toJSON()).length > JSON.stringify(outputs).length;
       if (!hasMore) this.#render(cell, outputs);
-      // These are the times of an earlier run.
+      // The `execution` metadata holds the timestamps of the cell's previous run.
       if (!this.#hasReceived) cell.deleteMetadata('execution');
       cell.executionCount = run.count;
       this.#hasReceived = true;

@@ -15,7 +15,7 @@ Dialog.tracker.widgetAdded.connect((_, { node }) => {
   pending = undefined;
 });
 
-/** Neither dialog has a hook, but each is created in the same task as the request for it. */
+/** JupyterLab has no hook for these dialogs. It creates them in the same event loop task, so the warning expires after that task. */
 function warnInNextDialog(indices: readonly number[], consequence: string): void {
   if (indices.length === 0) return;
   pending = `${cellNames(indices)} ${indices.length > 1 ? 'are' : 'is'} still running or queued. ${consequence}`;

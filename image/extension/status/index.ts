@@ -9,7 +9,7 @@ import { StatusItem } from './item.ts';
 import { refused, sectionsOf, unanswered, type Section, type Status } from './report.ts';
 
 const pollMs = 5_000;
-/** Keeps the request away from a series of short cells. */
+/** The debounce delay of a refresh, so that a series of short cells causes one request. */
 const settleMs = 500;
 const timeoutMs = 8_000;
 
@@ -20,7 +20,7 @@ async function fetchSections(session: ISessionContext | undefined): Promise<read
     const path = `api/regent/status?kernel=${encodeURIComponent(kernel?.id ?? '')}`;
     return sectionsOf(await request<Status>(path, { signal: AbortSignal.timeout(timeoutMs) }), language === 'python');
   } catch (error) {
-    // The gateway sends 502 and 503.
+    // 502 and 503 come from the gateway, and mean that Jupyter did not respond.
     return [error instanceof ServerConnection.ResponseError && error.response.status < 502 ? refused(error.response.status) : unanswered];
   }
 }
@@ -41,17 +41,17 @@ const plugin: JupyterFrontEndPlugin<void> = {
     poll.ticked.connect((_, { phase, payload }) => {
       if (phase === 'resolved') item.render((sections = payload as readonly Section[]));
     });
-    // Unlike this, `poll.refresh` does nothing while an earlier refresh is pending.
+    // `poll.refresh` cannot be used here, because it does nothing while an earlier refresh is pending.
     const refresh = (): Promise<void> => poll.schedule({ interval: Poll.IMMEDIATE, phase: 'refreshed' });
     const debouncer = new Debouncer(refresh, settleMs);
     const refreshSoon = (): void => void debouncer.invoke();
 
     const followCurrentWidget = (): void => {
       session?.statusChanged.disconnect(refreshSoon);
-      // Notebooks and consoles have one.
+      // Only notebooks and consoles have a session context.
       session = (shell.currentWidget as { sessionContext?: ISessionContext } | null)?.sessionContext;
       session?.statusChanged.connect(refreshSoon);
-      // The other sections describe the previous kernel.
+      // Show only the cluster's section until the refresh completes, because the others describe the previous kernel.
       item.render(sections.slice(0, 1));
       void refresh();
     };

@@ -1,9 +1,12 @@
-/** A package's default settings may name a theme that is not installed. JupyterLab would then show an error dialog on an unstyled page. */
+/**
+ * Registers the light theme under the default theme's name, if a package's settings name a theme that is not installed. JupyterLab would
+ * otherwise show an error dialog on an unstyled page.
+ */
 import type { JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { IThemeManager } from '@jupyterlab/apputils';
 import { ISettingRegistry } from '@jupyterlab/settingregistry';
 
-/** JupyterLab waits 1.5 s for a theme to register. */
+/** How long to wait for the real theme. JupyterLab gives up after 1.5 s, so the substitute must be registered before that. */
 const waitMs = 1_000;
 
 const plugin: JupyterFrontEndPlugin<void> = {

@@ -20,7 +20,7 @@ export interface Comparison {
   readonly sections?: readonly Section[];
 }
 
-/** A cell, a run of unchanged cells, a notebook's metadata, or all of another file. */
+/** One part of a comparison: a cell, a series of unchanged cells, a notebook's metadata, or a whole file that is not a notebook. */
 export interface Section {
   readonly title: string;
   readonly status: 'unchanged' | 'changed' | 'added' | 'removed';
@@ -29,14 +29,14 @@ export interface Section {
 
 export type Row = { readonly old: Side | null; readonly new: Side | null; readonly isChanged: boolean } | { readonly notice: string };
 
-/** An image as a data URL, or a line, whose `pieces` are unchanged and changed text in turn. */
+/** One side of a row: an image as a data URL, or a line whose `pieces` alternate between unchanged and changed text. */
 export type Side = { readonly image: string } | { readonly number: number; readonly pieces: readonly string[] };
 
 function call<T>(method: string, route: string, query: Record<string, string>): Promise<T> {
   return request<T>(`api/regent/${route}?${new URLSearchParams(query).toString()}`, { method });
 }
 
-/** The path's versions, and what was deleted below it, newest first. */
+/** Lists the versions of a file, or the deleted files below a folder, newest first. */
 export const listVersions = (path: string): Promise<{ enabled: boolean; versions: Version[] }> => call('GET', 'versions', { path });
 
 /** @param against another version's id; empty for the current file */

@@ -4,13 +4,19 @@ import { PathExt } from '@jupyterlab/coreutils';
 import type { FileBrowserModel } from '@jupyterlab/filebrowser';
 import type { Contents, Event } from '@jupyterlab/services';
 
-/** "Revert to Checkpoint" then offers each checkpoint once, and opening a file that has only saves creates one. */
+/**
+ * Hides automatically saved versions from JupyterLab's list of checkpoints. "Revert to Checkpoint" then offers each checkpoint once, and
+ * JupyterLab still creates a checkpoint when it opens a file that has none.
+ */
 export function listOnlyCheckpoints(contents: Contents.IManager): void {
   const list = contents.listCheckpoints.bind(contents);
   contents.listCheckpoints = async (path) => (await list(path)).filter((entry) => !('kind' in entry) || entry.kind === 'checkpoint');
 }
 
-/** On a full share, history gives way only to an upload that is known to fit then. */
+/**
+ * Adds the file's total size to each chunk of an upload. On a full share, the server deletes old versions to make space only if it knows
+ * that the whole upload will then fit.
+ */
 export function sendUploadSizes(contents: Contents.IManager, files: FileBrowserModel): void {
   const sizes = new Map<string, number>();
   const [upload, save] = [files.upload.bind(files), contents.save.bind(contents)];
@@ -25,7 +31,7 @@ export function sendUploadSizes(contents: Contents.IManager, files: FileBrowserM
   };
 }
 
-/** "Revert to Checkpoint" leaves a visible copy of the replaced content if the history cannot hold it (aside.py). */
+/** If the history cannot hold the content that "Revert to Checkpoint" replaces, the server copies it to a file. This shows its path. */
 export function reportReplacedCopies(events: Event.IManager): void {
   events.stream.connect((_, { action, path }) => {
     if (action === 'copy' && typeof path === 'string' && path.includes('-before-restore'))

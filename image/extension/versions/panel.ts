@@ -98,7 +98,7 @@ export class VersionsPanel extends Widget {
     this.#versions = versions;
     const options = (): HTMLOptionElement[] => versions.map((version) => new Option(this.#describe(version), version.id));
     this.#list.replaceChildren(...options());
-    // A folder that was deleted outside Jupyter has the id of one of its files.
+    // Compare the type too, because a folder that was deleted outside Jupyter shares its id with one of its files.
     const index = versions.findIndex(({ id, type }) => id === picked?.id && type === picked.type);
     const newestDiffering = versions.findIndex(({ isSameAsFile }) => isSameAsFile !== true);
     this.#list.selectedIndex = index >= 0 ? index : Math.max(0, newestDiffering);

@@ -9,7 +9,10 @@ const viewType = 'application/vnd.jupyter.widget-view+json';
 
 const modelIdOf = ({ data }: IRenderMime.IMimeModel): unknown => (data[viewType] as { model_id?: unknown } | null | undefined)?.model_id;
 
-/** The renderer of ipywidgets has either a view, or a message such as "Loading widget...". The text takes the message's place. */
+/**
+ * The ipywidgets renderer shows either the widget or a message such as "Loading widget...". This replaces the message with the widget's
+ * text form.
+ */
 function addText(renderer: IRenderMime.IRenderer): void {
   const { node } = renderer;
   const text = Object.assign(document.createElement('pre'), { className: 'regent-WidgetText' });
@@ -23,7 +26,8 @@ function addText(renderer: IRenderMime.IRenderer): void {
   const renderModel = renderer.renderModel.bind(renderer);
   let drawn: { readonly model: IRenderMime.IMimeModel; readonly id: unknown } | undefined;
   renderer.renderModel = (model) => {
-    // The renderer passes its own model again to retry. Another one with the same id differs only in its text.
+    // The renderer retries by calling this with the same model. A new model with the same widget id changes only the text form, so the
+    // widget is not rendered again for it.
     if (model === drawn?.model) return renderModel(model);
     text.textContent = [(model.data['text/plain'] ?? []) as string | string[]].flat().join('');
     replaceMessage();
@@ -42,7 +46,7 @@ const plugin: JupyterFrontEndPlugin<void> = {
   activate({ docRegistry }) {
     docRegistry.addWidgetExtension('Notebook', {
       createNew({ content: { rendermime } }: NotebookPanel) {
-        // ipywidgets replaces its factory for each notebook, so a factory of ours would not last.
+        // Wrap `createRenderer`, because ipywidgets installs its renderer factory for each notebook and would replace a custom one.
         const createRenderer = rendermime.createRenderer.bind(rendermime);
         rendermime.createRenderer = (mimeType) => {
           const renderer = createRenderer(mimeType);

@@ -115,7 +115,7 @@ export function attachInspector({
         token,
         ...(control !== null && { control: { token: control.token, controls: await controlsFor(control.schemas) } }),
       });
-      // Either may have changed before or while the server started. No request has been read yet.
+      // The tokens or the certificate may have changed while the server was starting. It has not handled a request yet.
       server.setTokens(...tokens);
       if (tls !== undefined) server.setCertificate(tls);
       if (isClosed) await server.close();

@@ -1,7 +1,7 @@
 import type { DecisionEvent } from './feed-format.ts';
 import { redacted, type Redactor } from './plain.ts';
 
-/** The redacted text of one member of a `decision`. */
+/** Redacts the text of one field of a `decision` event: entirely if the field's key is hidden, and otherwise only its secrets. */
 export function textUnder(key: string, text: string, redactor: Redactor): string {
   return redactor.isHiddenKey(key) ? redacted : redactor.text(text);
 }

@@ -22,7 +22,7 @@ const segmentSize = 1_000;
 const uncompactedSegments = 5;
 /** The ring's size limit, in characters. A limit on the count is not enough, because a foreign program's events may be large. */
 const ringCharacters = 48 * 1024 * 1024;
-/** Fractions of that limit: the size of one segment, and the size of the newest part, in which large snapshots are not compacted. */
+/** Two fractions of `ringCharacters`: the size of one segment, and the size of the ring's newest part, which keeps all large snapshots. */
 const segmentShare = 1 / 16;
 const uncompactedShare = 1 / 4;
 /** The most segment merges for each new segment, which is enough to free the space that it needs. */

@@ -1,8 +1,11 @@
-/** Objects of the DOM and of React, from which the whole page is reachable. They are recognised by shape, so that any realm will do. */
+/**
+ * Summarizes DOM and React objects, which must not be copied because they reference the whole page. They are recognized by their
+ * properties, because `instanceof` fails for objects of another frame.
+ */
 
 type Loose = Readonly<Record<string, unknown>>;
 
-/** A short description; `undefined` for any other object. */
+/** Returns a short description of a DOM or React object, and `undefined` for any other object. */
 export function summaryOf(value: object): string | Loose | undefined {
   const loose = value as Loose;
   if ('window' in value && 'document' in value && loose['window'] === value) return '[Window]';

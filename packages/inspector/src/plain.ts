@@ -97,7 +97,7 @@ export function createRedactor(secrets: readonly string[] = [], rewrite: (text: 
       isHiddenKey: (key) => hide.has(key),
       hasHiddenKeys: hide.size > 0,
       isSecretKey,
-      // A plural, such as `tokens`, is a count.
+      // A number under a plural key, such as `tokens`, is a count and not a secret.
       isSecretNumber: (key) => secretNumber.test(key) || (isSecretKey(key) && !key.endsWith('s')),
       limits: defaultLimits,
     });
@@ -108,7 +108,10 @@ export function createRedactor(secrets: readonly string[] = [], rewrite: (text: 
   return knowing({ hide: [], show: [] });
 }
 
-/** Cleans only the start of a long text. The end of that part is dropped, because it may hold half of a secret. */
+/**
+ * Redacts and truncates a text. Only the start of a long text is scanned, and the end of the scanned part is dropped, because the cut may
+ * have split a secret.
+ */
 function cleanAndTruncate(text: string, clean: (text: string) => string): string {
   const isLong = text.length > scannedCharacters;
   const cleaned = clean(isLong ? text.slice(0, scannedCharacters) : text);

@@ -43,7 +43,7 @@ export function withLessOf(
   if (actors.size === 0) return events;
   /** The sequence numbers of events that caused a retained event. */
   const causes = new Set<Seq>();
-  /** Actors whose last snapshot the backward scan has passed. Events after that snapshot are all retained. */
+  /** The events are scanned backwards. These are the actors whose last snapshot has been seen; the events after it are all retained. */
   const closed = new Set<SessionId>();
   const kept: FeedEvent[] = [];
   for (const event of events.toReversed()) {

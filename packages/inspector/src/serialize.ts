@@ -117,7 +117,7 @@ export function serialize(root: unknown, rootKey: string, policy: Policy): Json 
 
   const fill = (pending: Pending): void => {
     const { source, members, copy } = pending;
-    // A truncated value has one extra member, its marker, and must not be truncated again by a second copy.
+    // Allow one extra member for the truncation marker, so that copying an already truncated value does not truncate it again.
     const kept = members.count > comparedItems + 1 ? comparedItems : members.count;
     let index = 0;
     for (; index < kept && values > 0 && characters > 0; index += 1) {
@@ -158,11 +158,11 @@ function put(record: Record<string, Json>, key: string, value: Json): void {
 }
 
 const textualTypes = new Set(['[object Date]', '[object URL]']);
-/** A `toJSON` cannot be bounded, so one that was slow is not called again. */
+/** The `toJSON` functions that were slow. They are not called again, because a call cannot be interrupted. */
 const slowConverters = new WeakSet<object>();
 const slowMs = 20;
 
-/** What is shown in place of an object, or the object itself. */
+/** Returns the value to serialize instead of an object, such as a summary or the result of `toJSON`; by default the object itself. */
 function substituteFor(value: object, hasHiddenKeys: boolean): unknown {
   if (Array.isArray(value) || value instanceof Error) return value;
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return `[${value.byteLength} bytes]`;
@@ -174,7 +174,7 @@ function substituteFor(value: object, hasHiddenKeys: boolean): unknown {
   const toJson = 'toJSON' in value ? inheritedOf(value, 'toJSON') : undefined;
   if (typeof toJson !== 'function') return value;
   if (textualTypes.has(Object.prototype.toString.call(value))) return toJson.call(value) ?? 'Invalid Date';
-  // `toJSON` could return a hidden member under another name.
+  // Skip `toJSON` if any key is hidden, because it could return that key's value under another name.
   if (hasHiddenKeys || slowConverters.has(toJson)) return value;
   const startMs = realClock.now();
   const json: unknown = toJson.call(value);
@@ -249,8 +249,8 @@ interface Keys {
 }
 
 /**
- * JavaScript can only list all keys of an object at once. Those of a very wide object are cached, so that listing takes at most 1 % of the
- * time.
+ * Caches the keys of objects that have very many. JavaScript cannot list only the first keys, so a listing is reused for 100 times as long
+ * as it took.
  */
 const wideObjects = new WeakMap<object, Keys & { readonly untilMs: number }>();
 const wideKeys = 10_000;

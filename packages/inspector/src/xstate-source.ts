@@ -248,7 +248,7 @@ export function createXStateSource(options: SourceOptions): XStateSource {
   const changesOf = (watched: Watched, snapshot: LooseSnapshot): Change[] => {
     const { compared } = watched;
     const { status, tags, context, output, error } = snapshot;
-    // Only a machine's value consists of names. That of other logic is the program's data.
+    // A machine's value consists of state names. The value of any other actor is the program's data, and needs full redaction.
     const value =
       watched.definitionId !== undefined || snapshot.value === undefined ? snapshot.value : redactor.plain(snapshot.value, 'value');
     const next = {

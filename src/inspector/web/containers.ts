@@ -27,8 +27,8 @@ function wordsOfPhase(phase: string, hostsJupyter: boolean): StateWords {
 export const taskIds = /\b[a-z][a-z0-9-]*-s(\d+)-g\w+-i(\d+)\b/g;
 
 /**
- * The one label of a container, such as `demo-0 (s2-i1)`. The hostname moves with the leadership, so the slot and incarnation from the
- * task id say which container is meant.
+ * A container's label throughout the page, such as `demo-0 (s2-i1)`. Hostnames move between containers when the leader changes, so the
+ * label adds the slot and incarnation from the task id.
  */
 export function labelOf({ name, taskId }: Pick<ContainerFacts, 'name' | 'taskId'>): string {
   const handle = taskId.replaceAll(taskIds, 's$1-i$2');

@@ -133,7 +133,7 @@ function explainDegraded(facts: ClusterFacts): string {
   const problems = problemsIn(facts)
     .map(({ title }) => title)
     .filter((title) => title !== unresponsiveText);
-  // A missing container is the cause of the cluster's own waits, so they are listed only if none is missing.
+  // While a container is missing, the cluster's own waits are only its consequences, so they are omitted.
   const doing = standing.length > 0 ? [] : (facts.waits ?? []).map((what) => `waiting for ${what}`);
   const waited = unresponsiveText === null ? facts.waitingFor : (facts.blockers ?? facts.waitingFor);
   const all = [...new Set([...said, ...rest, ...problems, ...doing, ...waited])];

@@ -21,7 +21,7 @@ export interface Incident {
   readonly startMs: number;
   /** `null` while the incident is ongoing. */
   readonly endMs: number | null;
-  /** The injected fault, or else the incident's first event about a container that it lost, or else its first event. */
+  /** The first of these that exists: the injected fault, the first log entry about a lost container, or the first log entry. */
   readonly cause: string;
   /** The first occurrence of each kind of step, in chronological order. */
   readonly steps: readonly Step[];
@@ -46,7 +46,7 @@ interface OpenIncident {
   readonly startMs: number;
   readonly before: ClusterFacts;
   readonly fault: string | null;
-  /** The first event, and the others within the attribution window. */
+  /** The candidates for the cause: the incident's first log entry, and those within `attributionWindowMs`. */
   readonly sentences: string[];
   /** The containers of `before` that are gone. */
   lost: readonly ContainerFacts[];

@@ -1,4 +1,4 @@
-/** The rows of a lab's table, which are terse to fit a terminal, as labelled variables for the Nodes view. */
+/** Converts the rows of a lab's table, which are abbreviated to fit a terminal, to labelled variables for the Nodes view. */
 import type { LabFacts } from '../lab-facts.ts';
 
 type Row = LabFacts['nodes'][number];
@@ -12,7 +12,7 @@ export function variablesOf({ node = '', state, ...variables }: Row, size: numbe
   return Object.entries(variables).flatMap(([name, value]): Variable[] => {
     switch (name) {
       case 'votes':
-        // A Raft leader discards its tally.
+        // A Raft node clears its vote count when it becomes the leader.
         if (value === none) return [['votes received', state === 'leader' ? 'a majority' : none]];
         return [['votes received', `${value} (${value.split(' ').length} of ${size})`]];
       case 'committed':

@@ -92,8 +92,8 @@ function spansOf(store: Store, describe: (position: number) => (Pick<Span, 'word
 }
 
 /**
- * The state spans of a slot's successive containers, across daemon restarts. A span names its container if its label then differed from
- * `label`.
+ * The state spans of a slot's successive containers, across daemon restarts. If a container's label during a span differed from the lane's
+ * `label`, the span's text starts with it.
  */
 function slotSpans(store: Store, slot: number, label: string): Span[] {
   return [...store.tracks.values()]

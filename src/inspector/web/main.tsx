@@ -1,4 +1,4 @@
-/** The inspector's page with what Regent adds: the cluster, its incidents, and the nodes of a lab. */
+/** The page's entry point. It adds Regent's views to the generic inspector: the cluster, its incidents, and the nodes of a lab. */
 import type { HelloMessage } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
 import { openPage } from '#inspector/web/page.tsx';

@@ -1,4 +1,4 @@
-/** Puts the label of a container, as `labelOf` gives it, in place of actor names and task ids. */
+/** Replaces actor names and task ids with container labels (`labelOf`). */
 import type { Seq } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
 import { clusterAt, clustersBefore } from './cluster-at.ts';
@@ -29,8 +29,8 @@ const sentences = new WeakMap<object, string>();
 const lookBack = 400;
 
 /**
- * Labels a task with its hostname at a feed position. A task that has failed keeps the hostname that it had as a healthy member, although
- * a new leader has swapped names with it.
+ * Labels a task with its hostname at a feed position. A failed task keeps the hostname that it last had as a healthy member, even if the
+ * new leader has since taken that hostname.
  */
 export function labelOfTask(store: Store, taskId: string, position: number): string {
   let looked = 0;

@@ -7,7 +7,7 @@ import { pathTo, statesIn } from './tree.ts';
 
 /** The smallest legible font size. */
 export const readablePx = 8;
-/** The state counts from which layouts with details, and with labels, are no longer tried. */
+/** With this many states or more, the layout with details or the one with labels, respectively, is not tried. */
 const maxDetailedStates = 30;
 const maxLabelledStates = 70;
 

@@ -16,7 +16,10 @@ type Corner = readonly [x: number, y: number];
 /** Positions by state path, such as `alive.member.follower`. Parent states are sized to enclose their children. */
 export interface Outline {
   readonly main: Readonly<Record<string, Corner>>;
-  /** Drawn only while active or selected, so several may share a position. `parent.*` positions any other child, without arrows. */
+  /**
+   * States that are drawn only while active or selected, so several may share a position. The key `parent.*` gives the position of every
+   * other child of `parent`, which is drawn without arrows.
+   */
   readonly side: Readonly<Record<string, Corner>>;
   /** Compound states that have a fixed box. */
   readonly frames?: Readonly<Record<string, Box>>;
@@ -120,7 +123,7 @@ function edgesOf(root: StateDefinition, boxOf: ReadonlyMap<string, string>): Cha
         if (source === undefined || target === undefined || source === target) continue;
         const id = `${source}→${target}`;
         const before = edges.get(id);
-        // A hidden descendant's transition adds no line to an existing label.
+        // If the arrow already has a label, a transition of a hidden child state does not extend it.
         const lines = [...(before?.label ?? []), ...(before === undefined || source === state.id ? labelOf(transition) : [])];
         edges.set(id, {
           id,

@@ -1,6 +1,6 @@
 /**
- * Arrows and labels between boxes whose places are fixed, which ELK's layered algorithm cannot do. Short arrows are routed first; each
- * takes the cheapest of the orthogonal paths with up to two bends.
+ * Routes arrows and places labels between boxes at fixed positions, which ELK's layered algorithm cannot do. Short arrows are routed first;
+ * each takes the cheapest orthogonal path with up to two bends.
  */
 import { fonts, labelSize, titleAt, type ChartEdge } from './graph.ts';
 import type { Box, Chart, PlacedEdge } from './layout.ts';
@@ -116,7 +116,7 @@ function gapBetween(a: Box, b: Box): number {
 /** The candidate paths between two boxes, cheapest first. `least` is the cost of length and bends, a lower bound of the total. */
 function pathsBetween(from: Box, to: Box, area: Size): { readonly points: readonly Point[]; readonly least: number }[] {
   const paths: { points: readonly Point[]; least: number }[] = [];
-  // An arrow from a state to one inside it starts inwards, and the other way round.
+  // If one box contains the other, the arrow attaches to the inner side of the outer box's border.
   const starts = portsOf(from, to, contains(from, to));
   const ends = portsOf(to, from, contains(to, from));
   for (const start of starts) {

@@ -88,7 +88,7 @@ export function createClient({ title, hide = [], show = [] }: InspectOptions, cl
     if (!isOpen && !isBufferingStartup) return;
     if (isBufferingStartup && (lines.length > maxStartupLines || (kept += text.length) > maxBufferedBytes)) return dropStartupBuffer();
     lines.push(text);
-    // A program that never yields must not pile up events.
+    // Send a full batch immediately, because the timer cannot fire while the program blocks the event loop.
     if (isOpen && (unsent += text.length) > maxBatchCharacters) return send();
     if (isSendScheduled) return;
     isSendScheduled = true;

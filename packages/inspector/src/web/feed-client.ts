@@ -25,9 +25,7 @@ let backoffMs = initialBackoffMs;
 /** Messages that arrived while the history was loading; `null` if it is not loading. */
 let waiting: ServerMessage[] | null = null;
 let historyRun: string | null = null;
-/**
- * The start of the server's ring. The server compacts routine events, so it can reach further back than a page that has been open for long.
- */
+/** The oldest sequence number on the server. The server compacts routine events, so its history can reach further back than the page's. */
 let serverOldestSeq = 0;
 let readAtMs = 0;
 
@@ -200,7 +198,7 @@ async function readRecording(text: string, store: Store): Promise<void> {
     if (entry.type === 'recording') continue;
     if (entry.type === 'definition') store.definitions.set(entry.definition.id, entry.definition);
     else if (entry.type === 'frame') {
-      // A later frame matters only if it skips events.
+      // After the first frame, a frame is needed only if events are missing before it.
       if (store.entries.end === 0) store.frame(entry, 0);
       else if (entry.seq > store.seq) store.frame(entry, entry.seq - store.seq);
     } else store.add(entry);

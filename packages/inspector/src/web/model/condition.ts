@@ -23,7 +23,7 @@ export function conditionOf({ kind, snapshot, programId, last }: ActorState, pro
       return { tone: 'idle', word: snapshot.status };
     case 'active':
       if (programs.find(({ id }) => id === programId)?.connected !== true) return { tone: 'idle', word: 'disconnected' };
-      // An effect does not report its start.
+      // Only a machine reports its start, so any other active actor counts as running.
       if (kind === 'machine' && !hasStarted({ last })) return { tone: 'idle', word: 'not started' };
       return { tone: 'good', word: null };
   }

@@ -10,7 +10,7 @@ const keptKinds = 1_000;
  * changes. The repetitions are counted.
  */
 export class FailureLog {
-  /** By actor and kind: the first event with each reason. */
+  /** The ongoing failures: for each operation (`kindOf`), the first event with each reason. */
   readonly #standing = new Map<string, Map<string, FeedEvent>>();
   readonly #again = new WeakMap<FeedEvent, number>();
 

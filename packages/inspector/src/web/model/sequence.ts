@@ -202,8 +202,8 @@ export class Sequence {
   }
 
   /**
-   * If another program already uses the name, an actor of a third-party client gets its program's label appended. Native programs share the
-   * line.
+   * Returns the name of an actor's lifeline. If another program already uses that name, the program's label is appended. Programs with the
+   * native client are the exception, and share the lifeline.
    */
   #nameOf({ name, states }: Track): string {
     const programId = states.last?.programId ?? '';

@@ -4,7 +4,8 @@ import { recall, remember } from '../memory.ts';
 const key = 'inspector-welcomed';
 
 /**
- * A hint for first-time visitors. It occupies the place of the past-moment banner, so that the layout does not shift on going back in time.
+ * A hint for first-time visitors. It uses the space of the banner that marks a past moment, so that the layout does not shift when that
+ * banner appears.
  */
 export function Welcome() {
   const [isKnown, setIsKnown] = useState(() => recall(key) !== null);

@@ -81,7 +81,7 @@ export function ChartPicture({ definition, actor, moment, chosen }: Props) {
     // eslint-disable-next-line react/exhaustive-deps -- `choose` is recreated on each render, but its behaviour is the same
   }, [definition, opening, closed, active, found, chosen, isOutlined]);
 
-  // The outline stays until the layout that replaces it is ready.
+  // Keep showing the outline while the automatic layout is being computed.
   const fallback = useMemo(() => (outline === undefined ? null : outlineChart(definition, outline, active)), [definition, outline, active]);
   const chart = outlined ?? laidOut?.chart ?? fallback;
   if (layoutError !== null) return <Empty title="Cannot draw the statechart">{layoutError}</Empty>;
