@@ -12,7 +12,7 @@ const fixtures = join(cacheDirectory(), 'fixtures');
 
 /** Returns the Python of an environment with the image's packages, the test tools, and image/python as an editable install. */
 export function provideTestEnvironment(): Promise<string> {
-  const locks = [...baseLocks('full').filter((lock) => !lock.endsWith('-uv.txt')), join(pythonDirectory, 'tests/requirements.txt')];
+  const locks = [...baseLocks('full'), join(pythonDirectory, 'tests/requirements.txt')];
   return provideEnvironment('3.13', locks, pythonDirectory);
 }
 
@@ -27,7 +27,10 @@ export function provideEnvironment(version: string, locks: readonly string[], pr
     const install = (...args: string[]): Promise<string> =>
       command(join(folder, 'bin/python'), ['-I', join(pip, 'pip'), 'install', '--quiet', '--no-deps', '--no-compile', ...args], slow);
     await install('--require-hashes', '--only-binary=:all:', ...[...new Set([installer, ...locks])].flatMap((lock) => ['-r', lock]));
-    if (project !== undefined) await install('--no-build-isolation', '--editable', project);
+    if (project === undefined) return;
+    await install('--no-build-isolation', '--editable', project);
+    // hatchling copies force-included modules even into an editable install, where they would hide the checkout's.
+    for (const copy of globSync(join(folder, 'lib/*/site-packages/regent*.py'))) rmSync(copy);
   });
 }
 
