@@ -2,6 +2,7 @@
 
 # Imported once here, so that each forked command starts at once.
 import ctypes  # noqa: F401
+import gc
 import hashlib  # noqa: F401
 import json
 import os
@@ -12,10 +13,9 @@ import sys
 import traceback
 import zipfile
 from contextlib import suppress
-from pathlib import Path
 
-ROOTFS = Path(__file__).resolve().parents[3] / "image/rootfs"
-REGENT = ROOTFS / "usr/lib/regent"
+from support.installation import ROOTFS, SYSTEM_PYTHON
+
 SITE = f"lib/python3.{sys.version_info.minor}/site-packages"
 MIB = 1 << 20
 STEPS = ("open", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "os.symlink", "fcntl.flock", "fcntl.lockf", "subprocess.Popen")
@@ -50,9 +50,10 @@ def kill_at(step):
     def prepare():
         left = step
 
-        def count(event, _arguments):
+        def count(event, arguments):
             nonlocal left
-            if event in STEPS and (left := left - 1) == 0:
+            # The disk is polled while an installer runs. Counting those reads would make a step's number depend on the machine's load.
+            if event in STEPS and not str(arguments[0]).endswith("/min-free-disk") and (left := left - 1) == 0:
                 os.killpg(0, signal.SIGKILL)
 
         sys.addaudithook(count)
@@ -76,14 +77,27 @@ def before(event, suffix, action):
 
 
 class World:
-    def __init__(self, tools, folder):
+    def __init__(self, installation, tools, folder):
+        self.modules, self.programs = installation / "python", installation / "bin"
         self.tools, self.folder = tools, folder
+        # The processes that a test has started and not awaited. Each leads a process group.
+        self.shells, self.forks = [], set()
         self.home = folder / "share/home"
         self.store = self.home / ".packages"
         self.old = self.home / "python"
         self.wheels = folder / "wheels"
         self.wheels.mkdir(parents=True)
         write(self.old / "pip.conf", "[install]\ncompile = false\n")
+
+    def close(self):
+        for pid in [*self.forks, *(shell.pid for shell in self.shells if shell.poll() is None)]:
+            with suppress(ProcessLookupError):
+                os.killpg(pid, signal.SIGKILL)
+        for pid in self.forks:
+            os.waitpid(pid, 0)
+        for shell in self.shells:
+            with shell:
+                shell.wait()
 
     def container(self, name):
         return Container(self, self.folder / name)
@@ -93,7 +107,7 @@ class World:
         info = f"{name}-{version}.dist-info"
         metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n" + "".join(f"Requires-Dist: {each}\n" for each in requires)
         members = {
-            # Versions differ in size, because bytecode under PYTHONPYCACHEPREFIX outlives its package and is validated only to the second.
+            # Versions differ in size, because Python validates bytecode by the source's size and by its time in whole seconds.
             f"{name}/__init__.py": f"version = {version}\ndef main{version}(): print('{name}', version)\n" + "\n" * version,
             f"{name}/only{version}.py": "",
             f"{info}/METADATA": metadata,
@@ -111,7 +125,8 @@ class World:
     def project(self, name):
         """A source folder on the share, with a build backend that needs no download."""
         folder = self.home / name
-        wheel = self.wheel(f"{name}_editable", 1, {f"{name}.pth": f"{folder}/src\n"})
+        # The path starts at site-packages, because each container reaches the share below a root of its own.
+        wheel = self.wheel(f"{name}_editable", 1, {f"{name}.pth": f"../../../../../../shared/home/{name}/src\n"})
         write(folder / "pyproject.toml", '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n')
         build = f"import shutil\ndef build_editable(to, *_, **__):\n    shutil.copy({str(wheel)!r}, to)\n    return {wheel.name!r}\n"
         write(folder / "backend.py", build)
@@ -121,8 +136,9 @@ class World:
     def create_old_environment(self, container):
         """Runs the image's prepare-home, with its paths moved. Returns a function that runs a command as release 0.3.0 would."""
         modules = self.folder / "modules"
-        modules.symlink_to(REGENT / "python")
-        script = (REGENT / "prepare-home").read_text().replace("/usr/lib/regent/python", str(modules))
+        modules.symlink_to(self.modules)
+        script = (ROOTFS / "usr/lib/regent/prepare-home").read_text().replace("/usr/lib/regent/python", str(modules))
+        script = script.replace("/usr/bin/python3", str(SYSTEM_PYTHON)).replace("home = /usr/bin", f"home = {SYSTEM_PYTHON.parent}")
         script = script.replace("/shared/", f"{container.root}/shared/").replace("/opt/jupyter/", f"{container.root}/opt/jupyter/")
         subprocess.run(["sh", "-c", script.replace('< "/etc/skel/$file"', "< /dev/null")], check=True)
         write(self.folder / "released/regent_pip.py", "")
@@ -134,7 +150,7 @@ class World:
                 return container.sh(f"PATH=$HOME/python/bin:/usr/bin:/bin; {command}")
             finally:
                 modules.unlink()
-                modules.symlink_to(REGENT / "python")
+                modules.symlink_to(self.modules)
 
         return as_released
 
@@ -178,20 +194,20 @@ class Container:
             "REGENT_PACKAGES_ROOT": str(root),
             "HOME": f"{root}/shared/home",
             "XDG_CACHE_HOME": str(self.cache),
-            "PATH": f"{REGENT}/bin:{self.venv}/bin:{world.tools}/bin:/usr/bin:/bin",
+            "PATH": f"{world.programs}:{self.venv}/bin:{world.tools}/bin:/usr/bin:/bin",
             "LANG": "C.UTF-8",
             "PIP_DISABLE_PIP_VERSION_CHECK": "1",
             "PIP_FIND_LINKS": str(world.wheels),
             "UV_FIND_LINKS": str(world.wheels),
             "UV_OFFLINE": "1",
-            # Python must not write into the checkout, whose files make up the image's tag.
-            "PYTHONPYCACHEPREFIX": str(world.tools / "bytecode"),
         }
         assert self.call("create") == 0
 
-    def start(self, script, **options):
+    def start(self, script):
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-        return subprocess.Popen(["bash", "-ec", script], env=self.environment, cwd=self.root, start_new_session=True, **pipes | options)
+        shell = subprocess.Popen(["bash", "-ec", script], env=self.environment, cwd=self.root, start_new_session=True, **pipes)
+        self.world.shells.append(shell)
+        return shell
 
     def attempt(self, script):
         process = self.start(script)
@@ -208,7 +224,7 @@ class Container:
         return self.sh(f"python -c 'import importlib.util as u; print(u.find_spec(\"{name}\") and __import__(\"{name}\").version)'")
 
     def kernel(self):
-        """Returns a function that runs a line in one long-lived Python, which exits with this process."""
+        """Returns a function that runs a line in one long-lived Python."""
         loop = "import sys\nfor line in sys.stdin:\n try: exec(line)\n except Exception as e: print(type(e).__name__)\n sys.stdout.flush()"
         process = self.start(f"exec python -c '{loop}'")
 
@@ -223,14 +239,22 @@ class Container:
     def fork(self, action):
         """Runs the action in a process that sees this container. Its result is the exit status."""
         if pid := os.fork():
+            self.world.forks.add(pid)
             return pid
         try:
             os.setsid()
             os.dup2(os.open(self.root / "log", os.O_WRONLY | os.O_CREAT | os.O_TRUNC), 2)
             os.environ.clear()
             os.environ.update(self.environment)
-            sys.path.insert(0, str(REGENT / "python"))
-            sys.pycache_prefix, sys.dont_write_bytecode = self.environment["PYTHONPYCACHEPREFIX"], False
+            # The child must not use pytest's streams, nor spend time on collecting its objects.
+            sys.stdin, sys.stdout, sys.stderr = (open(number, mode, buffering=1, closefd=False) for number, mode in enumerate("rww"))
+            gc.freeze()
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            # Other tests may have imported the modules, which read the container's root only once.
+            for name in [name for name in sys.modules if name.startswith("regent")]:
+                del sys.modules[name]
+            sys.path.insert(0, str(self.world.modules))
+            sys.pycache_prefix, sys.dont_write_bytecode = None, False
             os._exit(action() or 0)
         except BaseException:
             traceback.print_exc()
@@ -239,6 +263,7 @@ class Container:
 
     def wait(self, pid):
         status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        self.world.forks.remove(pid)
         assert status != 99, self.log
         return status
 
@@ -291,12 +316,3 @@ class Container:
     @property
     def log(self):
         return (self.root / "log").read_text()
-
-
-def unpack_tools(wheels, tools):
-    """Puts pip and uv where `World` expects them."""
-    for wheel in (*wheels.glob("pip-*.whl"), *wheels.glob("uv-*.whl")):
-        with zipfile.ZipFile(wheel) as archive:
-            archive.extractall(tools)
-    next(tools.glob("uv-*.data/scripts")).rename(tools / "bin")
-    (tools / "bin/uv").chmod(0o755)
