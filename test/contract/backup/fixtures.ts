@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterState } from '../../../src/adapters/backup/manifest.ts';
-import { rootfsDirectory } from '../../../src/provision/image/image.ts';
+import { pythonDirectory } from '../../../src/provision/image/image.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'regent-backup-'));
 process.on('exit', () => execFileSync('sh', ['-c', 'chmod -R u+rwx "$0"; rm -rf "$0"', scratch]));
@@ -26,7 +26,7 @@ export function archiver(share: string, { isMounted = true, wrapper = '' } = {})
   const python =
     'from regent_jupyter.backup.archive import *; enter_share(sys.argv[1]); print(write_archive(sys.argv[2]), file=sys.stderr)';
   const script = `${isMounted ? 'mount --bind "$1" "$1" &&' : ''} PYTHONPATH=$3 exec ${wrapper} python3 -B -c "$0" "$1" "$2"`;
-  return ['--mount', 'sh', '-c', script, python, share, snapshot, join(rootfsDirectory, 'usr/lib/regent/python')];
+  return ['--mount', 'sh', '-c', script, python, share, snapshot, join(pythonDirectory, 'src')];
 }
 
 export function archiveOf(...given: Parameters<typeof archiver>): Buffer {
