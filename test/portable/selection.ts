@@ -9,7 +9,6 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
   'need Bash, Python, OpenSSH or other Unix programs': [
     'cli/{conditions,config-input,hints,image-archive,leave}',
     'docker/command-runner',
-    'domain/right-to-serve',
     'ssh/{certificates,scripts}',
     'schedule',
     'util/*',

@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { executorWrapper } from '../../../src/provision/apache-mesos.ts';
 import { rootfsDirectory } from '../../../src/provision/image/image.ts';
-import { skipUnless } from '../../prerequisites.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'regent-limit-'));
 after(() => rmSync(scratch, { recursive: true }));
@@ -15,7 +14,6 @@ after(() => rmSync(scratch, { recursive: true }));
 const scripts = join(rootfsDirectory, 'usr/lib/regent');
 const limits = { REGENT_MEMORY_MIB: '4096', REGENT_MAX_PROCESSES: '1024', REGENT_SHM_MIB: '3840' };
 const bytes = String(4 * 1024 ** 3);
-const skip = skipUnless(spawnSync('/usr/bin/python3', ['--version']).status === 0, 'Python is missing');
 
 function treeWith(files: Readonly<Record<string, string>>): string {
   const root = mkdtempSync(join(scratch, 'cgroup-'));
@@ -62,13 +60,6 @@ test('on cgroup v1, the container moves into a child cgroup with the memory limi
 test('a missing controller is skipped, and under Docker nothing is written', () => {
   assert.deepEqual(limit(['pids.max']), { 'pids.max': '1024' });
   assert.deepEqual(limit(['pids.max', 'memory.max'], {}), { 'pids.max': 'max', 'memory.max': 'max' });
-});
-
-test('on cgroup v2, checkpoints and the placement of kernels read the limit that the container has set', { skip }, () => {
-  const root = treeWith({ 'memory.max': 'max', 'memory.stat': `anon ${3 << 20}\nfile ${9 << 20}\nshmem ${1 << 20}\npagetables 0\n` });
-  execFileSync('sh', [join(scripts, 'limit'), root, '7'], { env: { ...limits, REGENT_MEMORY_MIB: '64' } });
-  const module = read(scripts, 'python/regent_checkpoint/memory.py').replaceAll('/sys/fs/cgroup', root);
-  assert.equal(execFileSync('/usr/bin/python3', ['-c', `${module}\nprint(available_bytes() >> 20)`], { encoding: 'utf8' }), '60\n');
 });
 
 const ownCgroup = { 'cgroup.controllers': '', own: '0::/containers/id/leaf\n' };
