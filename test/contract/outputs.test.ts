@@ -1,5 +1,4 @@
 /** Kept outputs, in real containers of the node image and a network of their own. */
-import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -24,16 +23,6 @@ function cases(): void {
   });
   after(() => fleet.close());
 
-  for (const [file, title] of [
-    ['journal_cases.py', 'the journal turns messages into the outputs that a page would have'],
-    ['file_cases.py', 'a merge yields to other writers, and unmerged journals are limited'],
-    ['merge_property.py', 'a merge writes only outputs, and only into the notebook that ran, in seeded sequences of runs and edits'],
-  ] as const) {
-    test(title, () => {
-      cpSync(join(import.meta.dirname, 'outputs', file), join(fleet.share, file));
-      assert.equal(fleet.leader.container.inside(`PYTHONPATH=/usr/lib/regent/python /opt/jupyter/bin/python /shared/${file}`), 'ok\n');
-    });
-  }
   clientCases(() => fleet);
   heldCases(() => fleet);
   widgetCases(() => fleet);

@@ -95,24 +95,6 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     assert.deepEqual(stagedSaves(), []);
   });
 
-  test('saving in chunks ignores a repeated chunk and refuses a gap', async () => {
-    await assert.rejects(save('chunks', 'b', 2), /: 409 /);
-    for (const chunk of [1, 1, 2, 2]) await save('chunks', `${chunk} `, chunk);
-    await assert.rejects(save('chunks', 'd', 4), /: 409 .*chunk 4 does not follow chunk 2/);
-    assert.ok(!existsSync(join(folder, 'chunks')));
-    for (const content of ['end', 'end', ' appended']) await save('chunks', content, -1);
-    assert.equal(read('chunks'), '1 2 end appended');
-  });
-
-  test('saving the last chunk of an expired upload is refused', async () => {
-    await save('expired', 'old');
-    await save('expired', 'begun', 1);
-    asUser('touch -d "2 days ago" /shared/.jupyter/staging/upload-*');
-    asUser('PYTHONPATH=/usr/lib/regent/python /usr/bin/python3 -Bc "from regent_jupyter.contents import atomic; atomic._sweep()"');
-    await assert.rejects(save('expired', 'end', -1), /: 409 /);
-    assert.equal(read('expired'), 'old');
-  });
-
   test('saving a copy of a folder is all or nothing', async () => {
     asUser('mkdir tree; printf leaf > tree/leaf; touch tree/secret; chmod 0 tree/secret');
     const copy = (from: string): Promise<unknown> => api('POST', '/api/contents/saves', { copy_from: `saves/${from}` });
@@ -142,15 +124,5 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     await save('upload', 'finished', -1);
     assert.equal(read('upload'), 'begun, finished');
     await until('only the records of uploads remain', () => readdirSync(staging).every((name) => name.endsWith('.json')));
-  });
-
-  test('saving signatures takes bounded work and space, and keeps those in use and those of format 1', () => {
-    const script = readFileSync(join(import.meta.dirname, 'signatures.py'), 'utf8');
-    assert.deepEqual(JSON.parse(inside(`PYTHONPATH=/usr/lib/regent/python /opt/jupyter/bin/python -B - <<'END'\n${script}END`)), {
-      listings: 0,
-      isBounded: true,
-      trusted: ['format 1', 'in use', 'newest'],
-      trustedAfterRemoval: [],
-    });
   });
 }

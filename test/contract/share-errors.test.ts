@@ -64,11 +64,8 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
   const makeFolder = ['/usr/lib/regent/users-folder', '755', '/shared/notebooks'];
   const asUser = ['chpst', '-u', 'regent:regent'];
   const prepareHome = [...asUser, '/usr/lib/regent/prepare-home'];
-  const python = (program: string): string[] => ['/opt/jupyter/bin/python', '-Bc', program];
-  const save = (name: string): string[] =>
-    python(
-      `from regent_jupyter.contents.atomic import replacing\nwith replacing("/shared/${name}") as path, open(path, "w") as file: file.write("new")`,
-    );
+  const operations = readFileSync(join(import.meta.dirname, 'share_operations.py'), 'utf8');
+  const python = (...args: string[]): string[] => ['/opt/jupyter/bin/python', '-Bc', operations, ...args];
 
   test('does not move the notebooks aside, nor a link to them', async () => {
     for (const setup of ['mkdir notebooks', 'mkdir data; ln -s data notebooks'])
@@ -118,7 +115,7 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
         "b'kept'\n",
       );
     };
-    await failEachLookup(setup, ['file'], save('file'), check, { calls: ['listxattr', 'getxattr'], error: 'ESTALE' });
+    await failEachLookup(setup, ['file'], python('save', '/shared/file'), check, { calls: ['listxattr', 'getxattr'], error: 'ESTALE' });
   });
 
   test('does not make a new etcd cluster skip an intact snapshot', () => {
@@ -126,39 +123,23 @@ describe('one failed lookup on the share', { skip: noNode }, () => {
     const name = `20260101T000000Z-r5-ab-${code}.db`;
     fillShare(`mkdir -p .regent/snapshots; printf keys > .regent/snapshots/${name}`);
     execFileSync('chown', ['-R', '0:0', onShare('.regent')]);
-    const seed = [
-      'from regent_jupyter.etcd import seed',
-      'seed.SCRATCH.mkdir()',
-      'seed.install = lambda database, *_: print(database.read_text())',
-      'print(seed.from_snapshot(b"key", 0)["skipped"])',
-    ];
     const trace = join(node.folder, 'trace');
     const fault = ['--trace=read', '--inject=read:error=EIO:when=1', `-P${onShare(`.regent/snapshots/${name}`)}`];
-    const command = ['chroot', root(), ...environment, 'ETCD_INITIAL_CLUSTER=', ...python(seed.join('\n'))];
+    const command = ['chroot', root(), ...environment, 'ETCD_INITIAL_CLUSTER=', ...python('seed_etcd')];
     assert.equal(String(execFileSync('strace', ['-fo', trace, ...fault, ...command])), 'keys\n[]\n');
     assert.match(readFileSync(trace, 'utf8'), /INJECTED/);
   });
 
   test('does not make a save replace a link', async () => {
-    await failEachLookup('printf old > file; ln -s file link', ['link'], save('link'), (exitCode) => {
+    await failEachLookup('printf old > file; ln -s file link', ['link'], python('save', '/shared/link'), (exitCode) => {
       assert.deepEqual([read('file'), lstatSync(onShare('link')).isSymbolicLink()], [exitCode === 0 ? 'new' : 'old', true]);
     });
   });
 
   test('does not make an upload succeed without its file', async () => {
     const staged = `.jupyter/staging/upload-${execFileSync('sha256sum', { input: '/shared/file', encoding: 'utf8' }).slice(0, 64)}`;
-    const upload =
-      'from regent_jupyter.contents.uploads import Upload; u = Upload("/shared/file"); u.add(1, b"ne"); u.add(-1, b"w"); u.finish()';
-    await failEachLookup('printf old > file', [staged], python(upload), (exitCode) => {
+    await failEachLookup('printf old > file', [staged], python('upload', '/shared/file'), (exitCode) => {
       assert.equal(read('file'), exitCode === 0 ? 'new' : 'old');
     });
-  });
-
-  test('does not make a new file, a copy, a rename or a checkpoint replace an existing file', () => {
-    fillShare('mkdir .ipynb_checkpoints; echo work | tee a.txt b.txt a-Copy1.txt untitled.txt .ipynb_checkpoints/a-checkpoint.txt');
-    // Jupyter starts too slowly for a process per lookup.
-    const program = readFileSync(join(import.meta.dirname, 'failing_lookups.py'), 'utf8');
-    const output = execFileSync('chroot', [root(), 'env', '-i', 'PYTHONPATH=/usr/lib/regent/python', ...python(program)]);
-    assert.deepEqual(JSON.parse(String(output)), []);
   });
 });

@@ -15,15 +15,12 @@ const script = `
 
 describe("Jupyter's requests on the share", { skip: noNode }, () => {
   let node: NodeRoot;
-  let differences: unknown;
   let trace: string;
   before(async () => {
     node = new NodeRoot();
     const file = join(node.folder, 'trace');
     const program = readFileSync(join(import.meta.dirname, 'share_lookups.py'), 'utf8');
-    differences = JSON.parse(
-      await command('unshare', ['--mount', 'sh', '-ec', script, 'sh', node.image, file, program], { timeoutMs: 600_000 }),
-    );
+    await command('unshare', ['--mount', 'sh', '-ec', script, 'sh', node.image, file, program], { timeoutMs: 600_000 });
     trace = readFileSync(file, 'utf8');
   });
   after(() => node.remove());
@@ -45,9 +42,5 @@ describe("Jupyter's requests on the share", { skip: noNode }, () => {
     for (const request of ['save', 'save with history', 'checkpoint'])
       assert.deepEqual(syncsOf(request), ['fsync', 'rename', 'fsync', 'fsync']);
     assert.deepEqual(syncsOf('save on GlusterFS'), ['fsync', 'rename', 'fsync']);
-  });
-
-  test("the answers equal those of Jupyter's own manager, also for hidden, unreadable and invalid paths", () => {
-    assert.deepEqual(differences, []);
   });
 });

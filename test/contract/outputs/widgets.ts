@@ -1,7 +1,6 @@
 /** Widgets in pages that open during a cell, and in the file. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { slowTest } from '../../extent.ts';
 import { skipUnless } from '../../prerequisites.ts';
@@ -38,12 +37,6 @@ export function widgetCases(current: () => Fleet): void {
 
   /** Waits for the widget itself, rather than for the text that stands in for it. */
   const showsBar = ({ page }: Tab, figures: string): Promise<void> => page.locator('.widget-html-content', { hasText: figures }).waitFor();
-
-  test("the supervisor's copy of the widgets follows the protocol, and is bounded", () => {
-    const { share, leader } = current();
-    cpSync(join(import.meta.dirname, 'widget_cases.py'), join(share, 'widget_cases.py'));
-    assert.equal(leader.container.inside('PYTHONPATH=/usr/lib/regent/python /opt/jupyter/bin/python /shared/widget_cases.py'), 'ok\n');
-  });
 
   test('a page that opens during a cell shows its widgets live, and the file keeps their last state', options, async (t) => {
     const [fleet, browser] = [current(), await startBrowser(t, current())];

@@ -1,42 +1,49 @@
-"""Fails each lookup of a file in turn during an operation, and prints the files that were replaced."""
+"""A share that is reconnecting fails one lookup and serves the next. The failure must not count as "no such file"."""
 
-import asyncio
 import errno
 import itertools
-import json
 import os
-from pathlib import Path
+from contextlib import contextmanager
 from unittest.mock import patch
 
-from regent_jupyter.contents.manager import AtomicContentsManager
+import pytest
 from tornado.web import HTTPError
 
-manager = AtomicContentsManager(root_dir="/shared")
+from regent_jupyter.contents.manager import AtomicContentsManager
 
 
-async def checkpoint_once():
-    """As Jupyter's handler does at each save."""
+async def checkpoint_once(manager):
+    """Jupyter's handler does this at each save."""
     if not await manager.list_checkpoints("a.txt"):
         await manager.create_checkpoint("a.txt")
 
 
+async def rename_to_taken_name(manager):
+    with pytest.raises(HTTPError) as raised:
+        await manager.rename("a.txt", "b.txt")
+    if raised.value.status_code != 409:
+        raise raised.value
+
+
+# Each operation, by the existing file that it could replace.
 OPERATIONS = {
-    "untitled.txt": lambda: manager.new_untitled(type="file", ext=".txt"),
-    "a-Copy1.txt": lambda: manager.copy("a.txt"),
+    "untitled.txt": lambda manager: manager.new_untitled(type="file", ext=".txt"),
+    "a-Copy1.txt": lambda manager: manager.copy("a.txt"),
     ".ipynb_checkpoints/a-checkpoint.txt": checkpoint_once,
-    "b.txt": lambda: manager.rename("a.txt", "b.txt"),
+    "b.txt": rename_to_taken_name,
 }
 
 
-def run_failing(operation, victim, k):
-    """False if the operation has fewer lookups."""
+@contextmanager
+def failing_lookup(file, number):
+    """Fails one lookup of the file, and lets the block fail after that. Yields the list of the file's lookups."""
     lookups = []
 
     def failing(real):
         def call(path, **options):
-            if str(path) == victim:
+            if str(path) == str(file):
                 lookups.append(path)
-                if len(lookups) == k:
+                if len(lookups) == number:
                     raise OSError(errno.ENOTCONN, "injected")
             return real(path, **options)
 
@@ -44,24 +51,22 @@ def run_failing(operation, victim, k):
 
     with patch("os.stat", failing(os.stat)), patch("os.lstat", failing(os.lstat)):
         try:
-            asyncio.run(operation())
-        except Exception as error:
-            is_conflict = isinstance(error, HTTPError) and error.status_code == 409 and victim == "/shared/b.txt"
-            if len(lookups) < k and not is_conflict:
+            yield lookups
+        except Exception:
+            if len(lookups) < number:
                 raise
-    assert lookups, victim
-    return len(lookups) >= k
 
 
-replaced = []
-for name, operation in OPERATIONS.items():
-    victim = Path("/shared", name)
-    for k in itertools.count(1):
-        Path("/shared/a.txt").write_text("source")
-        victim.write_text("work")
-        has_failed = run_failing(operation, str(victim), k)
-        if victim.read_text() != "work":
-            replaced.append(name)
-        if not has_failed:
+@pytest.mark.parametrize("name", OPERATIONS)
+async def test_a_failed_lookup_does_not_make_an_operation_replace_an_existing_file(notebooks, name):
+    manager, file = AtomicContentsManager(root_dir=str(notebooks)), notebooks / name
+    file.parent.mkdir(exist_ok=True)
+    file.write_text("work")
+    (notebooks / "a.txt").write_text("source")
+    for number in itertools.count(1):
+        with failing_lookup(file, number) as lookups:
+            await OPERATIONS[name](manager)
+        assert lookups
+        assert file.read_text() == "work", number
+        if len(lookups) < number:
             break
-print(json.dumps(replaced))

@@ -1,6 +1,5 @@
-"""The supervisor's copy of a kernel's widgets, fed with protocol messages."""
+"""The supervisor's copy of a kernel's widgets, fed with protocol messages. It sets timers, so each test needs an event loop."""
 
-import asyncio
 import json
 
 from regent_jupyter.kernels.supervisor.widget_models import MOST_BYTES
@@ -56,7 +55,7 @@ class Kernel:
         return texts
 
 
-def test_only_a_busy_kernel_is_stood_in_for():
+async def test_only_a_busy_kernel_is_stood_in_for():
     kernel = Kernel()
     kernel.open("a", "IntSlider", value=1)
     kernel.open("b", "IntSlider", value=1)
@@ -72,7 +71,7 @@ def test_only_a_busy_kernel_is_stood_in_for():
     assert kernel.sent[-1][2]["data"]["state"]["value"] == 2
 
 
-def test_buffers_are_replaced_with_their_attribute():
+async def test_buffers_are_replaced_with_their_attribute():
     kernel = Kernel()
     kernel.open("a", "Mesh", [b"1", b"2", b"3"], [["x"], ["y", 0], ["y", 1]], y=[None, None], z=None)
     kernel.update("a", [b"4", b"5"], [["y", "data"], ["z"]], y={})
@@ -81,7 +80,7 @@ def test_buffers_are_replaced_with_their_attribute():
     assert kernel.sent[-1][3] == [b"1", b"4", b"5"]
 
 
-def test_what_the_user_types_or_moves_stays_out_of_the_text():
+async def test_what_the_user_types_or_moves_stays_out_of_the_text():
     kernel = Kernel()
     kernel.open("p", "Password", value="secret 1", description="Key")
     kernel.open("t", "Text", value="")
@@ -97,7 +96,7 @@ def test_what_the_user_types_or_moves_stays_out_of_the_text():
     assert "secret" not in str(kernel.states())
 
 
-def test_an_output_widget_keeps_what_no_page_has_collected():
+async def test_an_output_widget_keeps_what_no_page_has_collected():
     kernel = Kernel()
     for comm in ("outer", "inner"):
         kernel.open(comm, "Output", outputs=[])
@@ -119,7 +118,7 @@ def test_an_output_widget_keeps_what_no_page_has_collected():
     assert kernel.states(is_busy=False)["inner"]["outputs"][0]["text"] == "elsewhere"
 
 
-def test_a_display_that_the_user_replaces_stays_replaced():
+async def test_a_display_that_the_user_replaces_stays_replaced():
     kernel = Kernel()
     kernel.open("a", "Label", value="0")
     assert kernel.display("a", transient={"display_id": "own"})["transient"] == {"display_id": "own"}
@@ -130,7 +129,7 @@ def test_a_display_that_the_user_replaces_stays_replaced():
     assert kernel.end() == []
 
 
-def test_the_copy_is_bounded_and_keeps_what_is_displayed():
+async def test_the_copy_is_bounded_and_keeps_what_is_displayed():
     kernel, megabyte = Kernel(), bytes(1 << 20)
     kernel.open("child", "Label", value="0")
     kernel.open("box", "HBox", children=["IPY_MODEL_child"])
@@ -144,7 +143,7 @@ def test_the_copy_is_bounded_and_keeps_what_is_displayed():
     assert kernel.states() is None
 
 
-def test_odd_states_are_rendered():
+async def test_odd_states_are_rendered():
     kernel = Kernel()
     kernel.open("bar", "FloatProgress", value="x", min=0, max=0)
     kernel.open("html", "HTML", value=None)
@@ -154,13 +153,3 @@ def test_odd_states_are_rendered():
     assert kernel.end() == ["1 < 2\n<script>"]
     kernel.update("box", children=["IPY_MODEL_box"] * 9)
     assert kernel.end() == [""]
-
-
-async def main():
-    for name, case in list(globals().items()):
-        if name.startswith("test_"):
-            case()
-    print("ok")
-
-
-asyncio.run(main())

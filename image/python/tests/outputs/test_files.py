@@ -1,26 +1,28 @@
 """The server's side, with real files: other writers at the worst moment, and journals that cannot be merged."""
 
-import asyncio
 import json
 import logging
 import os
-import tempfile
 import time
 from contextlib import suppress
 from pathlib import Path
 from unittest.mock import patch
+
+import pytest
 
 from regent_jupyter.outputs import journals, store
 from regent_jupyter.outputs.merge import File, merge
 from regent_jupyter.outputs.notebook_file import ChangedError, NotebookFile
 from regent_jupyter.outputs.runs import Piece, Run, Runs, stream
 
+pytestmark = pytest.mark.usefixtures("notebooks")
+
 CELL = {"id": "c", "cell_type": "code", "source": "old", "metadata": {}, "outputs": [], "execution_count": None}
 NOTEBOOK = {"cells": [CELL], "metadata": {}, "nbformat": 4, "nbformat_minor": 5}
 
 
 def create(name):
-    path = Path(store.FOLDER, name)
+    path = Path(name).absolute()
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(json.dumps(NOTEBOOK))
     return path
@@ -66,12 +68,12 @@ def ended(name, cell_id, source):
     return Run(name, "a", cell_id, source, 2, state="ended", count=1, is_attended=False, content_revision=1)
 
 
-def test_a_client_with_cell_ids_of_its_own_gets_outputs_only_in_a_cell_that_is_unique():
-    for twins, counts in ((1, [1]), (2, [None, None])):
-        file = File({**NOTEBOOK, "cells": [{**CELL, "id": f"c{n}"} for n in range(twins)]}, "hash")
-        merged = merge(file, [ended("r", "editor:/a#0", "old"), ended("s", "editor:/a#1", "new")], {})
-        assert [cell["execution_count"] for cell in merged.notebook["cells"]] == counts
-        assert merged.entries["s"].status == "conflict"
+@pytest.mark.parametrize(("twins", "counts"), [(1, [1]), (2, [None, None])])
+def test_a_client_with_cell_ids_of_its_own_gets_outputs_only_in_a_cell_that_is_unique(twins, counts):
+    file = File({**NOTEBOOK, "cells": [{**CELL, "id": f"c{n}"} for n in range(twins)]}, "hash")
+    merged = merge(file, [ended("r", "editor:/a#0", "old"), ended("s", "editor:/a#1", "new")], {})
+    assert [cell["execution_count"] for cell in merged.notebook["cells"]] == counts
+    assert merged.entries["s"].status == "conflict"
 
 
 def test_new_output_does_not_carry_the_times_of_an_earlier_run():
@@ -80,17 +82,11 @@ def test_new_output_does_not_carry_the_times_of_an_earlier_run():
     assert merged.notebook["cells"][0]["metadata"] == {"tags": ["slow"]}
 
 
-def test_the_oldest_journals_that_cannot_be_merged_give_way():
+async def test_the_oldest_journals_that_cannot_be_merged_give_way():
     for age, name in enumerate("abcd"):
         run = Run(name, "missing.ipynb", name, "", 0, revision=1, pieces={1: Piece(1, stream("stdout", "x" * 10_000))})
         store.replace(f"k.{name}", Runs({name: run}, 1).update_since(0))
         os.utime(Path(store.FOLDER, f"k.{name}.jsonl"), (0, time.time() - age))
-    with patch.multiple(journals, create=True, LINGER_S=-3600, ENDED_BYTES=25_000):
-        asyncio.run(journals.Journals(logging.getLogger()).sweep())
+    with patch.multiple(journals, LINGER_S=-3600, ENDED_BYTES=25_000):
+        await journals.Journals(logging.getLogger()).sweep()
     assert store.journal_ids() == {"k.a", "k.b"}
-
-
-for case in [value for name, value in globals().items() if name.startswith("test_")]:
-    with tempfile.TemporaryDirectory() as store.FOLDER, tempfile.TemporaryDirectory() as staging, patch("regent_atomic.STAGING", staging):
-        case()
-print("ok")

@@ -1,13 +1,13 @@
 """The journal and its file, fed with protocol messages such as a kernel of any language may send."""
 
-import asyncio
 import json
 import os
 import random
-import tempfile
 from pathlib import Path
 
 import nbformat
+import pytest
+
 from regent_jupyter.outputs import store
 from regent_jupyter.outputs.area import NOTICE
 from regent_jupyter.outputs.flusher import Flusher
@@ -38,17 +38,18 @@ class Cell:
         self.send("status", execution_state="idle")
 
 
-def test_a_long_stream_is_the_same_however_it_is_split_and_flushed():
+@pytest.mark.usefixtures("notebooks")
+@pytest.mark.parametrize("seed", range(5))
+def test_a_long_stream_is_the_same_however_it_is_split_and_flushed(seed):
     text = "".join(f"waiting\r{n:07}x\b\r\n" for n in range(9000))
-    for seed in range(5):
-        cell, rng, at = Cell(), random.Random(seed), 0
-        store.replace("k.j", update := cell.journal.runs.update_since(0))
-        while at < len(text):
-            cell.print(text[at : (at := at + rng.choice([1, 7, 300, 20_000]))])
-            store.append("k.j", update := cell.journal.runs.update_since(update["revision"]))
-        with open(os.path.join(store.FOLDER, "k.j.jsonl"), "a") as file:
-            file.write('{"revision": 99999, "ids": ["torn')
-        assert store.read("k.j").by_id["a"].outputs() == [stream("stdout", "".join(f"{n:07}\n" for n in range(9000)))], seed
+    cell, rng, at = Cell(), random.Random(seed), 0
+    store.replace("k.j", update := cell.journal.runs.update_since(0))
+    while at < len(text):
+        cell.print(text[at : (at := at + rng.choice([1, 7, 300, 20_000]))])
+        store.append("k.j", update := cell.journal.runs.update_since(update["revision"]))
+    with open(os.path.join(store.FOLDER, "k.j.jsonl"), "a") as file:
+        file.write('{"revision": 99999, "ids": ["torn')
+    assert store.read("k.j").by_id["a"].outputs() == [stream("stdout", "".join(f"{n:07}\n" for n in range(9000)))]
 
 
 def test_a_waiting_clear_needs_another_output():
@@ -91,6 +92,7 @@ def test_a_password_is_not_stored_even_if_it_answers_a_later_request():
     assert cell.run.outputs() == [stream("stdin", "? ········\n" * 2)]
 
 
+@pytest.mark.slow
 def test_the_limits_keep_start_and_end_and_give_up_stored_runs_first():
     journal, sizes = Journal(lambda: None), []
     for name in "abcdefg":
@@ -163,15 +165,13 @@ def test_cleared_output_is_erased_and_later_output_stays():
     assert cell.run.outputs() == cell.run.outputs(mark) == [stream("stdout", "abc")]
 
 
-def test_the_file_forgets_a_run_that_was_replaced():
-    async def run_twice():
-        flusher = Flusher("kernel", lambda: None)
-        for text in ("secret", "public"):
-            Cell(flusher.journal).print(text)
-            await flusher.flush()
-        return Path(store.FOLDER, flusher.summary()["id"] + store.SUFFIX).read_text()
-
-    stored = asyncio.run(run_twice())
+@pytest.mark.usefixtures("notebooks")
+async def test_the_file_forgets_a_run_that_was_replaced():
+    flusher = Flusher("kernel", lambda: None)
+    for text in ("secret", "public"):
+        Cell(flusher.journal).print(text)
+        await flusher.flush()
+    stored = Path(store.FOLDER, flusher.summary()["id"] + store.SUFFIX).read_text()
     assert "public" in stored and "secret" not in stored
 
 
@@ -179,14 +179,9 @@ def test_a_path_is_recorded_as_locks_and_purges_spell_it():
     assert Cell(hint={"path": "./d//e/../a.ipynb", "earlier": [], "saved": None, "after": None}).run.path == "d/a.ipynb"
 
 
+@pytest.mark.slow
 def test_a_client_that_never_saves_does_not_fill_the_memory():
     journal = Cell(name="unfinished").journal
     for number in range(3 * MOST_RUNS):
         Cell(journal, str(number)).end()
     assert list(journal.runs.by_id) == ["unfinished", *map(str, range(MOST_RUNS + 1, 3 * MOST_RUNS))]
-
-
-with tempfile.TemporaryDirectory() as store.FOLDER:
-    for case in [value for name, value in globals().items() if name.startswith("test_")]:
-        case()
-print("ok")

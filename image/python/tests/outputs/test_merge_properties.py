@@ -1,23 +1,23 @@
 """
 A page edits, runs, clears and saves cells and loses its connection, a console shares its kernel, and another program edits the file, checks
 out another branch and returns, in a seeded order. Every source and every line is unique, so a merge's result shows where each came from.
-`merge_property.py SEED` replays one sequence.
+`Simulation(SEED).play()` replays one sequence.
 """
 
 import copy
 import hashlib
 import json
 import random
-import sys
 from collections import Counter
 from dataclasses import replace
+
+import pytest
 
 from regent_jupyter.outputs.ledger import Record
 from regent_jupyter.outputs.merge import DROPPED, Entry, File, code_checksum, is_behind, merge, saved_entries
 from regent_jupyter.outputs.runs import Piece, Run, stream
 
-SEEDS, STEPS = 600, 50
-covered = Counter()
+STEPS = 50
 
 
 def lines_of(cells):
@@ -37,6 +37,7 @@ class Simulation:
         self.rng = random.Random(seed)
         self.has_ids, self.has_other_writer = seed % 2 == 0, seed % 3 > 0
         self.now = self.names = 0
+        self.covered = Counter()
         self.record, self.runs, self.console = Record(), {}, []
         # The model's own account: the one content of the file into which each run may be written, or None.
         self.allowed = {}
@@ -189,8 +190,8 @@ class Simulation:
         placed = {run.id for run in runs if self.entry(run).status == "placed"}
         self.allowed = {name: after if name in placed else content for name, content in self.allowed.items()}
         self.history.setdefault(json.dumps(after), []).extend([before, *self.history.get(json.dumps(before), [])] if merged.written else [])
-        covered.update({"written": len(merged.written), "resumed": len(was_held & {run.id for run in merged.written})})
-        covered.update(self.entry(run).status for run in runs)
+        self.covered.update({"written": len(merged.written), "resumed": len(was_held & {run.id for run in merged.written})})
+        self.covered.update(self.entry(run).status for run in runs)
 
     def stored_entry(self, run):
         return self.last_entries.get(run.id, Entry())
@@ -217,11 +218,14 @@ class Simulation:
                 assert entry.status == "placed", "saved code gets its output"
 
 
-for seed in map(int, sys.argv[1:] or range(SEEDS)):
-    try:
-        Simulation(seed).play()
-    except Exception as error:
-        error.add_note(f"seed {seed}")
-        raise
-assert sys.argv[1:] or all(covered[name] > 100 for name in ("written", "resumed", "conflict", "dropped")), covered
-print("ok")
+@pytest.mark.parametrize(("count", "least"), [(30, 0), pytest.param(600, 100, marks=pytest.mark.slow)])
+def test_a_merge_writes_only_outputs_and_only_into_the_notebook_that_ran(count, least):
+    covered = Counter()
+    for seed in range(count):
+        try:
+            (simulation := Simulation(seed)).play()
+        except Exception as error:
+            error.add_note(f"seed {seed}")
+            raise
+        covered += simulation.covered
+    assert all(covered[name] > least for name in ("written", "resumed", "conflict", "dropped")), covered

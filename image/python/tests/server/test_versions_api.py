@@ -1,0 +1,27 @@
+"""The routes under api/regent/versions, checked on the disk."""
+
+
+async def test_a_version_is_listed_compared_and_restored_and_the_replaced_content_is_kept(api, save, notebooks):
+    for text in ("one\n", "two\n"):
+        await save("a.txt", text)
+    [version] = (await api("GET", "regent/versions", path="a.txt"))["versions"]
+    assert (await api("GET", "regent/versions/diff", path="a.txt", id=version["id"]))["diff"].endswith("\n-one\n+two")
+
+    assert await api("POST", "regent/versions/restore", path="a.txt", id=version["id"]) == {"path": "a.txt", "replacedCopy": None}
+    assert (notebooks / "a.txt").read_bytes() == b"one\n"
+
+    newest = (await api("GET", "regent/versions", path="a.txt"))["versions"][0]
+    await api("POST", "regent/versions/restore", path="a.txt", id=newest["id"], to="b.txt")
+    assert (notebooks / "b.txt").read_bytes() == b"two\n"
+
+
+async def test_a_deleted_file_is_listed_in_its_folder_and_returns_with_its_bytes(api, notebooks):
+    (file := notebooks / "a.bin").write_bytes(bytes(range(256)))
+    await api("DELETE", "contents/a.bin")
+    assert not file.exists()
+
+    [deleted] = (await api("GET", "regent/versions", path=""))["versions"]
+    assert (deleted["path"], deleted["kind"], deleted["bytes"]) == ("a.bin", "deleted", 256)
+    await api("POST", "regent/versions/restore", path="a.bin", id=deleted["id"])
+    assert file.read_bytes() == bytes(range(256))
+    assert (await api("GET", "regent/versions", path=""))["versions"] == []

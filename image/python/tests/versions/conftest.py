@@ -1,0 +1,4 @@
+# The star import registers the hooks that run async tests, for this folder only.
+from pytest_jupyter.jupyter_core import *  # noqa: F403
+from support.share import notebooks, volume  # noqa: F401
+from support.versions import manager  # noqa: F401
