@@ -20,7 +20,8 @@ class ReportHandler(APIHandler):
     async def get(self):
         contents = self.settings["contents_manager"]
         managers = [contents, self.settings["serverapp"].contents_manager, self.session_manager.contents_manager]
-        upkeep = [vars(thread)["_args"][0] for thread in threading.enumerate() if module_of(thread) == "regent_versions.upkeep"]
+        threads = [thread for thread in threading.enumerate() if module_of(thread) == "regent_jupyter.versions.upkeep"]
+        upkeep = [vars(thread)["_args"][0] for thread in threads]
         report = {
             "managers": [type(manager).__name__ for manager in managers],
             "reconcilers": [await manager.reconciler.is_ready() for manager in (self.settings["replaced"], contents)],
