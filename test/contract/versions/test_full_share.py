@@ -11,8 +11,6 @@ import pytest
 from support.share import sh
 from support.versions import MIB, STORE, Manager, check_restore_leaves_copy, refused, set_limit, stored_mib
 
-pytest_plugins = ["pytest_jupyter.jupyter_core", "support.share", "support.versions"]
-
 
 @contextmanager
 def small_disk(folder):
@@ -58,7 +56,7 @@ async def test_a_restore_on_a_nearly_full_share_leaves_a_copy(manager):
     await check_restore_leaves_copy(manager, "d/a", "echo more >> d/a; head -c 39M /dev/zero > filler", "d/a-before-restore")
 
 
-async def test_a_restore_that_can_keep_no_copy_changes_nothing_and_the_size_limit_undoes_no_other(manager):
+async def test_a_restore_is_not_undone_by_the_size_limit_and_changes_nothing_if_it_can_keep_no_copy(manager):
     set_limit(2)
     await manager.write("a", old := os.urandom(MIB), new := os.urandom(MIB))
     await manager.restore("a")
