@@ -1,4 +1,4 @@
-/** Saves, cells and failovers against the last release. Both have a local cluster on this machine, and they take turns. */
+/** Saves, cells, failovers and a standby's memory, against the last release. Both have a local cluster on this machine, and they take turns. */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { prepareRelease } from '../test/hosts/releases.ts';
@@ -23,6 +23,7 @@ const subjects = {
   cell: `${cellsPerSample} cells`,
   print: `A cell that prints ${printedLines.toLocaleString('en')} lines`,
   failover: 'A killed leader, until a cell runs',
+  memory: "A standby Jupyter's private memory",
 };
 type Subject = keyof typeof subjects;
 
@@ -37,6 +38,7 @@ export default async function measure(): Promise<readonly Row[]> {
   const current = await start(cleanup, 'b', thisCheckout);
   for (const time of [timeWork, timeFailover]) {
     for (let round = 0; round < rounds; round += 1) {
+      process.stderr.write(`  ${time === timeWork ? 'saves and cells' : 'failovers'}: round ${round + 1} of ${rounds}\n`);
       for (const contestant of round % 2 === 0 ? [previous, current] : [current, previous]) {
         await pause(settleMs);
         await time(contestant);
@@ -46,9 +48,10 @@ export default async function measure(): Promise<readonly Row[]> {
   return (Object.keys(subjects) as Subject[]).flatMap((subject): Row[] => {
     const [before, now] = [previous.samples[subject], current.samples[subject]];
     const slowdown = median(now) / median(before);
+    const format = (samples: number[]): string => (subject === 'memory' ? `${median(samples).toFixed(1)} MiB` : spread(samples).text);
     return [
-      { what: `${subjects[subject]}: 0.4.0`, measured: spread(before).text },
-      { what: 'The same now', measured: spread(now).text, ratio: 1 / slowdown, figure: [`release.${subject}`, slowdown] },
+      { what: `${subjects[subject]}: 0.4.0`, measured: format(before) },
+      { what: 'The same now', measured: format(now), ratio: 1 / slowdown, figure: [`release.${subject}`, slowdown] },
     ];
   });
 }
@@ -58,7 +61,7 @@ async function start(cleanup: DisposableStack, suffix: string, checkout: string)
   const regent: Contestant['regent'] = (command, ...args) => launch(join(checkout, 'regent'), [command, '--name', name, ...args]);
   cleanup.use(deferCleanup(() => regent('down', '--purge', '--quiet')));
   const up = JSON.parse(regent('up', '--listen', `127.0.0.1:${await freePort()}`, '--json', '--quiet')) as Omit<OwnCluster, 'name'>;
-  return { name, ...up, regent, samples: { save: [], cell: [], print: [], failover: [] } };
+  return { name, ...up, regent, samples: { save: [], cell: [], print: [], failover: [], memory: [] } };
 }
 
 async function timeWork({ jupyterUrl, samples }: Contestant): Promise<void> {
@@ -77,6 +80,9 @@ async function timeWork({ jupyterUrl, samples }: Contestant): Promise<void> {
 async function timeFailover({ name, jupyterUrl, token, dockerHost, regent, samples }: Contestant): Promise<void> {
   const { containers } = JSON.parse(regent('status', '--json')) as { containers: readonly { name: string; containerId: string }[] };
   const leader = containers.find((container) => container.name === `${name}-0`)?.containerId ?? '';
+  const follower = containers.find((container) => container.name === `${name}-1`)?.containerId ?? '';
+  const status = docker(dockerHost, 'exec', follower, 'sh', '-c', 'cat /proc/$(pgrep -f "regent_standb[y]")/status');
+  samples.memory.push(Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1]) / 1024);
   samples.failover.push(await untilCellRuns(new URL(jupyterUrl).origin, token, () => void docker(dockerHost, 'kill', leader)));
   // This waits until the cluster is healthy again.
   regent('up', '--json', '--quiet');
