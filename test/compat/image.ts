@@ -25,7 +25,8 @@ export async function provideCompatImage(): Promise<string> {
   symlinkSync('../python', join(cache, 'python'));
 
   // If one requirement has a hash, pip needs one for every dependency, including those that the base has.
-  const requirements = [...baseLocks('full'), lockFile].map((file) => readFileSync(file, 'utf8')).join('');
+  const locks = baseLocks('full').filter((lock) => !lock.endsWith('-build.txt'));
+  const requirements = [...locks, lockFile].map((file) => readFileSync(file, 'utf8')).join('');
   const packages: NotebookPackages = { kind: 'full', requirements };
   return (await buildImage(cache, (line) => process.stderr.write(`compat: ${line}\n`), packages)).path;
 }
