@@ -1,4 +1,4 @@
-/** The default run has a time budget. `./regent test --full` adds the slow cases. */
+/** CI has a time budget. `./regent test --full` adds the slow cases. */
 import { test, type TestFn, type TestOptions } from 'node:test';
 
 export const isFullRun = process.env['REGENT_TEST_FULL'] === '1';

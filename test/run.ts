@@ -1,78 +1,22 @@
 /**
- * Runs the tests: `regent test [suite …]`. A suite is one or two folders under test/; type check and lint belong to `unit`.
- * The run ends with a table of suites and times, and the names of the failed tests.
+ * Runs the tests: `regent test [suite …]`. The run ends with a table of suites and times, what it did not run, and the failed tests.
  *
- * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 a resource that they name is unavailable.
+ * Exit status: 0 all passed, 1 something failed, 2 the arguments are wrong, 3 a resource that they name is unavailable, or 128 plus the
+ * number of the signal that stopped the run.
  */
-import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeLargeFolder } from '../src/targets/local/mounts.ts';
+import { clusterListVariable } from './cluster-name.ts';
 import { contractTarget, OptionError } from './contract/options.ts';
-import { runSteps, type ScheduledStep } from './runner/schedule.ts';
-import { reporterOptions } from './runner/steps.ts';
+import { removeClusters } from './runner/clusters.ts';
+import { describeOmissions, planRun, type Selection } from './runner/plan.ts';
+import { runSteps } from './runner/schedule.ts';
+import { suites, type Tier } from './runner/suites.ts';
 import { formatSummary } from './runner/summary.ts';
 import { simOptions } from './sim/options.ts';
-
-const root = join(import.meta.dirname, '..');
-
-interface Suite extends Pick<ScheduledStep, 'mode'> {
-  readonly folders: readonly string[];
-  /** Files of other suites that run too. */
-  readonly borrowed?: readonly string[];
-  /** The number of files that run in parallel. */
-  readonly concurrency: number;
-  /** Files that start no cluster. They run first, three at a time. */
-  readonly parallel?: RegExp;
-  /** The timeout of one test. */
-  readonly timeoutMs: number;
-  /** A program that runs after the test files, and gets the options of `sim`. */
-  readonly program?: string;
-  /** Consecutive suites of one pool run as one step, because the longest file of each would leave the other CPUs idle. */
-  readonly pool?: 'installations' | 'computation';
-}
-
-/** These tests spend half of their time waiting for timers and other programs. */
-const quick = { concurrency: 2 * availableParallelism(), timeoutMs: 120_000, mode: 'alone' } as const;
-/** Not in the background, where their downloads would time out and their disk writes would stall a cluster. */
-const installing = { concurrency: availableParallelism() + 1, timeoutMs: 30 * 60_000, mode: 'alone', pool: 'installations' } as const;
-/** A background test may get no CPU time for as long as the clusters run. */
-const cpuBound = { concurrency: availableParallelism(), timeoutMs: 3 * 3_600_000, mode: 'background', pool: 'computation' } as const;
-/** One cluster can keep two CPUs busy. Beside a second one, tests that allow no failed request become unreliable. */
-const withClusters = { concurrency: 1, timeoutMs: 60 * 60_000, mode: 'shared' } as const;
-
-/** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
-const buildImages: ScheduledStep = { name: 'images', args: ['test/runner/build-images.ts'], mode: 'alone' };
-
-/** In the order in which they run: the quick ones first. */
-const suites = new Map<string, Suite>([
-  ['unit', { ...quick, folders: ['unit', 'machines'] }],
-  ['scripts', { ...installing, folders: ['scripts'] }],
-  ['package', { ...installing, folders: ['package'] }],
-  // More containers at once would starve their kernels.
-  ['contract', { ...quick, folders: ['contract'], concurrency: availableParallelism() + 1, timeoutMs: 600_000 }],
-  // Building its image alone takes longer than the default run can spare.
-  ['compat', { folders: ['compat'], concurrency: 1, timeoutMs: 60 * 60_000, mode: 'alone' }],
-  ['mutants', { ...quick, folders: ['mutants'], timeoutMs: 900_000 }],
-  ['model', { ...cpuBound, folders: ['models'] }],
-  ['lab', { ...cpuBound, folders: ['labs'] }],
-  ['sim', { ...cpuBound, folders: ['sim'], program: 'sim/run-histories.ts' }],
-  // Of the parallel files, only `routes` changes the host's network.
-  ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(brick-crash|felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
-  ['attacks', { ...withClusters, folders: ['attacks'] }],
-  ['hosts', { ...withClusters, folders: ['hosts'] }],
-  ['browser', { ...withClusters, folders: ['browser'], parallel: /(?<!\/cluster)\.test/, mode: 'alone' }],
-  ['soak', { ...withClusters, folders: ['soak'], mode: 'alone' }],
-  ['engines', { ...withClusters, folders: ['engines'], borrowed: ['test/hosts/deploy.test.ts'], mode: 'alone' }],
-  // Each guest occupies one CPU.
-  ['vm', { folders: ['vm'], concurrency: availableParallelism(), timeoutMs: 8 * 3_600_000, mode: 'alone' }],
-]);
-
-function isSelected(name: string): boolean {
-  if (requested.length > 0) return requested.includes(name);
-  return name === 'compat' ? process.env['REGENT_TEST_FULL'] === '1' : !['soak', 'engines', 'vm'].includes(name);
-}
 
 function refuse(message: string, exitCode = 2): never {
   process.stderr.write(`regent test: ${message}\n`);
@@ -90,6 +34,8 @@ function parse() {
       allowPositionals: true,
       options: {
         help: { type: 'boolean', short: 'h' },
+        all: { type: 'boolean' },
+        remaining: { type: 'boolean' },
         full: { type: 'boolean' },
         kvm: { type: 'boolean' },
         seeds: { type: 'string' },
@@ -108,71 +54,6 @@ function parse() {
   }
 }
 
-const checks = Object.entries({
-  typecheck: 'tsc --noEmit',
-  'typecheck of the page': 'tsc --noEmit -p src/inspector/web',
-  lint: 'oxlint --deny-warnings src tools packages test bench',
-  'unused code': 'knip --no-progress',
-  format: 'oxfmt --check',
-}).map(([name, line]): ScheduledStep => ({ name, args: `node_modules/.bin/${line}`.split(' '), mode: 'background' }));
-
-/** The selected suites, with those of one pool merged. */
-function selectedSuites(): Map<string, Suite> {
-  const selected: { name: string; suite: Suite }[] = [];
-  for (const [name, suite] of suites) {
-    if (!isSelected(name)) continue;
-    const previous = selected.at(-1);
-    if (suite.pool !== undefined && previous?.suite.pool === suite.pool)
-      selected.splice(-1, 1, {
-        name: `${previous.name}+${name}`,
-        suite: { ...previous.suite, ...suite, folders: [...previous.suite.folders, ...suite.folders] },
-      });
-    else selected.push({ name, suite });
-  }
-  return new Map(selected.map(({ name, suite }) => [name, suite]));
-}
-
-function stepsOf(name: string, suite: Suite): ScheduledStep[] {
-  const all = globSync(
-    suite.folders.map((folder) => `test/${folder}/**/*.test.ts`),
-    { cwd: root, exclude: process.env['REGENT_TEST_MESOS'] === undefined ? ['test/vm/mesos.test.ts'] : [] },
-  ).toSorted();
-  const files = name === 'contract' ? all.filter((file) => target.files.test(file)) : [...all, ...(suite.borrowed ?? [])];
-  const steps: ScheduledStep[] = [];
-  // `--seed` replays one simulation run, and skips the test files.
-  if (options.seed === undefined) {
-    const { parallel, other } = Object.groupBy(files, (file) => (suite.parallel?.test(file) === true ? 'parallel' : 'other'));
-    if (parallel !== undefined) steps.push(testStep(`${name} (parallel)`, { ...suite, concurrency: 3 }, parallel));
-    if (other !== undefined) steps.push(testStep(name, suite, other));
-  }
-  if (suite.program !== undefined)
-    steps.push({ name: 'simulation runs', args: [join('test', suite.program), ...simArguments()], mode: suite.mode });
-  return steps;
-}
-
-function testStep(name: string, suite: Suite, files: readonly string[]): ScheduledStep {
-  const report = join(reports, `${name.match(/\w+/g)?.join('-')}.jsonl`);
-  const args = [
-    // XState's development build reports errors that its production build ignores.
-    '--conditions=development',
-    '--test',
-    ...reporterOptions(report),
-    `--test-concurrency=${suite.concurrency}`,
-    `--test-timeout=${suite.timeoutMs}`,
-    // A failed test may leave a server that keeps its process alive.
-    '--test-force-exit',
-    ...files,
-  ];
-  return { name, mode: suite.mode, report, args, env: environmentOf(name) };
-}
-
-function environmentOf(suite: string): Readonly<Record<string, string>> {
-  if (suite === 'contract') return { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch };
-  if (suite === 'engines' || suite === 'compat') return { REGENT_TEST_FULL: '1' };
-  // For `unit` alone, the launcher installs no tools.
-  return suite === 'unit' && requested.length > 0 ? { REGENT_TEST_SKIP_MISSING: '1' } : {};
-}
-
 /** The options of sim, as they were given. */
 function simArguments(): string[] {
   return Object.entries({ seeds, from, seed, faults, strikes, size })
@@ -184,8 +65,12 @@ const { values: options, positionals: requested } = parse();
 if (options.help === true) {
   process.stdout.write(`Usage: regent test [suite …]
 
-Runs the named suites (default: all except compat, soak, engines and vm). --full adds their slow cases, and
-adds compat to the default.
+Without a suite, runs the basic tier: type checks, lint, the unit, Python and model tests, some simulations, and one real
+cluster with JupyterLab in Chromium.
+
+  --all           every suite except compat, soak, engines and vm
+  --remaining     what --all adds to the basic tier
+  --full          also the slow cases; without a suite, it implies --all and adds compat
 
 Suites: ${[...suites.keys()].join(', ')}
 
@@ -237,7 +122,8 @@ if (requested.includes('engines')) {
   for (const folder of folders) if (!existsSync(`${folder}/.`)) refuse(`engines: "${folder}" is not a folder.`, 3);
 }
 const unknown = requested.find((name) => !suites.has(name));
-if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or nothing for all.`);
+if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or none for the basic tier.`);
+if (options.remaining === true && (requested.length > 0 || options.all === true)) refuse('--remaining takes neither a suite nor --all.');
 
 const { seeds, from, seed, faults, strikes, size, trace } = options;
 if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && requested.length > 0 && !requested.includes('sim'))
@@ -251,24 +137,43 @@ if ((options.mesos ?? options['calico-bin']) !== undefined && !requested.include
   refuse('--mesos and --calico-bin are options of contract: regent test contract --mesos URL.');
 const target = await contractTarget({ mesos: options.mesos, calicoBin: options['calico-bin'] }).catch(refuseOption);
 
+const isFull = process.env['REGENT_TEST_FULL'] === '1';
+// The seeded simulation runs are in the remaining tier, so their options select both.
+const runsBothTiers = options.all === true || isFull || simArguments().length > 0;
+const tiers: readonly Tier[] = options.remaining === true ? ['remaining'] : runsBothTiers ? ['basic', 'remaining'] : ['basic'];
+const selection: Selection = { named: requested, tiers, isFull };
+
 const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.
 const totals = join(reports, 'contract-totals');
 // They share the unpacked node image in this folder.
 const scratch = mkdtempSync(join(tmpdir(), 'regent-contract-'));
-writeFileSync(totals, '');
+const clusters = join(reports, 'clusters');
+for (const file of [totals, clusters]) writeFileSync(file, '');
+process.env[clusterListVariable] = clusters;
+const contract = { files: target.files, env: { ...target.env, REGENT_CONTRACT_TOTALS: totals, REGENT_CONTRACT_SCRATCH: scratch } };
+
+const log = (line: string): void => void process.stderr.write(`regent test: ${line}\n`);
+const interruption = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  process.on(signal, () => {
+    log('stopping the tests and removing their clusters …');
+    interruption.abort(128 + constants.signals[signal]);
+  });
+// The cleanup must finish even if the terminal or the reader of a pipe is gone.
+for (const stream of [process.stdout, process.stderr]) stream.on('error', () => interruption.abort(128 + constants.signals.SIGPIPE));
+
 const outcomes = await runSteps(
-  [
-    ...(isSelected('hosts') || isSelected('engines') ? [buildImages] : []),
-    ...(isSelected('unit') ? checks : []),
-    ...[...selectedSuites()].flatMap(([name, suite]) => stepsOf(name, suite)),
-  ],
+  planRun(selection, { reports, contract, simArguments: simArguments() }),
   (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
+  interruption.signal,
 );
-process.stdout.write(readFileSync(totals, 'utf8'));
+await removeClusters(clusters, log);
 await removeLargeFolder(scratch);
+if (interruption.signal.aborted) process.exit(interruption.signal.reason as number);
 if (outcomes.length === 0) refuse('no test file found', 1);
+process.stdout.write(readFileSync(totals, 'utf8'));
 const launcher = { name: 'launcher', ok: true, tookMs: Number(process.env['REGENT_TEST_LAUNCHER_SECONDS'] ?? 0) * 1000, records: [] };
 process.stdout.write(`\nThe time of every file is in ${reports}.\n`);
-process.stdout.write(formatSummary([launcher, ...outcomes], launcher.tookMs + performance.now()));
+process.stdout.write(formatSummary([launcher, ...outcomes], launcher.tookMs + performance.now(), describeOmissions(selection)));
 process.exitCode = outcomes.every(({ ok }) => ok) ? 0 : 1;

@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { faults, observeRoles, type FaultContext } from '../../src/verify/chaos/faults.ts';
+import { clusterName } from '../cluster-name.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { freePort } from '../rig/free-ports.ts';
 import { countThrough, type Fault } from './counting.ts';
@@ -24,7 +25,7 @@ import { openBrowser, Visitor } from './visitor.ts';
 const root = join(import.meta.dirname, '../..');
 const tutorial = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
 /** The cluster's name is visible in the screenshots. */
-const name = process.env['REGENT_PICTURES'] === undefined ? `tu${process.pid.toString(36)}` : 'tutorial';
+const name = process.env['REGENT_PICTURES'] === undefined ? clusterName('tu') : 'tutorial';
 
 /** Runs a command as the reader does, but on the test's cluster. Returns both output streams. */
 async function run(command: string): Promise<string> {
@@ -92,6 +93,15 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     assert.match(await run(next('ssh')), new RegExp(`^counted to ${last}$`, 'm'));
     await screenshot(lab, 'notebook');
     assert.deepEqual(remaining, [], 'every command of the page has run');
+  });
+
+  test('C1 to C9 hold after the killed leader is replaced', async () => {
+    await run('./regent up --quiet');
+    const { conditions } = JSON.parse(await run('./regent verify --json --quiet')) as { conditions: { id: string; failed: unknown[] }[] };
+    assert.deepEqual(
+      conditions.map(({ id, failed }) => [id, failed]),
+      Array.from({ length: 9 }, (_, k) => [`C${k + 1}`, []]),
+    );
   });
 
   describe('with kernels on the leader', () => {

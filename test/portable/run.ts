@@ -35,7 +35,7 @@ if (!existsSync(join(installationRoot, 'node_modules/xstate'))) refuse('the depe
 
 const selected = [...suites].filter(([name]) => asked.length === 0 || asked.includes(name));
 const outcomes = await runSteps(
-  selected.map(([name, args]) => ({ name, args, mode: 'alone' })),
+  [selected.map(([name, args]) => ({ name, args, mode: 'alone' }))],
   (text) => new Promise((resolve) => process.stdout.write(text, resolve)),
 );
 if (outcomes.some(({ name }) => name === 'unit')) {

@@ -32,7 +32,7 @@ export const linuxOnly: Readonly<Record<string, readonly string[]>> = {
     'store/daemon-lock',
     'mutants',
   ],
-  'assume POSIX path syntax': ['docs/*', 'cli/{commands-in-docs,names,settings-sources}', 'inspector/chart'],
+  'assume POSIX path syntax': ['test-tiers', 'docs/*', 'cli/{commands-in-docs,names,settings-sources}', 'inspector/chart'],
   "need the pinned Node's OpenSSL version": ['adapters/mesos-agent'],
   'need Temporal, which some builds of Node omit': ['backup/{scheduler,time-of-day}'],
 };

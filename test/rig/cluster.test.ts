@@ -15,6 +15,7 @@ import { localApi, readStatusOf } from '../../src/targets/local/access/api.ts';
 import { readDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { withLock } from '../../src/util/lock.ts';
 import { daemonServices, servicePid } from '../../src/targets/local/services.ts';
+import { clusterName } from '../cluster-name.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { until } from '../deadline.ts';
 import { lossTests } from './losses.ts';
@@ -29,7 +30,7 @@ import { installRegent, type Installation } from './installed.ts';
 import { generator } from '../../src/targets/local/chaos/inject.ts';
 import { leftovers } from './leftovers.ts';
 
-const name = `t${process.pid.toString(36)}`;
+const name = clusterName('t');
 
 let installation: Installation;
 

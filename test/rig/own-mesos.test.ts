@@ -8,13 +8,14 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createCalicoDatastore, type EtcdServers } from '../../src/adapters/calico/datastore.ts';
 import { imageConfig } from '../../src/provision/image/image.ts';
+import { clusterName } from '../cluster-name.ts';
 import { slowTest } from '../extent.ts';
 import { until } from '../deadline.ts';
 import { freePort } from './free-ports.ts';
 import { leftovers } from './leftovers.ts';
 
 const root = join(import.meta.dirname, '../..');
-const name = `m${process.pid.toString(36)}`;
+const name = clusterName('m');
 const listen = `127.0.0.1:${await freePort()}`;
 /** The argument of `sleep`. It is unique, so that `pgrep` finds only this test's process. */
 const seconds = `600.${process.pid}`;

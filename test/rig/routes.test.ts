@@ -18,12 +18,13 @@ import { repairHostResources } from '../../src/targets/local/host-reconciler.ts'
 import { isMountPoint } from '../../src/targets/local/mounts.ts';
 import { createNetwork } from '../../src/targets/local/network.ts';
 import { linkName } from '../../src/targets/local/settings.ts';
+import { clusterName } from '../cluster-name.ts';
 import { isFullRun } from '../extent.ts';
 import { Deadline, until } from '../deadline.ts';
 import { freePorts } from './free-ports.ts';
 import { canRun, etcdProgram, sh } from './felix/agents.ts';
 
-const name = `r${process.pid.toString(36)}`;
+const name = clusterName('r');
 const [etcdUrl = '', peerUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
 const paths = clusterPaths(name);
 const folder = mkdtempSync(join(tmpdir(), 'regent-routes-'));

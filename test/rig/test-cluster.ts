@@ -8,10 +8,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { isOperational, type ClusterStatus } from '../../src/domain/status.ts';
 import { readStatusOf } from '../../src/targets/local/access/api.ts';
 import { tryCommand, type CommandResult } from '../../src/util/process.ts';
+import { clusterName } from '../cluster-name.ts';
 import { until } from '../deadline.ts';
 import { freePort } from './free-ports.ts';
 
-export const name = `t${process.pid.toString(36)}`;
+export const name = clusterName('t');
 export const main = join(import.meta.dirname, '../../src/cli/main.ts');
 /** For the tests' own files; deleted with the cluster. */
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-test-'));

@@ -1,6 +1,10 @@
-/** Builds the node image, the test hosts' root file systems and the earlier releases. Each build uses one CPU, so they run in parallel. */
+/**
+ * Builds the node image, the test hosts' root file systems and the earlier releases. Each build uses one CPU, so they run in parallel.
+ * `--node-only` builds only the first.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
-import { command } from '../../src/util/process.ts';
 import { baseArchive } from '../hosts/base.ts';
 import { prepareRelease, releaseCommits } from '../hosts/releases.ts';
 import { thisCheckout } from '../hosts/test-host.ts';
@@ -8,10 +12,12 @@ import { thisCheckout } from '../hosts/test-host.ts';
 /** The hosts suite builds what is missing, and fails if the cause persists. */
 const reportFailure = (error: unknown): void => void process.stderr.write(`left to the hosts suite: ${String(error)}\n`);
 
-const bases = [baseArchive(12), baseArchive(13)].map((build) => build.catch(reportFailure));
+const isNodeOnly = process.argv.includes('--node-only');
+const bases = isNodeOnly ? [] : [baseArchive(12), baseArchive(13)].map((build) => build.catch(reportFailure));
 try {
-  await command(join(thisCheckout, 'regent'), ['image'], { timeoutMs: 30 * 60_000 });
-  await Promise.all(releaseCommits.map((commit) => prepareRelease(commit).catch(reportFailure)));
+  const [exitCode] = await once(spawn(join(thisCheckout, 'regent'), ['image'], { stdio: 'inherit' }), 'exit');
+  if (exitCode !== 0) process.exitCode = 1;
+  else if (!isNodeOnly) await Promise.all(releaseCommits.map((commit) => prepareRelease(commit).catch(reportFailure)));
 } finally {
   await Promise.all(bases);
 }

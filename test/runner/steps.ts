@@ -2,6 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { TestRecord } from './reporter.ts';
 
 export interface Step {
@@ -21,18 +22,23 @@ export interface Outcome {
 }
 
 const cwd = join(import.meta.dirname, '../..');
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** How long the processes of an interrupted step may take to clean up. */
+const stopTimeoutMs = 10_000;
 
 /** Linux shares the CPU between sessions first (sched(7), autogroup), so the step's session needs a low priority too. */
 const atIdlePriority = '{ echo 19 >/proc/self/autogroup; chrt --idle --pid 0 $$; ionice -n 7 -p $$; } 2>/dev/null; exec "$@"';
 
-export function runInForeground({ name, args, env, report }: Step): Promise<Outcome> {
-  const child = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'inherit', 'inherit'], env: { ...process.env, ...env } });
-  return outcomeOf(name, child, report);
+/** With `signal`, the step leads a session, so that all of its processes can be stopped as one group. Otherwise the terminal stops them. */
+export function runInForeground({ name, args, env, report }: Step, signal?: AbortSignal): Promise<Outcome> {
+  const options = { cwd, env: { ...process.env, ...env }, detached: signal !== undefined };
+  return outcomeOf(name, spawn(process.execPath, args, { ...options, stdio: ['ignore', 'inherit', 'inherit'] }), report, signal);
 }
 
 /** Uses only CPU time that is left over. The output is collected, so that it does not mix with that of the foreground. */
-export async function runInBackground({ name, args, env, report }: Step): Promise<Outcome & { readonly output: string }> {
+export async function runInBackground(
+  { name, args, env, report }: Step,
+  signal?: AbortSignal,
+): Promise<Outcome & { readonly output: string }> {
   const child = spawn('sh', ['-c', atIdlePriority, 'sh', process.execPath, ...args], {
     cwd,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -41,23 +47,35 @@ export async function runInBackground({ name, args, env, report }: Step): Promis
   });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text: string) => (output += text));
-  // The terminal's signals do not reach another session.
-  const forward = (signal: NodeJS.Signals): void => {
-    if (child.pid !== undefined) process.kill(-child.pid, 'SIGTERM');
-    process.kill(process.pid, signal);
-  };
-  for (const signal of signals) process.once(signal, forward);
-  const outcome = await outcomeOf(`${name} (background)`, child, report);
-  for (const signal of signals) process.off(signal, forward);
+  const outcome = await outcomeOf(`${name} (background)`, child, report, signal);
   return { ...outcome, output };
 }
 
-function outcomeOf(name: string, child: ChildProcess, report: string | undefined): Promise<Outcome> {
+async function outcomeOf(name: string, child: ChildProcess, report: string | undefined, signal?: AbortSignal): Promise<Outcome> {
   const startMs = performance.now();
-  return new Promise((resolve) => {
-    child.once('error', (error) => process.stderr.write(`${name}: ${error.message}\n`));
-    child.once('close', (code) => resolve({ name, ok: code === 0, tookMs: performance.now() - startMs, records: readReport(report) }));
-  });
+  let stopped: Promise<void> | undefined;
+  const stop = (): void => void (stopped = child.pid === undefined ? undefined : stopGroup(child.pid));
+  if (signal?.aborted) stop();
+  else signal?.addEventListener('abort', stop);
+  child.once('error', (error) => process.stderr.write(`${name}: ${error.message}\n`));
+  const code = await new Promise((resolve) => child.once('close', resolve));
+  signal?.removeEventListener('abort', stop);
+  await stopped;
+  return { name, ok: code === 0, tookMs: performance.now() - startMs, records: readReport(report) };
+}
+
+async function stopGroup(leader: number): Promise<void> {
+  const send = (signal: NodeJS.Signals | 0): boolean => {
+    try {
+      return process.kill(-leader, signal);
+    } catch {
+      // The group has no process left.
+      return false;
+    }
+  };
+  send('SIGTERM');
+  for (const endMs = performance.now() + stopTimeoutMs; send(0) && performance.now() < endMs;) await pause(100);
+  send('SIGKILL');
 }
 
 /** Ignores an incomplete last line, which a killed step may leave. */

@@ -4,8 +4,11 @@ import type { Outcome } from './steps.ts';
 const slowestFiles = 15;
 const maxReasonLength = 600;
 
-/** @param totalMs the wall time, which is less than the sum if steps overlap */
-export function formatSummary(results: readonly Outcome[], totalMs: number): string {
+/**
+ * @param totalMs the wall time, which is less than the sum if steps overlap
+ * @param omissions what the run left out
+ */
+export function formatSummary(results: readonly Outcome[], totalMs: number, omissions: readonly string[] = []): string {
   const total = { name: 'total', ok: results.every(({ ok }) => ok), tookMs: totalMs };
   const width = Math.max(...[...results, total].map(({ name }) => name.length));
   const row = (name: string, result: string, time: string): string => `${name.padEnd(width)}  ${result.padEnd(6)}  ${time.padStart(6)}`;
@@ -19,6 +22,7 @@ export function formatSummary(results: readonly Outcome[], totalMs: number): str
       row('', 'result', 'min:s'),
       ...[...results, total].map(({ name, ok, tookMs }) => row(name, ok ? 'ok' : 'FAILED', formatTime(tookMs))),
     ],
+    'Not run': omissions,
     Failed: results.filter(({ ok }) => !ok).flatMap(describeFailures),
   };
   return Object.entries(sections)
@@ -37,7 +41,7 @@ function describeFailures({ name, records }: Outcome): readonly string[] {
   ]);
 }
 
-function formatTime(ms: number): string {
+export function formatTime(ms: number): string {
   const seconds = Math.round(ms / 1000);
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
 }

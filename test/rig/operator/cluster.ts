@@ -17,12 +17,13 @@ import { infraEtcdOf } from '../../../src/targets/local/infra-etcd.ts';
 import { mesosCredentials } from '../../../src/targets/local/mesos-credentials.ts';
 import { runQuietly } from '../../../src/util/phase.ts';
 import { provisionCluster } from '../../../src/targets/local/up.ts';
+import { clusterName } from '../../cluster-name.ts';
 import { regent, startRegent, type Background } from '../../api/processes.ts';
 import { until } from '../../deadline.ts';
 import { freePort, freePorts } from '../free-ports.ts';
 
-export const name = `api${process.pid.toString(36)}`;
-const siteName = `${name}s`;
+export const name = clusterName('api');
+const siteName = clusterName('apis');
 export const scratch = mkdtempSync(join(tmpdir(), 'regent-operator-'));
 export const config = join(scratch, 'regent.yaml');
 export const socket = defaultSocketPath(name);
