@@ -35,6 +35,24 @@ async function doctor(config: object, expectedExitCode: number, env = process.en
   return checks.map((check) => `${check.status} ${check.id}: ${check.message} -> ${check.status === 'ok' ? '' : check.fix}`).join('\n');
 }
 
+const idsOf = (report: string): string => Array.from(report.matchAll(/^(?:ok|warning|error|skipped) (\S+):/gm), ([, id]) => id).join(' ');
+
+test('a local cluster and a run deployment get their released checks, in the released order', async () => {
+  const common = { metrics: address, 'tls-cert': join(folder, 'absent'), 'tls-key': join(folder, 'absent'), 'backup-repository': folder };
+  assert.equal(
+    // The keyring is reported only on a host that lacks it.
+    idsOf(await doctor(common, 1)).replace(' keyring', ''),
+    'settings root cpu memory state-disk state-exec cache-disk programs forwarding networking overlay fuse cgroups ' +
+      'tls-cert restic backup listen metrics port-2379 port-2380 port-5050 pool',
+  );
+  const url = `http://${address}`;
+  const infraEtcd = { 'infra-etcd': url, 'infra-etcd-cert': common['tls-cert'], 'infra-etcd-key': common['tls-key'] };
+  assert.equal(
+    idsOf(await doctor({ ...common, ...infraEtcd, mesos: url, 'key-file': join(folder, 'absent'), socket: join(folder, 'socket') }, 1)),
+    'settings required-settings key-file socket listen metrics tls-cert mesos restic backup infra-etcd-cert infra-etcd calico',
+  );
+});
+
 test('all problems of a host are reported at once, each with its fix, and nothing is created', async () => {
   const bin = join(folder, 'bin');
   mkdirSync(bin);

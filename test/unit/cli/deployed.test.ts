@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,6 +19,8 @@ import { printDeployedLogs } from '../../../src/targets/servers/access/logs.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import type { Deployment } from '../../../src/targets/servers/deployment.ts';
 import { readMessage, writeMessage, type OpenHost } from '../../../src/targets/servers/host-service/protocol.ts';
+import { examineDeployment } from '../../../src/targets/servers/access/doctor.ts';
+import { SshHost } from '../../../src/targets/servers/ssh.ts';
 import { chaos } from '../../../src/cli/commands/chaos.ts';
 import { serversRequest } from '../../../src/targets/operations/change-request.ts';
 import { down } from '../../../src/cli/commands/down.ts';
@@ -180,4 +183,32 @@ test('with two of three hosts down, the first line of the status says what is lo
   assert.match(first, /unavailable: 2 of 3 control hosts are unreachable \(b, c\).*quorum.*Bring one back/);
   assert.deepEqual(first.match(/`.*?`/g), ['`./regent recover --config cluster.yaml`', '`./regent restore --config cluster.yaml`']);
   assert.doesNotMatch(shown, /deploy again/);
+});
+
+test('doctor runs the released checks of a deployment, in the released order', async (t) => {
+  await using gateway = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(gateway, 'listening');
+  const deployment = {
+    ...deploymentOn('one', 'a'),
+    hosts: ['a', 'b', 'c'].map((host, k) => ({ index: k + 1, name: host, ssh: host, address: host, seat: k + 1 })),
+    floatingAddress: '127.0.0.1',
+    ports: { gateway: (gateway.address() as AddressInfo).port },
+    mesos: { kind: 'external' },
+    calico: { kind: 'embedded' },
+  };
+  const record = `regent-record:\n${JSON.stringify({ format: 1, serial: 1, self: 1, deployment })}`;
+  const report = { version: '1', services: [], hasFloatingAddress: false, isDaemonActive: false, brick: null, freeMib: 9_000 };
+  // Only the host a responds, and it fails every request but `report`.
+  const service = `read -r _; read -r request; case $request in *report*) echo '${JSON.stringify({ regent: { reply: report } })}';; esac`;
+  t.mock.method(SshHost.prototype, 'spawn', function (this: SshHost, command: readonly string[]) {
+    const child = spawn('sh', ['-c', this.label !== 'a' ? 'exit 255' : command[0] === 'sh' ? 'printf %s "$0"' : service, record]);
+    child.stdin.on('error', () => undefined);
+    return child;
+  });
+  const output = createOutput({ json: false, quiet: true, redraw: false });
+  const findings = await examineDeployment({ kind: 'deployed', name, ssh: { ...ssh, hosts: ['a'], known: undefined } }, {}, output);
+  assert.equal(
+    findings.map(({ status, id }) => `${status} ${id}`).join(', '),
+    'skipped preflight, error quorum, ok a, error b, error c, error floating-address, error jupyter, skipped agent-flags, warning engines',
+  );
 });

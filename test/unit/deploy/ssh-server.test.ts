@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { installationRoot } from '../../../src/util/installation.ts';
+import type { HostRecord } from '../../../src/targets/servers/record.ts';
 import { serversOverSsh } from '../../../src/targets/servers/access/servers.ts';
 import { imageArtifact } from '../../../src/targets/servers/workstation/artifacts.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
@@ -83,6 +85,39 @@ test('the lock admits one command, and ends with its connection', async (t) => {
   first.close();
   assert.equal(await third.lock(), 0);
   await assert.rejects(first.findMissing([]), { code: 'REGENT_HOST_LOST' });
+});
+
+// Every release starts its own copy, so these calls never cross releases.
+test("calls run in the workstation's own version, and each gets its own result or error", async (t) => {
+  const { install, secrets } = hostPaths('lab', join(root, 'f'));
+  mkdirSync(join(install, 'versions/1/node_modules/.bin'), { recursive: true });
+  symlinkSync(process.execPath, join(install, 'versions/1/node_modules/.bin/node'));
+  symlinkSync(join(installationRoot, 'src'), join(install, 'versions/1/src'));
+  symlinkSync('versions/0', join(install, 'current'));
+  const server = connect('f');
+  t.after(() => server.close());
+
+  const next = 'Fix the cause, then repeat the command to resume.';
+  await assert.rejects(server.call('preview'), { code: 'REGENT_UNEXPECTED', message: /^f: .* has no deployment$/, next });
+  const record = { self: 1, deployment: { name: 'lab', hosts: [{ index: 1, seat: 1 }] } } as unknown as HostRecord;
+  const large = { key: 'ü\u2028\n'.repeat(500_000) };
+  assert.equal(await server.call('store', record, large), undefined);
+  assert.equal(readFileSync(secrets, 'utf8'), JSON.stringify(large));
+
+  const [failed, ...others] = [server.call('flush'), server.call('remove', 'absent'), server.call('probe', [], false)];
+  await assert.rejects(failed, { code: 'REGENT_MACHINE', message: /^f: sync / });
+  assert.deepEqual(await Promise.all(others), [[], null]);
+
+  server.close();
+  await assert.rejects(server.call('preview'), { code: 'REGENT_HOST_LOST' });
+});
+
+test("a host that lacks the workstation's version fails every call with the reason", async (t) => {
+  const server = connect('g');
+  t.after(() => server.close());
+  const lost = { code: 'REGENT_HOST_LOST', message: /^g: the SSH session ended: .*versions\/1\/node_modules/ };
+  await Promise.all([assert.rejects(server.call('preview'), lost), assert.rejects(server.call('flush'), lost)]);
+  await assert.rejects(server.call('preview'), lost);
 });
 
 test('errors of ssh and sudo name the host and the fix', () => {
