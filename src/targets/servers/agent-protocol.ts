@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { encodeError, type ErrorBody } from '../../api/errors.ts';
 import { RegentError } from '../../domain/errors.ts';
-import type { Agent } from './host/agent.ts';
+import type { Agent } from './host/deployer.ts';
 import type { Call } from './server.ts';
 
 interface Request {

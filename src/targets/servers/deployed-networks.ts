@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isAddress } from '../../domain/egress/addresses.ts';
 import { parseHostEntry } from '../../domain/settings/host-list.ts';
 import type { Deployment, Host } from './deployment.ts';
-import { askHost, type OpenHost } from './host-service/protocol.ts';
+import { askHost, type OpenHost } from './protocol.ts';
 
 /** The proxy starts only after this wait, so a frozen host must not prolong it. */
 const waitMs = 1_500;

@@ -8,7 +8,7 @@ import { usesGluster } from './parts/gluster/layout.ts';
 import { deployedNetworksReader } from './deployed-networks.ts';
 import { hostPaths } from './paths.ts';
 import { overMesh } from './host-service/mesh-channel.ts';
-import { askHost } from './host-service/protocol.ts';
+import { askHost } from './protocol.ts';
 import { surveyHosts } from './host-service/survey.ts';
 import { readPlacement } from './host-service/this-host.ts';
 import { holdersOf, isRedundant } from '../../domain/host-health.ts';

@@ -1,7 +1,7 @@
 /** What the workstation can do with one server. */
 import type { Readable } from 'node:stream';
 import type { Facts } from './facts.ts';
-import type { Agent } from './host/agent.ts';
+import type { Agent } from './host/deployer.ts';
 
 /** A tar archive. `finished` rejects if the stream was incomplete. */
 export interface Archive {

@@ -18,7 +18,7 @@ import { forgetDeployment, rememberDeployment, saveKnown } from '../../../src/ta
 import { printDeployedLogs } from '../../../src/targets/servers/access/logs.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import type { Deployment } from '../../../src/targets/servers/deployment.ts';
-import { readMessage, writeMessage, type OpenHost } from '../../../src/targets/servers/host-service/protocol.ts';
+import { readMessage, writeMessage, type OpenHost } from '../../../src/targets/servers/protocol.ts';
 import { examineDeployment } from '../../../src/targets/servers/access/doctor.ts';
 import { SshHost } from '../../../src/targets/servers/ssh.ts';
 import { chaos } from '../../../src/cli/commands/chaos.ts';

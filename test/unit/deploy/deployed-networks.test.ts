@@ -5,7 +5,7 @@ import { encodeError, unsupportedByDaemon } from '../../../src/api/errors.ts';
 import { refusalOf } from '../../../src/domain/egress/decision.ts';
 import { deployedNetworksReader } from '../../../src/targets/servers/deployed-networks.ts';
 import { parseFacts } from '../../../src/targets/servers/facts.ts';
-import { writeMessage } from '../../../src/targets/servers/host-service/protocol.ts';
+import { writeMessage } from '../../../src/targets/servers/protocol.ts';
 import { until } from '../../deadline.ts';
 import { deploymentOf, hostOf } from './engine-fixtures.ts';
 import { SimulatedSite } from './simulated-site.ts';

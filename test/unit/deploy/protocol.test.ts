@@ -7,7 +7,7 @@ import { duplexPair } from 'node:stream';
 import { test } from 'node:test';
 import { localAddresses } from '../../../src/adapters/local-addresses.ts';
 import { serveRequest } from '../../../src/targets/servers/host-service/operations.ts';
-import { askHost, HostCall } from '../../../src/targets/servers/host-service/protocol.ts';
+import { askHost, HostCall } from '../../../src/targets/servers/protocol.ts';
 import { hostServiceProgram } from '../../../src/targets/servers/host-service/ssh-channel.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 

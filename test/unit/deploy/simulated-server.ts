@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Secrets } from '../../../src/targets/servers/deployment.ts';
 import type { Facts } from '../../../src/targets/servers/facts.ts';
-import { Agent } from '../../../src/targets/servers/host/agent.ts';
+import { Agent } from '../../../src/targets/servers/host/deployer.ts';
 import type { Part } from '../../../src/targets/servers/part.ts';
 import { hostPaths, type HostPaths } from '../../../src/targets/servers/paths.ts';
 import { parseRecord } from '../../../src/targets/servers/record.ts';

@@ -1,6 +1,6 @@
 import { hasCode } from '../../../api/errors.ts';
 import { controlHosts } from '../deployment.ts';
-import { askHost, type Reply } from '../host-service/protocol.ts';
+import { askHost, type Reply } from '../protocol.ts';
 import type { ClusterStatus } from '../../../domain/status.ts';
 import { clientFor, fromWorkstation, throughHosts } from './daemon-access.ts';
 import { jupyterUrl } from './jupyter-url.ts';

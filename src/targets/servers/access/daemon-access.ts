@@ -9,7 +9,7 @@ import { DaemonGroup, type Dial } from '../../../api/failover.ts';
 import { issueCredentials } from '../../../api/routes/access.ts';
 import { isAuthenticationError, openConnection } from '../../../api/transport.ts';
 import { controlHosts, type Deployment } from '../deployment.ts';
-import { HostCall } from '../host-service/protocol.ts';
+import { HostCall } from '../protocol.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
 import { saveKnown, type KnownDeployment } from './cache.ts';
 import type { SshRoute } from './selection.ts';

@@ -1,7 +1,7 @@
 /** The journals of a deployment's hosts, merged. They are read without the daemon. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Host } from '../deployment.ts';
-import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../host-service/protocol.ts';
+import { HostCall, logHeartbeatMs, type LogEntry, type LogQuery } from '../protocol.ts';
 import { hasCode } from '../../../api/errors.ts';
 import { UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { warn, type Output } from '../../../util/output.ts';

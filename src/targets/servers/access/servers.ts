@@ -2,7 +2,7 @@
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Deployment } from '../deployment.ts';
-import type { OpenHost } from '../host-service/protocol.ts';
+import type { OpenHost } from '../protocol.ts';
 import { hostServiceProgram, sshStream } from '../host-service/ssh-channel.ts';
 import { readPlacement } from '../host-service/this-host.ts';
 import { hostPaths } from '../paths.ts';

@@ -3,7 +3,7 @@ import { globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { runProgram } from '../run-program.ts';
 import { hostServicePort } from './mesh-channel.ts';
-import type { Inventory } from './protocol.ts';
+import type { Inventory } from '../protocol.ts';
 import { installedUnits } from './units.ts';
 import type { Placement } from '../part.ts';
 import { containersCgroup, dockerHost } from '../parts/engines/layout.ts';

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { MachineError, UsageError } from '../../../domain/errors.ts';
 import { exitOf } from '../../../util/process.ts';
-import type { LogEntry, LogQuery, Reply } from './protocol.ts';
+import type { LogEntry, LogQuery, Reply } from '../protocol.ts';
 import type { InstalledUnit } from './units.ts';
 
 interface JournalRecord {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { tlsFiles } from '../parts/certificates.ts';
 import type { HostPaths } from '../paths.ts';
-import type { OpenHost } from './protocol.ts';
+import type { OpenHost } from '../protocol.ts';
 
 export const hostServicePort = 7444;
 /** The kernel accepts a connection even while the service is starting. This allows for one lost packet. */

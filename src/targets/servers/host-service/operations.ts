@@ -7,7 +7,7 @@ import { defaultSocketPath } from '../../../api/socket-path.ts';
 import { splice } from '../../../api/splice.ts';
 import { openConnection } from '../../../api/transport.ts';
 import { readJournal } from './journal.ts';
-import { logHeartbeatMs, readMessage, writeMessage, type LogQuery, type Operation, type Operations, type Reply } from './protocol.ts';
+import { logHeartbeatMs, readMessage, writeMessage, type LogQuery, type Operation, type Operations, type Reply } from '../protocol.ts';
 import { readPlacement } from './this-host.ts';
 import { installedUnits } from './units.ts';
 import type { Placement } from '../part.ts';

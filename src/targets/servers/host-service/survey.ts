@@ -1,7 +1,7 @@
 import { errorMessageOf } from '../../../domain/errors.ts';
 import type { DeploymentStatus, HostStatus } from '../../../domain/host-health.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
-import { askHost, type OpenHost } from './protocol.ts';
+import { askHost, type OpenHost } from '../protocol.ts';
 
 /** Long enough for a busy host. A host that is down fails earlier, when connecting. */
 const reportTimeoutMs = 20_000;

@@ -12,7 +12,7 @@ import type { Verification } from '../../../api/routes/diagnostics.ts';
 import type { DaemonSettings } from '../../../daemon/settings.ts';
 import { settingsOf, type Deployment, type Host } from '../deployment.ts';
 import { overMesh } from './mesh-channel.ts';
-import { HostCall, type Inventory } from './protocol.ts';
+import { HostCall, type Inventory } from '../protocol.ts';
 import { surveyHosts } from './survey.ts';
 import type { Placement } from '../part.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';

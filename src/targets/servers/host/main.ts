@@ -5,7 +5,7 @@ import { serveAgent } from '../agent-protocol.ts';
 import { parts } from '../parts.ts';
 import type { HostPaths } from '../paths.ts';
 import { runProgram } from '../run-program.ts';
-import { Agent } from './agent.ts';
+import { Agent } from './deployer.ts';
 
 process.umask(0o022);
 bypassProxy();

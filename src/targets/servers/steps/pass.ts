@@ -2,7 +2,7 @@
 import { hasCode } from '../../../api/errors.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
 import { controlHosts, type Host } from '../deployment.ts';
-import type { ApplyMode } from '../host/agent.ts';
+import type { ApplyMode } from '../host/deployer.ts';
 import type { Hook } from '../part.ts';
 import { inParallel } from '../server.ts';
 import { loadBackup } from './restore.ts';

@@ -15,7 +15,7 @@ import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import { Progress, type Output } from '../../../util/output.ts';
 import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { startCountdown } from '../../operations/deadline.ts';
-import { AgentApi } from './agent-api.ts';
+import { AgentApi } from './relayed-api.ts';
 import { saveAuthority } from './authority.ts';
 import { requireDeployable, type ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';

@@ -7,7 +7,7 @@ import { inParallel, type Server } from '../server.ts';
 import { undeployFleet } from '../undeploy.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
-import { AgentApi } from './agent-api.ts';
+import { AgentApi } from './relayed-api.ts';
 import { programArtifacts } from './artifacts.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';

@@ -8,7 +8,7 @@ import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
 import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';
 import { rollOut } from '../../operations/rollout.ts';
-import { AgentApi } from './agent-api.ts';
+import { AgentApi } from './relayed-api.ts';
 
 export function workloadOf(servers: readonly Server[], timeoutMs: number, output: Output, wait: KernelWaitRequest = {}): Workload {
   const api = new AgentApi(servers);

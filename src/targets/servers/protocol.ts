@@ -3,13 +3,13 @@
  * Each reply is a line too. The operation lasts until the client disconnects.
  */
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { decodeError } from '../../../api/errors.ts';
-import type { Verification } from '../../../api/routes/diagnostics.ts';
-import type { HostReport } from '../../../domain/host-health.ts';
-import type { RunningContainer } from '../../../ports/container-engine.ts';
-import type { Finding } from '../../../provision/checks/result.ts';
-import type { Host } from '../deployment.ts';
-import type { Listener } from '../../../verify/cluster-view.ts';
+import { decodeError } from '../../api/errors.ts';
+import type { Verification } from '../../api/routes/diagnostics.ts';
+import type { HostReport } from '../../domain/host-health.ts';
+import type { RunningContainer } from '../../ports/container-engine.ts';
+import type { Finding } from '../../provision/checks/result.ts';
+import type { Host } from './deployment.ts';
+import type { Listener } from '../../verify/cluster-view.ts';
 
 export interface LogQuery {
   readonly service?: string | undefined;
