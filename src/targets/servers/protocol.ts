@@ -1,14 +1,18 @@
 /**
- * The protocol of the host service, which runs over SSH or over TLS in the mesh. A connection carries one request, as a line of JSON.
- * Each reply is a line too. The operation lasts until the client disconnects.
+ * Requests to a host and their replies, each a line of JSON, so that no secret appears in a command line. Work lasts until the client
+ * disconnects. The host service takes one request per connection, over SSH or over TLS in the mesh, and its client may be of another
+ * release. The deployer takes any number over SSH, and always runs from its client's version.
  */
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { decodeError } from '../../api/errors.ts';
+import { decodeError, encodeError } from '../../api/errors.ts';
 import type { Verification } from '../../api/routes/diagnostics.ts';
+import { RegentError } from '../../domain/errors.ts';
 import type { HostReport } from '../../domain/host-health.ts';
 import type { RunningContainer } from '../../ports/container-engine.ts';
 import type { Finding } from '../../provision/checks/result.ts';
 import type { Host } from './deployment.ts';
+import type { Deployer } from './host/deployer.ts';
+import type { Call } from './server.ts';
 import type { Listener } from '../../verify/cluster-view.ts';
 
 export interface LogQuery {
@@ -32,6 +36,7 @@ export interface Inventory {
   readonly listeners: readonly Listener[];
 }
 
+/** The operations of the host service. */
 export interface Operations {
   readonly report: { readonly input: null; readonly reply: HostReport };
   readonly addresses: { readonly input: null; readonly reply: readonly string[] };
@@ -63,19 +68,19 @@ const maxLineBytes = 32 * 1024 ** 2;
 export const writeMessage = (stream: Writable, message: object): boolean => stream.write(`\n${JSON.stringify({ regent: message })}\n`);
 
 /** Reads the next message, and leaves any following bytes in the stream. Aborting destroys the stream. */
-export async function readMessage(stream: Readable, signal: AbortSignal): Promise<unknown> {
+export async function readMessage(stream: Readable, signal?: AbortSignal): Promise<unknown> {
   for (;;) {
     const line = await readLine(stream, signal);
     if (line.startsWith('{"regent":')) return (JSON.parse(line) as { readonly regent: unknown }).regent;
   }
 }
 
-function readLine(stream: Readable, signal: AbortSignal): Promise<string> {
+function readLine(stream: Readable, signal?: AbortSignal): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const chunks: Buffer[] = [];
   let bytes = 0;
   const onAbort = (): void => {
-    reject(signal.reason);
+    reject(signal?.reason);
     stream.destroy();
   };
   const onEnd = (): void => reject(stream.errored ?? new Error('the connection was closed'));
@@ -91,18 +96,18 @@ function readLine(stream: Readable, signal: AbortSignal): Promise<string> {
       if (bytes > maxLineBytes) return void stream.destroy(new Error('a message is too long'));
     }
   };
-  signal.addEventListener('abort', onAbort);
+  signal?.addEventListener('abort', onAbort);
   stream.on('readable', onReadable).on('end', onEnd).on('close', onEnd);
-  if (signal.aborted) onAbort();
+  if (signal?.aborted === true) onAbort();
   else if (stream.readable) onReadable();
   else onEnd();
   return promise.finally(() => {
-    signal.removeEventListener('abort', onAbort);
+    signal?.removeEventListener('abort', onAbort);
     stream.off('readable', onReadable).off('end', onEnd).off('close', onEnd);
   });
 }
 
-/** One request. Disposing of it disconnects. */
+/** One request to the host service. Disposing of it disconnects. */
 export class HostCall<K extends Operation> implements Disposable {
   readonly stream: Duplex;
 
@@ -128,4 +133,30 @@ export class HostCall<K extends Operation> implements Disposable {
 export async function askHost<K extends Exclude<Operation, 'logs'>>(stream: Duplex, operation: K, signal: AbortSignal): Promise<Reply<K>> {
   using call = new HostCall(stream, operation, null);
   return await call.next(signal);
+}
+
+/** Runs the requests concurrently, and replies in their order. Resolves as soon as the client disconnects. */
+export async function serveCalls(deployer: Deployer, requests: Readable, replies: Writable): Promise<void> {
+  let replied: Promise<unknown> = Promise.resolve();
+  for (let request; (request = await readMessage(requests).catch(() => null)) !== null;) {
+    const { operation, input } = request as { readonly operation: keyof Deployer; readonly input: readonly unknown[] };
+    const result = Promise.try((): unknown => Reflect.apply(deployer[operation], deployer, input));
+    const message = result.then((reply) => ({ reply }), encodeError);
+    replied = replied.then(async () => writeMessage(replies, await message));
+  }
+}
+
+/** @param exited resolves to the error for all calls once the deployer has exited */
+export function callsOver(label: string, replies: Readable, requests: Writable, exited: Promise<Error>): Call {
+  let latest: Promise<unknown> = Promise.resolve();
+  return async (operation, ...input) => {
+    writeMessage(requests, { operation, input });
+    latest = latest.then(() => readMessage(replies)).catch(() => exited);
+    const message = await latest;
+    if (message instanceof Error) throw message;
+    const error = decodeError(message);
+    if (error === null) return (message as { readonly reply: never }).reply;
+    const next = error.next ?? 'Fix the cause, then repeat the command to resume.';
+    throw new RegentError(error.code as `REGENT_${string}`, `${label}: ${error.message}`, { next });
+  };
 }

@@ -1,7 +1,7 @@
 /** What the workstation can do with one server. */
 import type { Readable } from 'node:stream';
 import type { Facts } from './facts.ts';
-import type { Agent } from './host/deployer.ts';
+import type { Deployer } from './host/deployer.ts';
 
 /** A tar archive. `finished` rejects if the stream was incomplete. */
 export interface Archive {
@@ -19,9 +19,9 @@ export interface Artifact {
   readonly assembly?: { readonly modules: string; readonly etcd: string; readonly manifest: string };
 }
 
-type Results = { readonly [K in keyof Agent]: Awaited<ReturnType<Agent[K]>> };
+type Results = { readonly [K in keyof Deployer]: Awaited<ReturnType<Deployer[K]>> };
 
-export type Call = <K extends keyof Agent>(operation: K, ...input: Parameters<Agent[K]>) => Promise<Results[K]>;
+export type Call = <K extends keyof Deployer>(operation: K, ...input: Parameters<Deployer[K]>) => Promise<Results[K]>;
 
 /** Every method rejects with an error that names the server. */
 export interface Server {
@@ -37,7 +37,7 @@ export interface Server {
   installPackages(items: readonly string[]): Promise<void>;
   upload(artifact: Artifact, archive: Archive): Promise<void>;
   download(artifact: Artifact): Archive;
-  /** Calls the agent, which runs from this command's version of Regent. */
+  /** Calls the deployer, which runs from this command's version of Regent. */
   readonly call: Call;
   /** Deletes the installation and the configuration. */
   uninstall(options: { readonly withData: boolean }): Promise<void>;

@@ -1,4 +1,4 @@
-/** A server over SSH. Shell scripts do what must work before Regent is uploaded, and the agent does the rest. */
+/** A server over SSH. Shell scripts do what must work before Regent is uploaded, and the deployer does the rest. */
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -8,9 +8,9 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { RegentError } from '../../domain/errors.ts';
 import { exitOf } from '../../util/process.ts';
-import { agentClient } from './agent-protocol.ts';
 import { fromBase64, parseFacts, type Facts } from './facts.ts';
 import type { HostPaths } from './paths.ts';
+import { callsOver } from './protocol.ts';
 import { parseRecord } from './record.ts';
 import type { Archive, Artifact, Call, Server } from './server.ts';
 import type { SshHost } from './ssh.ts';
@@ -37,7 +37,7 @@ export class SshServer implements Server {
   readonly #paths: HostPaths;
   readonly #version: string;
   readonly #sessions: ChildProcessWithoutNullStreams[] = [];
-  #agent: Call | undefined;
+  #deployer: Call | undefined;
   #isClosed = false;
 
   constructor(connection: SshHost, paths: HostPaths, version: string) {
@@ -105,14 +105,14 @@ export class SshServer implements Server {
   }
 
   readonly call: Call = async (operation, ...input) => {
-    if (this.#agent === undefined) {
+    if (this.#deployer === undefined) {
       const copy = join(this.#paths.install, 'versions', this.#version);
       const node = ['env', `NODE_COMPILE_CACHE=${copy}/.cache/compile`, `${copy}/node_modules/.bin/node`];
       const session = this.#open([...node, `${copy}/src/targets/servers/host/main.ts`, JSON.stringify(this.#paths)]);
       const failure = exitOf(session).then(({ stderr }) => this.#lost(stderr.trim().slice(-1_500)));
-      this.#agent = agentClient(this.label, session.stdout, session.stdin, failure);
+      this.#deployer = callsOver(this.label, session.stdout, session.stdin, failure);
     }
-    return this.#agent(operation, ...input);
+    return this.#deployer(operation, ...input);
   };
 
   async uninstall({ withData }: { readonly withData: boolean }): Promise<void> {

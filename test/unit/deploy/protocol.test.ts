@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { duplexPair } from 'node:stream';
+import { duplexPair, PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { localAddresses } from '../../../src/adapters/local-addresses.ts';
+import type { Deployer } from '../../../src/targets/servers/host/deployer.ts';
 import { serveRequest } from '../../../src/targets/servers/host-service/operations.ts';
-import { askHost, HostCall } from '../../../src/targets/servers/protocol.ts';
+import { askHost, callsOver, HostCall, serveCalls } from '../../../src/targets/servers/protocol.ts';
 import { hostServiceProgram } from '../../../src/targets/servers/host-service/ssh-channel.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
 
@@ -76,4 +77,19 @@ test('the host service answers an unknown operation with a released error', asyn
     await replyTo('\n{"regent":{"operation":"later","input":null}}\n'),
     /^\n\{"regent":\{"error":\{"code":"REGENT_OLDER_CONTAINERS","message":"[^"]+","next":"[^"]+"\}\}\}\n$/,
   );
+});
+
+test('calls to the deployer run concurrently, and a disconnect ends the session while one is unfinished', async () => {
+  const [requests, replies, logged] = [new PassThrough(), new PassThrough(), Promise.withResolvers<string>()];
+  const deployer = { retire: () => logged.promise, log: (name: string) => logged.resolve(name), flush: () => new Promise(() => undefined) };
+  const served = serveCalls(deployer as unknown as Deployer, requests, replies);
+  const exited = served.then(() => new Error('exited'));
+  const call = callsOver('a', replies, requests, exited);
+  assert.deepEqual(await Promise.all([call('retire'), call('log', 'etcd')]), ['etcd', undefined]);
+
+  const unfinished = call('flush');
+  requests.end();
+  await served;
+  replies.end();
+  await assert.rejects(unfinished, { message: 'exited' });
 });

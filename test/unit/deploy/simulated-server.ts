@@ -1,11 +1,11 @@
-/** A server for the real agent: its files are in a temporary folder, and its systemd is a model. */
+/** A server for the real deployer: its files are in a temporary folder, and its systemd is a model. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Secrets } from '../../../src/targets/servers/deployment.ts';
 import type { Facts } from '../../../src/targets/servers/facts.ts';
-import { Agent } from '../../../src/targets/servers/host/deployer.ts';
+import { Deployer } from '../../../src/targets/servers/host/deployer.ts';
 import type { Part } from '../../../src/targets/servers/part.ts';
 import { hostPaths, type HostPaths } from '../../../src/targets/servers/paths.ts';
 import { parseRecord } from '../../../src/targets/servers/record.ts';
@@ -90,17 +90,17 @@ export class SimulatedServer {
       return result;
     };
     let isLocked = false;
-    const agent = new Agent(this.paths, this.#world.parts, (program, args) => {
+    const deployer = new Deployer(this.paths, this.#world.parts, (program, args) => {
       const [verb = '', ...units] = args.filter((arg) => !arg.startsWith('-'));
       if (program !== 'systemctl' || verb === 'reset-failed') return reach(() => '');
       return reach(() => this.#systemctl(verb, units), verb === 'show' ? undefined : [verb, ...units].join(' '));
     });
-    const open = agent.open.bind(agent);
-    agent.open = (record, secrets) => {
+    const open = deployer.open.bind(deployer);
+    deployer.open = (record, secrets) => {
       for (const name of Object.keys(secrets)) this.receivedSecrets.add(name);
       open(record, secrets);
     };
-    agent.build = () => reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
+    deployer.build = () => reach(() => this.artifacts.add('images/built'), 'build').then(() => 'built');
     return {
       label: this.address,
       survey: () => reach(() => this.facts),
@@ -112,7 +112,7 @@ export class SimulatedServer {
       download: ({ path }) => (this.artifacts.has(path) ? emptyArchive() : assert.fail(`${this.address} lacks ${path}`)),
       call: (operation, ...input) =>
         reach(
-          () => Reflect.apply(agent[operation], agent, input) as never,
+          () => Reflect.apply(deployer[operation], deployer, input) as never,
           ['store', 'retire'].includes(operation) ? operation : undefined,
         ),
       uninstall: ({ withData }) => reach(() => this.#uninstall(withData), 'uninstall'),

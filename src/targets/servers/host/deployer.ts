@@ -1,4 +1,4 @@
-/** The operations that a deploy runs on a host, as root. Arguments and results are JSON. */
+/** The deployer carries out `deploy` and `undeploy` on one host, as root. Arguments and results are JSON. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ApiClient } from '../../../api/client.ts';
@@ -29,7 +29,7 @@ export interface Applied {
   readonly restarted: readonly string[];
 }
 
-export class Agent {
+export class Deployer {
   readonly #paths: HostPaths;
   readonly #parts: readonly Part[];
   readonly #run: HookContext['run'];
@@ -211,7 +211,7 @@ export class Agent {
   #context(changes: string[] = []): HookContext {
     const { record, secrets = {} } = this.#session ?? {};
     const host = record?.deployment.hosts.find(({ index }) => index === record.self);
-    if (record === undefined || host === undefined) throw new Error('the agent has no deployment');
+    if (record === undefined || host === undefined) throw new Error('the deployer has no deployment');
     return {
       deployment: record.deployment,
       host,

@@ -1,16 +1,16 @@
-/** The agent's process. It lives as long as the workstation's SSH session. */
+/** The deployer's process. It lives as long as the workstation's SSH session. */
 import { flushCompileCache } from 'node:module';
 import { bypassProxy } from '../../../util/program-environment.ts';
-import { serveAgent } from '../agent-protocol.ts';
 import { parts } from '../parts.ts';
 import type { HostPaths } from '../paths.ts';
+import { serveCalls } from '../protocol.ts';
 import { runProgram } from '../run-program.ts';
-import { Agent } from './deployer.ts';
+import { Deployer } from './deployer.ts';
 
 process.umask(0o022);
 bypassProxy();
 // Flush now: a write at exit could recreate the installation after `undeploy` has deleted it.
 flushCompileCache();
-await serveAgent(new Agent(JSON.parse(process.argv[2] ?? '') as HostPaths, parts, runProgram), process.stdin, process.stdout);
+await serveCalls(new Deployer(JSON.parse(process.argv[2] ?? '') as HostPaths, parts, runProgram), process.stdin, process.stdout);
 // The workstation has disconnected and lost its lock, so unfinished work must not continue.
 process.exit();

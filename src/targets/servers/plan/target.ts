@@ -9,7 +9,7 @@ export interface Target extends Pick<DeploymentRecord, 'release' | 'imageInputs'
   readonly deployment: Omit<Deployment, 'hosts' | 'departed'>;
   /** Secrets from this workstation. They replace stored secrets of the same name. */
   readonly secrets: Secrets;
-  /** What the agent runs from, in the order of upload. */
+  /** What the deployer runs from, in the order of upload. */
   readonly program: readonly Artifact[];
   /** etcd, the node image and the engines. */
   readonly artifacts: readonly Artifact[];

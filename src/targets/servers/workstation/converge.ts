@@ -15,7 +15,7 @@ import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import { Progress, type Output } from '../../../util/output.ts';
 import { kernelWaitOf } from '../../operations/kernel-wait.ts';
 import { startCountdown } from '../../operations/deadline.ts';
-import { AgentApi } from './relayed-api.ts';
+import { RelayedApi } from './relayed-api.ts';
 import { saveAuthority } from './authority.ts';
 import { requireDeployable, type ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
@@ -87,7 +87,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
     });
     if (session === null) return null;
     progress.end();
-    const api = new AgentApi(controlHosts(session).map((host) => session.serverOf(host)));
+    const api = new RelayedApi(controlHosts(session).map((host) => session.serverOf(host)));
     const url = new URL((await api.status()).url ?? '');
     url.searchParams.set('token', (await api.call(getTokens, undefined)).jupyter);
     const { deployment } = rememberDeployment(session.record.deployment, file.settings);

@@ -1,4 +1,4 @@
-/** The operator API through the agents, which works before any credentials exist and wherever SSH does. */
+/** The operator API, relayed by the hosts' deployers. It works before any credentials exist and wherever SSH does. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiClient } from '../../../api/client.ts';
 import { hasCode } from '../../../api/errors.ts';
@@ -10,7 +10,7 @@ import { RegentError } from '../../../domain/errors.ts';
 const callTimeoutMs = 30_000;
 const retryMs = 500;
 
-export class AgentApi extends ApiClient {
+export class RelayedApi extends ApiClient {
   readonly #servers: readonly Server[];
   readonly #failoverMs: number;
 

@@ -7,7 +7,7 @@ import { inParallel, type Server } from '../server.ts';
 import { undeployFleet } from '../undeploy.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
-import { AgentApi } from './relayed-api.ts';
+import { RelayedApi } from './relayed-api.ts';
 import { programArtifacts } from './artifacts.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { withServers } from './connect.ts';
@@ -84,15 +84,15 @@ export function removeDeployment(file: ClusterFile, { purge, force, approve }: R
 
 /** A cluster that never finished starting, or is partly removed, has keys to save only if its etcd runs. */
 async function finalSnapshot({ record }: Fleet, servers: readonly Server[]): Promise<Snapshot | null> {
-  const api = new AgentApi(servers);
+  const api = new RelayedApi(servers);
   if (record?.state === 'running') return saveKeys(api, await api.status());
-  const status = await new AgentApi(servers, 0).status().catch(() => null);
+  const status = await new RelayedApi(servers, 0).status().catch(() => null);
   return status?.leader == null ? null : saveKeys(api, status);
 }
 
 /** The standbys stop first, because one of them would launch the containers again. */
 async function tearDown({ record }: Fleet, servers: readonly Server[]): Promise<void> {
-  const active = await new AgentApi(servers, record?.state === 'running' ? undefined : 0).activeServer();
+  const active = await new RelayedApi(servers, record?.state === 'running' ? undefined : 0).activeServer();
   await inParallel(
     servers.filter((server) => server !== active),
     (server) => server.call('stopDaemon'),

@@ -8,11 +8,11 @@ import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
 import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';
 import { rollOut } from '../../operations/rollout.ts';
-import { AgentApi } from './relayed-api.ts';
+import { RelayedApi } from './relayed-api.ts';
 
 export function workloadOf(servers: readonly Server[], timeoutMs: number, output: Output, wait: KernelWaitRequest = {}): Workload {
-  const api = new AgentApi(servers);
-  const probe = (): Promise<ClusterStatus> => new AgentApi(servers, 0).status();
+  const api = new RelayedApi(servers);
+  const probe = (): Promise<ClusterStatus> => new RelayedApi(servers, 0).status();
   return {
     problem: () => probe().then((status) => (isOperational(status) ? null : (status.waitingFor[0] ?? status.state)), errorMessageOf),
     isPaused: () =>
