@@ -33,7 +33,7 @@ import { mesosCgroup, mesosGroup, prepareForMesos } from './mesos.ts';
 import { createNetwork } from './network.ts';
 import { createTmpfsFolder } from './mounts.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
-import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './preconditions.ts';
+import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './host-checks.ts';
 import { unblockReplication } from './replication-block.ts';
 import { addService, serviceNames, superviseServices } from './services.ts';
 import { daemonNames, masterPorts, planCluster, type ClusterLayout, type LocalSettings } from './settings.ts';

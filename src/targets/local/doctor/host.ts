@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { defaultMemoryMib, type Settings } from '../../../domain/settings.ts';
 import { clusterPaths, stateRoot } from '../description.ts';
 import { isMountPoint } from '../mounts.ts';
-import { checkCgroups, checkExecutable, checkFileSystem, checkForwarding, checkNetworking, programPackages } from '../preconditions.ts';
+import { checkCgroups, checkExecutable, checkFileSystem, checkForwarding, checkNetworking, programPackages } from '../host-checks.ts';
 import { checkDisk, checkPrograms, findProgram, missingPrograms } from '../../../provision/checks/host.ts';
 import { existingParent } from '../../../util/files.ts';
 import { cacheDirectory, nodeImage } from '../../../provision/image/image.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
 import { clusterPids } from '../cgroups.ts';
-import { bridgePortChecks } from '../preconditions.ts';
+import { bridgePortChecks } from '../host-checks.ts';
 import { checkPool, masterPorts } from '../settings.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';

@@ -14,7 +14,7 @@ import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { clusterServices } from '../cluster-services.ts';
 import { readDescription, clusterPaths, servicesFolder, type LocalCluster } from '../description.ts';
-import { checkMachine } from '../preconditions.ts';
+import { checkMachine } from '../host-checks.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { logTail } from '../service-logs.ts';
 import { addService, isRunning, startService } from '../services.ts';

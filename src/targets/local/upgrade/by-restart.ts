@@ -6,7 +6,7 @@ import { hint } from '../../../domain/hint.ts';
 import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
 import { readDescription, type LocalCluster } from '../description.ts';
 import { pruneImages } from '../images.ts';
-import { checkKernel } from '../preconditions.ts';
+import { checkKernel } from '../host-checks.ts';
 import { restartMarker } from './record.ts';
 import { runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
