@@ -1,15 +1,28 @@
-/** Checks of the host, shared by `up` and `doctor`. A failed check throws a `MachineError` that names the fix. */
-import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** What a local cluster needs from its host. A failed check that `up` also runs throws a `MachineError` that names the fix. */
+import { accessSync, constants, existsSync, readFileSync, realpathSync, statfsSync, statSync } from 'node:fs';
+import { availableParallelism, machine, totalmem } from 'node:os';
+import { basename, join } from 'node:path';
 import { MachineError } from '../../domain/errors.ts';
-import { tryCommand } from '../../util/process.ts';
-import { cgroupFolders } from './cgroups.ts';
-import { checkDisk, missingPrograms } from '../../provision/checks/host.ts';
+import { defaultMemoryMib, type Settings } from '../../domain/settings.ts';
+import { checkDisk, checkPrograms, findProgram, missingPrograms } from '../../provision/checks/host.ts';
+import { error, ok, skipped, warning, type Checks, type Result } from '../../provision/checks/result.ts';
+import { cacheDirectory, nodeImage } from '../../provision/image/image.ts';
 import { existingParent } from '../../util/files.ts';
 import { listenError } from '../../util/ports.ts';
-import { ok, type Checks, type Result } from '../../provision/checks/result.ts';
+import { tryCommand } from '../../util/process.ts';
+import { cgroupFolders } from './cgroups.ts';
+import { clusterPaths, stateRoot } from './description.ts';
+import { isMountPoint } from './mounts.ts';
 import { zooKeeperPorts } from './zookeeper.ts';
 
+export const isRoot = process.getuid?.() === 0;
+export const needsRoot = skipped('not checked without root', 'Run this command with sudo.');
+
+/** The same free space that the launcher requires. */
+const diskMib = 3072;
+const controlPlaneMib = 1024;
+/** File systems that cannot hold a cluster's state, by their magic number in statfs(2). */
+const unsuitable: Readonly<Record<number, string>> = { 0x794c7630: 'overlayfs', 0x6969: 'NFS', 0x01021994: 'tmpfs' };
 const forwardSwitch = '/proc/sys/net/ipv4/ip_forward';
 /** The programs that a local cluster runs, and their Debian packages. */
 export const programPackages: Readonly<Record<string, string>> = {
@@ -32,47 +45,102 @@ export const programPackages: Readonly<Record<string, string>> = {
 };
 const inAVirtualMachine = "Use a physical or virtual machine with Debian's standard kernel, not a container.";
 
+/** The checks of the host, by their released ids. `doctor` reports them all, and `up` runs those without which it cannot start. */
+export function hostChecks({ name, nodes, mem, masters }: Settings): Checks {
+  const { state } = clusterPaths(name);
+  const stateDisk = (folder: string): Result => {
+    const result = checkDisk(folder, diskMib);
+    if (isRoot) accessSync(existingParent(folder), constants.W_OK);
+    const type = unsuitable[statfsSync(existingParent(folder)).type];
+    return type === undefined ? result : warning(`${folder} is on ${type}`, 'Mount an ext4 or XFS disk there.');
+  };
+  return {
+    root: () => (isRoot ? ok('running as root') : warning('a local cluster needs root', 'Start it with sudo.')),
+    cpu: () => {
+      if (machine() !== 'x86_64') return error(`the node image does not run on ${machine()}`, 'Use an x86-64 machine.');
+      const cores = availableParallelism();
+      return cores < 2 ? warning('one core causes needless elections', 'Add a second core.') : ok(`x86-64, ${cores} cores`);
+    },
+    memory: () => {
+      const totalMib = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity) / 1024 ** 2);
+      const neededMib = nodes * (mem ?? defaultMemoryMib(totalMib, nodes)) + controlPlaneMib;
+      const message = `${totalMib} MiB; the cluster may use ${neededMib} MiB`;
+      return neededMib > totalMib ? warning(message, 'Add memory, or lower --mem or --nodes.') : ok(message);
+    },
+    'state-disk': () => stateDisk(state),
+    'docker-disk': () => (isMountPoint(join(state, 'docker')) ? stateDisk(join(state, 'docker')) : null),
+    'state-exec': checkExecutable,
+    'cache-disk': () => checkDisk(cacheDirectory(), diskMib),
+    programs: () =>
+      checkPrograms({
+        ...programPackages,
+        mmdebstrap: 'mmdebstrap',
+        python3: 'python3',
+        ssh: 'openssh-client',
+        ipset: 'ipset',
+        modprobe: 'kmod',
+        ps: 'procps',
+        ...(masters > 1 && { java: 'default-jre-headless' }),
+      }),
+    docker: () => (isPodman() ? error('the docker command is Podman', 'Run: apt-get remove podman-docker') : null),
+    keyring: () =>
+      existsSync('/usr/share/keyrings/debian-archive-keyring.gpg') || nodeImage().exists
+        ? null
+        : warning("building the node image needs Debian's archive keys", 'Run: apt-get install debian-archive-keyring gpg'),
+    forwarding: checkForwarding,
+    networking: checkNetworking,
+    overlay: () => checkFileSystem('overlay', { dryRun: true }),
+    fuse: () => checkFileSystem('fuse', { dryRun: true }),
+    cgroups: checkCgroups,
+  };
+}
+
 /** Quick, because every `up` runs it. */
 export async function checkMachine(stateDir: string): Promise<void> {
-  if (process.getuid?.() !== 0)
-    throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
+  if (!isRoot) throw new MachineError('permission denied: a local cluster needs root', { next: 'Run the command with sudo.' });
   checkDisk(stateDir, 1024);
   checkForwarding();
   const missing = missingPrograms(Object.keys(programPackages));
   if (missing.length > 0) throw new MachineError(`missing programs: ${missing.join(', ')}`, { next: '`./regent up` installs them.' });
 }
 
-/** Runs a script from that folder, or from its nearest existing parent. Needs root. */
-export async function checkExecutable(folder: string): Promise<void> {
-  const script = join(existingParent(folder), `.regent-trial-${process.pid}`);
-  const { exitCode, stderr } = await tryCommand('sh', [
-    '-ec',
-    'trap \'rm -f "$0"\' EXIT; echo "#!/bin/sh" >"$0"; chmod 700 "$0"; "$0"',
-    script,
-  ]);
-  if (exitCode !== 0)
-    throw new MachineError(`cannot run programs from ${folder}: ${stderr.trim().split(': ').at(-1)}`, {
-      next: `Mount a writable file system without noexec at ${folder}.`,
-    });
-}
-
-export function checkForwarding(): void {
-  try {
-    accessSync(forwardSwitch, constants.W_OK);
-  } catch (cause) {
-    throw new MachineError(`cannot enable IPv4 forwarding: ${forwardSwitch} is not writable`, { cause, next: inAVirtualMachine });
-  }
-}
-
-/** Checks the kernel before a cluster is created, and loads the file system modules. */
+/** Checks the kernel before a cluster is created, and loads the file system modules. Call `checkMachine` first. */
 export async function checkKernel(): Promise<void> {
   await checkNetworking();
   for (const type of ['overlay', 'fuse'] as const) await checkFileSystem(type, { dryRun: false });
   checkCgroups();
 }
 
-/** Tries each feature in a temporary network namespace. Needs root. */
-export async function checkNetworking(): Promise<void> {
+/** Runs a script from the root of the state folders, or from its nearest existing parent. */
+export async function checkExecutable(): Promise<Result> {
+  if (!isRoot) return needsRoot;
+  const script = join(existingParent(stateRoot), `.regent-trial-${process.pid}`);
+  const { exitCode, stderr } = await tryCommand('sh', [
+    '-ec',
+    'trap \'rm -f "$0"\' EXIT; echo "#!/bin/sh" >"$0"; chmod 700 "$0"; "$0"',
+    script,
+  ]);
+  if (exitCode === 0) return ok(`programs run from ${stateRoot}`);
+  throw new MachineError(`cannot run programs from ${stateRoot}: ${stderr.trim().split(': ').at(-1)}`, {
+    next: `Mount a writable file system without noexec at ${stateRoot}.`,
+  });
+}
+
+function checkForwarding(): Result {
+  if (!isRoot) return needsRoot;
+  try {
+    accessSync(forwardSwitch, constants.W_OK);
+    return ok('IPv4 forwarding can be enabled');
+  } catch (cause) {
+    throw new MachineError(`cannot enable IPv4 forwarding: ${forwardSwitch} is not writable`, { cause, next: inAVirtualMachine });
+  }
+}
+
+/** Tries each feature in a temporary network namespace. */
+async function checkNetworking(): Promise<Result> {
+  if (!isRoot) return needsRoot;
+  if (missingPrograms(['unshare', 'ip', 'nft']).length > 0)
+    return skipped('not checked without unshare, ip and nft', 'Install the missing programs.');
   const probes = {
     'veth pairs': 'ip link add regent-a type veth peer name regent-b',
     bridges: 'ip link add regent-c type bridge',
@@ -86,24 +154,26 @@ export async function checkNetworking(): Promise<void> {
   const { exitCode, stdout, stderr } = await tryCommand('unshare', ['--net', 'sh', '-c', script], { timeoutMs: 10_000 });
   if (exitCode !== 0) throw new MachineError(`cannot create a network namespace: ${stderr.trim()}`, { next: inAVirtualMachine });
   if (stdout !== '') throw new MachineError(`the kernel lacks ${stdout.trim().replaceAll('\n', ', ')}`, { next: inAVirtualMachine });
+  return ok('namespaces, veth pairs, bridges and nftables work');
 }
 
 /** With `dryRun`, a module that could be loaded is enough. */
-export async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly dryRun: boolean }): Promise<void> {
+async function checkFileSystem(type: 'overlay' | 'fuse', { dryRun }: { readonly dryRun: boolean }): Promise<Result> {
   if (!hasFileSystem(type)) {
     const { exitCode } = await tryCommand('modprobe', [...(dryRun ? ['--dry-run'] : []), type]);
-    if (dryRun && exitCode === 0) return;
+    if (dryRun && exitCode === 0) return ok('available');
     if (!hasFileSystem(type)) throw new MachineError(`the kernel lacks the ${type} file system`, { next: inAVirtualMachine });
   }
   if (type === 'fuse' && !existsSync('/dev/fuse'))
     throw new MachineError('/dev/fuse is missing, so the shared storage cannot be mounted', {
       next: 'Run: mknod -m 666 /dev/fuse c 10 229',
     });
+  return ok('available');
 }
 
-export function checkCgroups(): void {
-  if (cgroupFolders('').length === 0)
-    throw new MachineError('no control groups are mounted, and Docker needs them', { next: 'Run: mount -t cgroup2 none /sys/fs/cgroup' });
+function checkCgroups(): Result {
+  if (cgroupFolders('').length > 0) return ok('mounted');
+  throw new MachineError('no control groups are mounted, and Docker needs them', { next: 'Run: mount -t cgroup2 none /sys/fs/cgroup' });
 }
 
 /**
@@ -132,4 +202,11 @@ function hasFileSystem(type: string): boolean {
   return readFileSync('/proc/filesystems', 'utf8')
     .split('\n')
     .some((line) => line.trim().split(/\s+/).at(-1) === type);
+}
+
+/** Podman provides `docker` as a link or as a short script. */
+function isPodman(): boolean {
+  const docker = findProgram('docker');
+  if (docker === undefined) return false;
+  return basename(realpathSync(docker)).startsWith('podman') || (statSync(docker).size < 65_536 && readFileSync(docker).includes('podman'));
 }

@@ -13,15 +13,7 @@ import {
   clusterCgroup,
 } from './cgroups.ts';
 import { addControlPlaneServices, awaitControlPlane, repairStore, startCalico, startControlPlane } from './control-plane.ts';
-import {
-  readDescription,
-  requireKnownState,
-  clusterPaths,
-  servicesFolder,
-  stateRoot,
-  writeDescription,
-  type LocalCluster,
-} from './description.ts';
+import { readDescription, requireKnownState, clusterPaths, servicesFolder, writeDescription, type LocalCluster } from './description.ts';
 import { addDockerServices, loadImage, migrateContainerdRoot, startDocker } from './docker.ts';
 import { removeClusterLocked } from './down.ts';
 import { deleteStaleRecords, markAllStopped } from './stale-records.ts';
@@ -131,7 +123,7 @@ async function prepare(settings: LocalSettings): Promise<void> {
   }
   if (readDescription(name) !== null) return;
   await checkKernel();
-  if (settings.isVersioned === true) await checkExecutable(stateRoot);
+  if (settings.isVersioned === true) await checkExecutable();
   const masters = settings.mesos === 'embedded' ? masterPorts(settings) : [];
   for (const check of Object.values(bridgePortChecks(masters))) await check();
 }

@@ -2,13 +2,12 @@
 import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
 import { clusterPids } from '../cgroups.ts';
-import { bridgePortChecks } from '../host-checks.ts';
+import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../host-checks.ts';
 import { checkPool, masterPorts } from '../settings.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
 import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../../provision/checks/result.ts';
-import { hostChecks, isRoot, needsRoot } from './host.ts';
 import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
 import { hostCgroupVersion } from '../../../provision/apache-mesos.ts';
 import { examineAgents } from '../../../provision/checks/agents.ts';

@@ -1,10 +1,9 @@
 /** The checks that run a temporary cluster. */
 import { readFileSync } from 'node:fs';
 import { missingPrograms } from '../../../provision/checks/host.ts';
-import { programPackages } from '../host-checks.ts';
+import { isRoot, needsRoot, programPackages } from '../host-checks.ts';
 import { TrialCluster, type DockerFeatures } from '../trial-cluster.ts';
 import { error, failure, ok, runChecks, skipped, warning, type Finding, type Result } from '../../../provision/checks/result.ts';
-import { isRoot, needsRoot } from './host.ts';
 
 /** After an error in one of these checks, the trial would only repeat it. */
 const prerequisites = ['cpu', 'state-disk', 'programs', 'docker', 'forwarding', 'networking', 'overlay', 'fuse', 'cgroups', 'pool'];
