@@ -1,7 +1,7 @@
 /** The change that an `apply` command line requests. */
 import type { Change, ChangePlan } from '../../domain/changes.ts';
 import { UsageError } from '../../domain/errors.ts';
-import { readSettings, settingSpecs, type SettingSource } from '../../domain/settings.ts';
+import { readSettings, settingSpecs, type Settings, type SettingSource } from '../../domain/settings.ts';
 import type { Options } from '../../config/options.ts';
 import { sourcesOf } from '../../config/sources.ts';
 import { warn, type Output } from '../../util/output.ts';
@@ -20,18 +20,19 @@ function givenFlag(options: Options, flags: readonly string[]): string | undefin
   return flags.find((flag) => options[settingSpecs.find((spec) => spec.flag === flag)?.key ?? flag] !== undefined);
 }
 
-/** The given settings that need no new image. */
-function changeOf(sources: readonly SettingSource[]): Change {
-  const isGiven = (flag: string): boolean => sources.some(({ values }) => values[flag] !== undefined);
-  const { cpus, mem, kernels, logLevel, egress } = readSettings(sources);
+/** The selected settings that need no new image, as a change for the daemon. */
+export function changeOf({ cpus, mem, kernels, logLevel, egress }: Settings, isSelected: (flag: string) => boolean): Change {
   return {
-    memMib: mem,
-    ...(isGiven('cpus') && { cpus }),
-    ...(isGiven('kernels') && { kernels }),
-    ...(isGiven('log-level') && { logLevel }),
-    ...(isGiven('egress') && { egress: egress.join(',') }),
+    ...(isSelected('cpus') && { cpus }),
+    ...(isSelected('mem') && { memMib: mem }),
+    ...(isSelected('kernels') && { kernels }),
+    ...(isSelected('log-level') && { logLevel }),
+    ...(isSelected('egress') && { egress: egress.join(',') }),
   };
 }
+
+const givenChange = (sources: readonly SettingSource[]): Change =>
+  changeOf(readSettings(sources), (flag) => sources.some(({ values }) => values[flag] !== undefined));
 
 /** For a cluster of `regent run`, whose images and configuration file the operator manages. */
 export function externalRequest(options: Options): ChangeRequest {
@@ -42,7 +43,7 @@ export function externalRequest(options: Options): ChangeRequest {
     });
   const sources = sourcesOf(options, process.env);
   const given = (flag: string): string | undefined => sources.findLast(({ values }) => values[flag] !== undefined)?.values[flag];
-  const change = { image: readSettings(sources).image, ...changeOf(sources) };
+  const change = { image: readSettings(sources).image, ...givenChange(sources) };
   const expected = settingSpecs
     .filter(({ flag, commands }) => commands.includes('run') && !commands.includes('apply') && flag !== 'socket')
     .flatMap(({ flag }) => (given(flag) === undefined ? [] : [[flag, given(flag) ?? ''] as const]));
@@ -69,7 +70,7 @@ export function serversRequest(options: Options, deployed: Readonly<Record<strin
       for (const [flag] of given.filter(([each]) => needsDeploy(each))) warn(output, `${flag} is not applied: deploy again to change it`);
     return { ...source, values: Object.fromEntries(given.filter(([flag]) => applicable.includes(flag))) };
   });
-  const change = changeOf(sources);
+  const change = givenChange(sources);
   return { change, execute: (rollOut) => rollOut(change) };
 }
 

@@ -2,6 +2,8 @@
 import { readSettings, type Settings } from '../../domain/settings.ts';
 
 export const controlHostCount = 3;
+/** The flags that `scale` and `apply` change in a running daemon. Changing them needs no restart. */
+export const liveFlags: readonly string[] = ['nodes', 'cpus', 'mem', 'kernels', 'log-level', 'egress', 'image'];
 
 export interface Host {
   /** 1 to 254, fixed for life. A replacement gets a new index, even at the same address. */

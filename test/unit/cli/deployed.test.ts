@@ -97,7 +97,7 @@ test('apply takes options and edited keys, and warns of edits that need a deploy
   const warnings: string[] = [];
   const output = createOutput({ json: false, quiet: true, redraw: false }, process.stdout, { write: (line) => warnings.push(line) });
   const { change } = serversRequest({ config, logLevel: 'debug' }, { name, mem: '1024', cpus: '1' }, output);
-  assert.deepEqual(change, { memMib: undefined, cpus: 2, logLevel: 'debug' });
+  assert.deepEqual(change, { cpus: 2, logLevel: 'debug' });
   assert.deepEqual(warnings, ['regent: warning: https-port is not applied: deploy again to change it\n']);
   assert.throws(() => serversRequest({ config, image: 'other' }, {}, output), { next: /regent deploy/ });
 });

@@ -15,7 +15,7 @@ import { readSavedSettings, type SavedSettings, type SettingValues } from '../sa
 import { readUpgradeRecord } from '../upgrade/record.ts';
 import { requireSameVersion } from '../versions/running.ts';
 import { cacheDirectory, nodeImage, packagesOf } from '../../../provision/image/image.ts';
-import type { ChangeRequest } from '../../operations/change-request.ts';
+import { changeOf, type ChangeRequest } from '../../operations/change-request.ts';
 import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
@@ -55,11 +55,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const defaultMib = cluster.mesos === 'embedded' ? defaultMemoryMib(totalmem() / 1024 ** 2, size) : externalMesosMemoryMib;
   const change: Change = {
     ...(readsImage && { image: isSameImage ? cluster.image : newImageTag(cluster, merged, imageInputs, saved) }),
-    ...(isNamed('cpus') && { cpus: settings.cpus }),
-    ...(isNamed('mem') && { memMib: settings.mem ?? defaultMib }),
-    ...(isNamed('kernels') && { kernels: settings.kernels }),
-    ...(isNamed('log-level') && { logLevel: settings.logLevel }),
-    ...(isNamed('egress') && { egress: settings.egress.join(',') }),
+    ...changeOf({ ...settings, mem: settings.mem ?? defaultMib }, isNamed),
   };
   const savedValues = (flags: readonly string[]): SettingsUpdate['saved'] =>
     Object.fromEntries(flags.filter(isNamed).map((flag) => [flag, explicit[flag] ?? null]));
@@ -99,10 +95,8 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
       };
       if (rolloutId === null && !isActive(rollout)) await saveSettings(name, update);
       if (rolloutId !== null && !isResumed) await recordPendingChange(name, { ...update, rolloutId, to });
-      if (change.kernels !== undefined) await saveSettings(name, { saved: savedValues(['kernels']), daemon: { kernels: change.kernels } });
-      if (change.logLevel !== undefined)
-        await saveSettings(name, { saved: savedValues(['log-level']), daemon: { 'log-level': change.logLevel } });
-      if (change.egress !== undefined) await saveSettings(name, { saved: savedValues(['egress']), daemon: { egress: change.egress } });
+      for (const [flag, value] of Object.entries({ kernels: change.kernels, 'log-level': change.logLevel, egress: change.egress }))
+        if (value !== undefined) await saveSettings(name, { saved: savedValues([flag]), daemon: { [flag]: value } });
       try {
         return await rollOut(prepared);
       } finally {

@@ -7,7 +7,7 @@ import { UsageError } from '../../../domain/errors.ts';
 import { settingSpecs } from '../../../domain/settings.ts';
 import { accepts } from '../../../provision/bricks.ts';
 import { daemonProgram } from '../../../provision/daemon.ts';
-import { controlHostCount, controlHosts, egressOf, isControlHost, settingsOf } from '../deployment.ts';
+import { controlHostCount, controlHosts, egressOf, isControlHost, liveFlags, settingsOf } from '../deployment.ts';
 import type { HookContext, Needs, Part, PartContext, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { serviceFile } from '../unit-file.ts';
@@ -18,8 +18,6 @@ import { gatewayPem, publicNames } from './gateway-certificate.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
 import { highPriority, seeLog } from './support.ts';
 
-/** The flags that `scale` and `apply` change in a running daemon. Changing them needs no restart. */
-const liveFlags = new Set(['nodes', 'cpus', 'mem', 'image', 'kernels', 'log-level', 'egress']);
 const daemonFlags = new Set(settingSpecs.filter(({ commands }) => commands.includes('run')).map(({ flag }) => flag));
 
 const sharedRepositoryAdvice = 'Mount the same network folder there on every control host, or use an S3 or SFTP repository.';
@@ -117,7 +115,7 @@ export const daemon: Part = {
     const readAtStart = [
       JSON.stringify(
         Object.entries(values)
-          .filter(([flag]) => !liveFlags.has(flag))
+          .filter(([flag]) => !liveFlags.includes(flag))
           .toSorted(([one], [other]) => one.localeCompare(other)),
       ),
       ...['mesos-secret-file', 'mesos-ca'].map((flag) => secrets[`file/${flag}`] ?? ''),

@@ -1,5 +1,5 @@
 /** The steps before and after the parts of a stage are applied. */
-import { controlHosts, type Deployment } from '../deployment.ts';
+import { controlHosts, liveFlags, type Deployment } from '../deployment.ts';
 import { deploymentAt } from '../plan/plan.ts';
 import { inParallel } from '../server.ts';
 import type { Session } from './session.ts';
@@ -70,9 +70,7 @@ export async function retireDeparted({ record, plan, report }: Session): Promise
 function changedContainerFlags({ record, plan }: Session): readonly string[] {
   const valueOf = ({ image, values }: Deployment, flag: string): string | undefined => (flag === 'image' ? image.tag : values[flag]);
   const earlier = [record.settled?.deployment ?? [], plan.fleet.record?.deployment ?? []].flat();
-  return ['nodes', 'cpus', 'mem', 'kernels', 'log-level', 'egress', 'image'].filter((flag) =>
-    earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)),
-  );
+  return liveFlags.filter((flag) => earlier.some((each) => valueOf(each, flag) !== valueOf(record.deployment, flag)));
 }
 
 /** Waits for the containers, changes their settings, and records the stage as complete. */

@@ -5,6 +5,7 @@ import type { Workload } from '../steps/session.ts';
 import { errorMessageOf } from '../../../domain/errors.ts';
 import { externalMesosMemoryMib } from '../../../domain/settings/topics/cluster.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
+import { changeOf } from '../../operations/change-request.ts';
 import { untilMoved, type KernelWaitRequest } from '../../operations/kernel-wait.ts';
 import type { Output } from '../../../util/output.ts';
 import { rollOut } from '../../operations/rollout.ts';
@@ -34,7 +35,8 @@ export function workloadOf(servers: readonly Server[], timeoutMs: number, output
     },
 
     async change(deployment, flags) {
-      const { nodes, cpus, mem = externalMesosMemoryMib, kernels, logLevel } = settingsOf(deployment);
+      const settings = settingsOf(deployment);
+      const { nodes, mem = externalMesosMemoryMib } = settings;
       const scale = async (): Promise<void> => {
         await api.order({ type: 'cluster.scale', size: nodes, ...wait });
         await untilMoved(api, timeoutMs, output)((status) => status.size === nodes && isOperational(status));
@@ -43,11 +45,7 @@ export function workloadOf(servers: readonly Server[], timeoutMs: number, output
       const change = {
         // Also set the image if the daemon runs another one, because the hosts keep only the deployed image.
         ...((flags.includes('image') || applied?.image !== deployment.image.tag) && { image: deployment.image.tag }),
-        ...(flags.includes('cpus') && { cpus }),
-        ...(flags.includes('mem') && { memMib: mem }),
-        ...(flags.includes('kernels') && { kernels }),
-        ...(flags.includes('log-level') && { logLevel }),
-        ...(flags.includes('egress') && { egress: egressOf(deployment) }),
+        ...changeOf({ ...settings, mem, egress: egressOf(deployment).split(',') }, (flag) => flags.includes(flag)),
       };
       // Scale down before the rollout and up after it, so that it replaces as few containers as possible.
       if (flags.includes('nodes') && nodes < size) await scale();
