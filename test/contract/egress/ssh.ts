@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until, within } from '../../deadline.ts';
 import { slowTest } from '../../extent.ts';
 import { provideWheels } from '../../fixtures/wheels.ts';
 import type { GitServer } from '../../git-server.ts';
@@ -52,6 +53,16 @@ export function sshCases(current: () => World): void {
     const { gitServer, login } = current();
     const tunnel = `ssh -f -o ExitOnForwardFailure=yes -L 2299:${gitServer.address}:2222 work sleep 30 >/dev/null 2>&1`;
     assert.equal(await login(`${tunnel}; ssh-keyscan -qp 2299 localhost >> ~/.ssh/known_hosts; ssh -p 2299 localhost id -un`), 'git');
+  });
+
+  test('an idle session ends as soon as its connection is closed', async () => {
+    const { gitServer, login, setEgress } = current();
+    const session = login('ssh work "echo open; sleep 300" > /tmp/session');
+    await until('the session is open', async () => (await login('cat /tmp/session')) === 'open', 20_000, 100);
+    await setEgress('none');
+    assert.match(await within('the session ends', session), /failed: 255$/);
+    assert.match(await login('ssh work true'), /Blocked by Regent's egress setting/);
+    await setEgress(`git.test,git1,${gitServer.address}`);
   });
 
   slowTest('asyncssh and paramiko use ~/.ssh and the proxy', async () => {
