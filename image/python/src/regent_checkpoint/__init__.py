@@ -5,7 +5,8 @@ Before a cell returns, the kernel writes a small *head* that says which names th
 *snapshot* of the values. A restore compares the two, and withholds every value that may be older than the last finished cell.
 
 Stored pickles name the `make_*` and `set_*` functions of this package, so their names and signatures are part of the stored format.
-The package also runs in users' own environments, so it is limited to Python 3.10.
+The package also runs in users' own environments, so it is limited to Python 3.10. upstream.py lists the internals of other packages that
+it relies on.
 
 May import: container.share, packages.search_path, regent.
 """

@@ -5,15 +5,19 @@ import io
 import mmap
 import pickle
 import sys
-from collections.abc import Container
+from collections.abc import Callable, Container
 from dataclasses import dataclass
+from functools import cache
 from importlib import import_module
 from typing import Any, cast
 
+from . import upstream
 from .namespace import ATOMS
 from .streams import ChunkWriter
 
 BATCH_ITEMS = 1 << 16
+PANDAS_PUBLIC_MODULES = ("pandas", "pandas.arrays")
+PANDAS_DATA_MODULES = ("pandas.arrays", "pandas.core.internals", "pandas._libs.internals")
 
 
 @dataclass
@@ -70,10 +74,18 @@ def _find_owner(value: Any) -> tuple[Any, object]:
             owner, base = base, base.base
         elif isinstance(base, memoryview):
             base = cast(Any, base.obj)
-        elif type(base).__name__ == "DummyArray":
+        elif base is not None and type(base) is _strided_base_type():
+            upstream.require("strided views")
             base = base.base
         else:
             return owner, base
+
+
+@cache
+def _strided_base_type() -> type:
+    """NumPy puts an object of this private class between an array and a view that as_strided() has made."""
+    numpy = sys.modules["numpy"]
+    return type(numpy.lib.stride_tricks.as_strided(numpy.zeros(1)).base)
 
 
 def _is_supported(value: Any, owner: Any) -> bool:
@@ -132,6 +144,7 @@ def set_attributes(value: object, attributes: dict[str, object]) -> None:
 
 def reduce_pandas(value: Any) -> Any:
     """pandas' own pickles drop the record of which objects share memory. A write to one restored view would then change the others."""
+    upstream.require("frames")
     internals = sys.modules["pandas._libs.internals"]
     kind = type(value)
     if kind is internals.BlockValuesRefs:
@@ -150,3 +163,32 @@ def reduce_pandas(value: Any) -> Any:
 def set_index_references(index: Any, references: Any) -> None:
     index._references = references
     references.add_index_reference(index)
+
+
+class PandasNames:
+    """
+    Resolves the pandas names of one pickle, and refuses data that a newer pandas wrote. pandas 2 can load a frame of pandas 3, but it
+    does not copy on write, so a change to one restored frame would change others.
+
+    Checkpoints do not record the version. The names show it: pandas 3 pickles a class under its public module, and pandas 2 under the
+    module that defines it.
+    """
+
+    def __init__(self) -> None:
+        self._has_newer_name = False
+        # A pickle that only refers to a class or a function works with any version.
+        self._has_data = False
+
+    def find(self, module: str, name: str, find_class: Callable[[str, str], Any]) -> Any:
+        version = import_module("pandas").__version__
+        try:
+            found = find_class(module, name)
+        except (AttributeError, ModuleNotFoundError):
+            raise pickle.UnpicklingError(f"it was saved with another version of pandas; {version} has no {name}") from None
+        self._has_newer_name |= module in PANDAS_PUBLIC_MODULES and isinstance(found, type) and found.__module__ != module
+        self._has_data |= name.startswith("_") or module.startswith(PANDAS_DATA_MODULES)
+        if self._has_data:
+            upstream.require("frames")
+            if self._has_newer_name:
+                raise pickle.UnpicklingError(f"it was saved with a newer pandas than {version}")
+        return found

@@ -22,9 +22,9 @@ import cloudpickle
 from comm.base_comm import BaseComm
 from IPython.core.getipython import get_ipython
 
-from . import arrays, definitions, imported
+from . import arrays, definitions, imported, settings, upstream
 from .namespace import ATOMS, is_imported_module, names_in_code
-from .records import CLOSED_FILE, EVERYTHING, Entry, Snapshot
+from .records import CLOSED_FILE, EVERYTHING, Entry, Snapshot, describe
 from .store import Store
 from .streams import ChunkReader, ChunkWriter
 
@@ -133,6 +133,9 @@ class _Pickler(cloudpickle.Pickler):
             return get_ipython, ()
         if kind is types.CellType:
             return definitions.reduce_cell(value)
+        # Before Python 3.12 it holds a lock, which cannot be pickled.
+        if kind is functools.cached_property and hasattr(value, "lock"):
+            return kind, (value.func,), {name: item for name, item in vars(value).items() if name != "lock"}
         if kind is types.MappingProxyType:
             return kind, tuple(gc.get_referents(value))
         if issubclass(kind, DICTIONARY_VIEWS):
@@ -145,6 +148,9 @@ class _Pickler(cloudpickle.Pickler):
             return arrays.reduce_array(value, self._array_stream, saver.named)
         if module.partition(".")[0] == "pandas":
             return arrays.reduce_pandas(value)
+        if module.startswith("numpy.random"):
+            # This object could be the global generator, if imported.py has not recognized that.
+            upstream.require("NumPy random state")
         return NotImplemented if kind in self.dispatch_table else definitions.reduce_instance(value, saver.named)
 
 
@@ -158,6 +164,7 @@ class Loader:
         self.snapshot = snapshot
         self._store = store
         self._guard = guard
+        self._other_python = settings.other_python(snapshot.head.settings)
         # The value and the mutable objects of each variable.
         self._loaded: dict[str, tuple[object, list[object]]] = {}
 
@@ -167,7 +174,7 @@ class Loader:
             for other in entry.needs:
                 self.load(other)
             streams = [io.BufferedReader(ChunkReader(chunks, self._store.read_chunk)) for chunks in (entry.pickle, entry.arrays)]
-            unpickler = _Unpickler(streams[0], streams[1], self._loaded)
+            unpickler = _Unpickler(streams[0], streams[1], self._loaded, self._other_python)
             with self._guard(name):
                 self._loaded[name] = (unpickler.load(), unpickler.load())
         return self._loaded[name][0]
@@ -180,10 +187,26 @@ class Loader:
 
 
 class _Unpickler(pickle.Unpickler):
-    def __init__(self, stream: io.BufferedIOBase, array_stream: io.BufferedIOBase, loaded: dict[str, tuple[object, list[object]]]) -> None:
+    def __init__(
+        self,
+        stream: io.BufferedIOBase,
+        array_stream: io.BufferedIOBase,
+        loaded: dict[str, tuple[object, list[object]]],
+        other_python: str | None,
+    ) -> None:
         super().__init__(stream)
         self._array_stream = array_stream
         self._loaded = loaded
+        self._other_python = other_python
+        self._pandas_names = arrays.PandasNames()
+
+    def load(self) -> Any:
+        try:
+            return super().load()
+        except Exception as error:
+            if self._other_python and not isinstance(error, pickle.UnpicklingError):
+                raise pickle.UnpicklingError(f"it was saved by {self._other_python}: {describe(error)}") from error
+            raise
 
     def persistent_load(self, pid: Any) -> object:
         match pid:
@@ -196,4 +219,9 @@ class _Unpickler(pickle.Unpickler):
     def find_class(self, module_name: str, global_name: str, /) -> Any:
         if module_name == "__main__":
             raise pickle.UnpicklingError(f"{global_name} can only be pickled by name")
+        # cloudpickle does not check the version of bytecode, and the wrong version can crash the kernel.
+        if self._other_python and (module_name, global_name) == ("cloudpickle.cloudpickle", "_make_function"):
+            raise pickle.UnpicklingError(f"it was compiled for {self._other_python}")
+        if module_name.partition(".")[0] == "pandas":
+            return self._pandas_names.find(module_name, global_name, super().find_class)
         return super().find_class(module_name, global_name)

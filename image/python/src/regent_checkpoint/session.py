@@ -11,7 +11,7 @@ from IPython.core.error import UsageError
 
 import regent
 
-from . import namespace, settings
+from . import namespace, settings, upstream
 from .records import ANY_CELL, CLOSED_FILE, EVERYTHING, Head, describe
 from .restore import Restore
 from .scheduler import Scheduler
@@ -21,6 +21,7 @@ from .store import FORMAT, Store
 
 class Session:
     def __init__(self, shell: Any, store: Store, initial_environment: dict[str, str]) -> None:
+        upstream.require("shell")
         self._shell = shell
         self._store = store
         self._initial_environment = initial_environment

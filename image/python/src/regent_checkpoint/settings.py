@@ -16,10 +16,14 @@ import cloudpickle
 
 from regent_jupyter.packages.search_path import from_stored, to_stored
 
+from . import upstream
 from .records import describe
 
 
-def _pandas_options(config: Any) -> dict[str, object]:
+def _pandas_options(pandas: Any) -> dict[str, object]:
+    upstream.require("pandas options")
+    config = pandas._config.config
+
     def value_of(key: str) -> object:
         value = config._global_config
         for part in key.split("."):
@@ -30,8 +34,17 @@ def _pandas_options(config: Any) -> dict[str, object]:
 
 
 def _plot_style(matplotlib: Any) -> dict[str, object]:
+    upstream.require("Matplotlib style")
     changed = {key: value for key, value in dict.items(matplotlib.rcParams) if value != dict.get(matplotlib.rcParamsOrig, key)}
     return {key: value for key, value in changed.items() if key not in ("backend", "interactive")}
+
+
+def _set_path(_sys: object, stored: list[str]) -> None:
+    """The path of another Python would make every later import fail, or load the wrong files."""
+    library = os.path.dirname(os.__file__)
+    if library in sys.path and library not in stored:
+        raise ValueError("it belongs to another installation of Python")
+    sys.path = from_stored(stored)
 
 
 def _locale(locale: Any) -> str | None:
@@ -49,7 +62,7 @@ def _umask(_os: object) -> int | None:
 # None is the default and is not stored, because 0.3.0 lists a setting that it does not know as lost.
 SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], object]]] = {
     "working directory": ("os", lambda m: m.getcwd(), lambda m, value: m.chdir(value)),
-    "sys.path": ("sys", lambda m: to_stored(m.path), lambda m, value: setattr(m, "path", from_stored(value))),
+    "sys.path": ("sys", lambda m: to_stored(m.path), _set_path),
     "locale": ("locale", _locale, lambda m, value: m.setlocale(m.LC_ALL, value)),
     "umask": ("os", _umask, lambda m, value: m.umask(value)),
     "socket timeout": ("socket", lambda m: m.getdefaulttimeout(), lambda m, value: m.setdefaulttimeout(value)),
@@ -59,7 +72,7 @@ SETTINGS: dict[str, tuple[str, Callable[[Any], object], Callable[[Any, Any], obj
     "NumPy random state": ("numpy.random", lambda m: m.get_state(legacy=False), lambda m, value: m.set_state(value)),
     "NumPy print options": ("numpy", lambda m: m.get_printoptions(), lambda m, value: m.set_printoptions(**value)),
     "NumPy error handling": ("numpy", lambda m: m.geterr(), lambda m, value: m.seterr(**value)),
-    "pandas options": ("pandas._config.config", _pandas_options, lambda m, value: [m.set_option(*item) for item in value.items()]),
+    "pandas options": ("pandas", _pandas_options, lambda m, value: [m.set_option(*item) for item in value.items()]),
     "Matplotlib style": ("matplotlib", _plot_style, lambda m, value: m.rcParams.update(value)),
 }
 
@@ -78,6 +91,13 @@ def capture(initial_environment: dict[str, str], modules: Iterable[str]) -> dict
     prefixes = tuple(f"{module}." for module in modules)
     settings["submodules"] = pickle.dumps([name for name in list(sys.modules) if name.startswith(prefixes)])
     return settings
+
+
+def other_python(settings: dict[str, bytes]) -> str | None:
+    """The cache tag of the Python that saved the settings, unless this one has the same. Only the stored `sys.path` shows it."""
+    found = re.search(rb"/lib(?:64)?/python(3\d+)\.zip", settings.get("sys.path", b""))
+    version = found[1].decode() if found else None
+    return None if version in (None, f"3{sys.version_info.minor}") else f"cpython-{version}"
 
 
 def apply(settings: dict[str, bytes]) -> dict[str, str]:

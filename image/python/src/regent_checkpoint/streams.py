@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from .records import Chunk
 
 if TYPE_CHECKING:
-    from collections.abc import Buffer
+    from typing_extensions import Buffer
 
 CHUNK_BYTES = 4 << 20
 INLINE_BYTES = 64 << 10
