@@ -21,12 +21,12 @@ export async function ruff(files: readonly string[]): Promise<CommandResult> {
   return tryCommand('env', [`--chdir=${root}`, program, 'check', '--no-cache', '--output-format=concise', ...files]);
 }
 
-/** Checks against the node image's Python version and packages. */
-export async function pyright(files: readonly string[]): Promise<CommandResult> {
+/** Checks against the node image's Python version and packages. @param overrides further options of pyright */
+export async function pyright(files: readonly string[], overrides: readonly string[] = []): Promise<CommandResult> {
   const installed = installFixture('pyright');
   const program = join(installed.folder, 'node_modules/pyright/index.js');
   const options = ['--warnings', '--project', pythonDirectory, '--pythonpath', await provideTestEnvironment()];
-  return tryCommand(process.execPath, [program, ...options, ...files], slow);
+  return tryCommand(process.execPath, [program, ...options, ...overrides, ...files], slow);
 }
 
 async function installWheels(name: string, locks: readonly string[]): Promise<string> {

@@ -1,51 +1,139 @@
-"""Real kernels, and the container limits that the scenarios need. A new hostname stands for a new container."""
+"""Real kernels for the checkpoint tests. A new hostname stands for a new container. test/contract/checkpoint uses this without pytest."""
 
 import ast
-import ctypes
+import json
 import os
 import re
-import socket
+import signal
+import subprocess
 import sys
 import time
 import uuid
-import venv
-from contextlib import contextmanager
+from contextlib import suppress
 from pathlib import Path
 
-from jupyter_client.manager import KernelManager
+from jupyter_client.blocking.client import BlockingKernelClient
 
-HOME = Path("/shared/home")
-FOLDER = HOME / ".regent/variables"
 TIMEOUT_S = 240
+LOAD = "%load_ext regent"
+# While ~/hold exists, a snapshot stops at this variable and creates ~/held.
+GATE = """
+import os, time
+class Gate:
+    def __reduce__(self):
+        while os.path.exists("hold"):
+            open("held", "w").close()
+            time.sleep(0.05)
+        return Gate, ()
+gate = Gate()
+"""
 
-sys.path.append("/usr/lib/regent/python")
+
+class KernelDiedError(Exception):
+    pass
+
+
+class Launcher:
+    """A process that forks kernels, which therefore share its hash seed and addresses. See checkpoint_launcher.py."""
+
+    def __init__(self, python=sys.executable, **options):
+        command = [python, "-Xfrozen_modules=off", str(Path(__file__).with_name("checkpoint_launcher.py"))]
+        environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "OPENBLAS_NUM_THREADS": "1"}
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment, **options)
+
+    def launch(self, **order):
+        print(json.dumps(order), file=self.process.stdin, flush=True)
+        return int(self.process.stdout.readline())
+
+    def close(self):
+        self.process.communicate()
+
+
+class Node:
+    """The files that a container's kernels see, below `root`."""
+
+    def __init__(self, root, launcher):
+        self.root, self.launcher = root, launcher
+        self.home = root / "shared/home"
+        self.folder = self.home / ".regent/variables"
+        self.hold, self.held = self.home / "hold", self.home / "held"
+        # Variables for each kernel, and code that it runs before IPython starts.
+        self.environment, self.prelude = {}, ""
+        self.id = uuid.uuid4().hex
+        self._kernels = []
+        for folder in (self.home, root / "tmp", root / "etc/regent"):
+            folder.mkdir(parents=True, exist_ok=True)
+        self.replace_container()
+
+    def replace_container(self):
+        self.hostname = f"{self.id}-{uuid.uuid4().hex[:8]}"
+
+    def enable_for_all(self):
+        (self.root / "etc/regent/checkpoints").write_text("all")
+
+    def install(self, name, data):
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_bytes(data)
+
+    def chunks(self):
+        return {path: path.stat().st_mtime_ns for path in self.folder.glob("*/" + "?" * 64)}
+
+    def kernel(self, *cells, kernel_id="notebook"):
+        """Starts a kernel and runs the cells. Its `output` is what they printed."""
+        kernel = Kernel(self, kernel_id)
+        self._kernels.append(kernel)
+        kernel.start()
+        kernel.output = "".join(map(kernel.run, cells))
+        return kernel
+
+    def close(self):
+        for kernel in self._kernels:
+            kernel.kill()
+        # Store.local_path() ignores TMPDIR.
+        for path in Path("/tmp").glob(f"regent-{self.id}-*"):
+            path.unlink()
 
 
 class Kernel:
-    def __init__(self, *cells, kernel_id="notebook", cgroup=None, python=sys.executable):
-        self._id, self._cgroup, self._python = kernel_id, cgroup, python
-        self.start()
-        self.output = "".join(map(self.run, cells))
+    def __init__(self, node, kernel_id):
+        self._node, self._id, self._pid = node, kernel_id, None
 
     def start(self, **environment):
-        connection = f"/tmp/kernel-{self._id}.json"
-        self._manager = KernelManager(connection_file=connection)
-        self._manager.kernel_spec.argv[0] = self._python
-
-        def enter():
-            if self._cgroup:
-                (self._cgroup / "cgroup.procs").write_text("0")
-            os.chown(connection, 1000, 1000)
-            os.setuid(1000)
-
-        self._manager.start_kernel(cwd=HOME, env={**os.environ, "HOME": str(HOME), **environment}, preexec_fn=enter)
-        self.client = self._manager.client()
+        node = self._node
+        # Abstract sockets need neither a free port nor a short path.
+        info = {"transport": "ipc", "ip": f"@regent-test-{uuid.uuid4().hex}", "key": uuid.uuid4().hex}
+        info |= {f"{name}_port": port for port, name in enumerate(("shell", "iopub", "stdin", "control", "hb"), 1)}
+        connection = node.root / f"tmp/kernel-{self._id}.json"
+        connection.unlink(missing_ok=True)
+        connection.write_text(json.dumps(info))
+        os.chown(connection, node.home.stat().st_uid, -1)
+        environment |= {"HOME": str(node.home), "TMPDIR": str(node.root / "tmp"), **node.environment}
+        order = {"root": str(node.root), "hostname": node.hostname, "connection": str(connection), "prelude": node.prelude}
+        self._pid = node.launcher.launch(environment=environment, **order)
+        self.client = BlockingKernelClient()
+        self.client.load_connection_info(info)
         self.client.start_channels(hb=False)
-        self.client.wait_for_ready(TIMEOUT_S)
+        until(self._is_ready)
+
+    def _is_ready(self):
+        with suppress(RuntimeError):
+            self.client.wait_for_ready(timeout=2)
+            return True
+        if not self._is_alive():
+            raise KernelDiedError
+        return False
+
+    def _is_alive(self):
+        return Path(f"/proc/{self._pid}").exists()
 
     def kill(self):
-        self.client.stop_channels()
-        self._manager.shutdown_kernel(now=True)
+        """Also kills its snapshot process."""
+        if self._pid:
+            with suppress(ProcessLookupError):
+                os.killpg(self._pid, signal.SIGKILL)
+            self.client.stop_channels()
+            until(lambda: not self._is_alive())
+            self._pid = None
 
     def fail_over(self):
         """Returns the report of the restore."""
@@ -53,7 +141,7 @@ class Kernel:
         return self.start_elsewhere()
 
     def start_elsewhere(self):
-        socket.sethostname(uuid.uuid4().hex)
+        self._node.replace_container()
         self.start()
         return self.run("pass")
 
@@ -71,6 +159,11 @@ class Kernel:
         """Does not count as a cell."""
         return ast.literal_eval(self.run(f"print(repr(({expression})))", silent=True))
 
+    def probe(self, line):
+        """Runs statements that are separated by "; ", and returns the repr of the last one. Does not count as a cell."""
+        statements, _, expression = line.rpartition("; ")
+        return self.run(f"{statements}\nprint(repr(({expression})))", silent=True).removesuffix("\n")
+
     def save(self):
         return self.value("__import__('regent').save()")
 
@@ -83,65 +176,28 @@ class Kernel:
         return reply.get("body")
 
     def wait_for_status(self, state):
-        """Returns the problems that the status bar would show."""
+        """Returns the problems that the status bar would show. regent.FOLDER must be the node's folder."""
         from regent_checkpoint.status import read_status
 
-        until(lambda: read_status(self._id)["state"] == state)
-        return read_status(self._id)["problems"]
+        return until(lambda: (status := read_status(self._id))["state"] == state and status)["problems"]
 
     def wait_for_background_save(self):
         until(lambda: self.value("all(thread.name != 'regent-checkpoint' for thread in __import__('threading').enumerate())"))
 
 
-def own_environment():
-    """Returns the Python and the packages of a virtual environment that has ipykernel, but no cloudpickle."""
-    venv.create("/tmp/own", symlinks=True)
-    packages = next(Path("/tmp/own").glob("lib/*/site-packages"))
-    for entry in Path(sys.prefix).glob("lib/*/site-packages/*"):
-        if not entry.name.startswith("cloudpickle"):
-            (packages / entry.name).symlink_to(entry)
-    return "/tmp/own/bin/python", packages
+def reasons(output, label="not restored"):
+    """The reason for each name that a kernel's output lists."""
+    lines = re.findall(rf"^regent: {label}: (.*?) \((.*)\)$", output, re.MULTILINE)
+    return {name: reason for names, reason in lines for name in names.split(", ")}
 
 
 def listed(output, label="not restored"):
-    return {name for names in re.findall(rf"^regent: {label}: (.*?) \(", output, re.MULTILINE) for name in names.split(", ")}
-
-
-def equal(actual, expected):
-    assert actual == expected, f"{actual!r} != {expected!r}"
+    return set(reasons(output, label))
 
 
 def until(condition):
     deadline = time.monotonic() + TIMEOUT_S
-    while not condition():
+    while not (result := condition()):
         assert time.monotonic() < deadline, "timed out"
         time.sleep(0.05)
-
-
-def mount(source, target, kind="", options="", flags=0):
-    os.makedirs(target, exist_ok=True)
-    if ctypes.CDLL(None, use_errno=True).mount(*map(os.fsencode, (source, target, kind)), flags, options.encode()):
-        raise OSError(ctypes.get_errno(), f"cannot mount {target}")
-
-
-@contextmanager
-def kernel_with_memory_limit(mib):
-    """Its cgroup is visible where Docker shows it. Fails if the OOM killer acts."""
-    is_version_1 = ":memory:" in Path("/proc/self/cgroup").read_text()
-    group = Path("/run/cgroup", f"regent-checkpoint-{uuid.uuid4().hex}")
-    mount("cgroup", group.parent, "cgroup" if is_version_1 else "cgroup2", "memory" if is_version_1 else "")
-    if not is_version_1:
-        (group.parent / "cgroup.subtree_control").write_text("+memory")
-    group.mkdir()
-    kernel = None
-    try:
-        (group / ("memory.limit_in_bytes" if is_version_1 else "memory.max")).write_text(str(mib << 20))
-        bind = 4096
-        mount(group, "/sys/fs/cgroup/memory" if is_version_1 else "/sys/fs/cgroup", flags=bind)
-        yield (kernel := Kernel(cgroup=group))
-        assert "oom_kill 0" in (group / ("memory.oom_control" if is_version_1 else "memory.events")).read_text()
-    finally:
-        if kernel:
-            kernel.kill()
-        until(lambda: not (group / "cgroup.procs").read_text())
-        group.rmdir()
+    return result

@@ -1,0 +1,97 @@
+"""Objects, files and processes that fail give a message, and cost no other variable."""
+
+import os
+
+import pytest
+from support.checkpoint_kernel import LOAD, KernelDiedError, listed, until
+
+full_run_only = pytest.mark.skipif(os.environ.get("REGENT_TEST_FULL") != "1", reason="runs with --full")
+
+
+@pytest.mark.slow
+def test_an_object_that_cannot_be_saved_or_loaded_gives_a_warning_and_loses_no_other(node):
+    broken = """
+import os, socket
+class Reduces:
+    def __init__(self, reduce): self.reduce = reduce
+    def __reduce__(self): return self.reduce()
+def exit_elsewhere(hostname):
+    if socket.gethostname() != hostname: os._exit(1)
+before = [1]
+unloadable = Reduces(lambda: (int, ("x",)))
+crashes_saving = Reduces(lambda: os._exit(1))
+crashes_loading = Reduces(lambda: (exit_elsewhere, (socket.gethostname(),)))
+writes = Reduces(lambda: (open, ("written", "w")))
+answer, after = 42, [before]
+"""
+    kernel = node.kernel(LOAD, broken)
+    kernel.wait_for_background_save()
+    assert listed(kernel.output + kernel.run("pass"), "not saved") == {"unloadable", "crashes_saving"}
+    assert kernel.run("pass") == ""
+    until(lambda: kernel.wait_for_status("partial").keys() == {"unloadable", "crashes_saving"})
+    assert not (node.home / "written").exists(), "the trial load has no side effects"
+    with pytest.raises(KernelDiedError):
+        kernel.fail_over()
+    kernel.kill()
+    kernel.start()
+    assert listed(kernel.run("pass")) == {"unloadable", "crashes_saving", "crashes_loading"}
+    assert kernel.value("answer, after, after[0] is before") == (42, [[1]], True)
+
+
+@pytest.mark.slow
+@full_run_only
+def test_an_outage_of_the_share_during_a_save_keeps_the_saved_values(node):
+    kernel = node.kernel(LOAD, "import os, errno; data = [os.urandom(1 << 20)]")
+    kernel.save()
+    outage = """
+def listdir(path, real=os.listdir):
+    if str(path).endswith(".data"): raise OSError(errno.ENOTCONN, "outage")
+    return real(path)
+setattr(os, "listdir", listdir)
+"""
+    kernel.run(outage)
+    kernel.wait_for_background_save()
+    assert "data" not in listed(kernel.fail_over())
+    assert kernel.value("len(data[0])") == 1 << 20
+
+
+@pytest.mark.slow
+def test_corrupt_files_are_reported(node):
+    kernel = node.kernel(LOAD, "kept = [1]; answer = 42; data = bytearray(1 << 20)")
+    kernel.save()
+    kernel.kill()
+    for chunk in node.chunks():
+        chunk.write_bytes(chunk.read_bytes().replace(bytes(1000), b"x" * 1000))
+    assert listed(kernel.start_elsewhere()) == {"data"}
+    kernel.kill()
+    (node.folder / "notebook.pickle").write_bytes(b"")
+    assert {"kept", "answer"} <= listed(kernel.start_elsewhere())
+    kernel.run("%recover kept answer")
+    assert kernel.value("kept, answer") == ([1], 42)
+
+
+@pytest.mark.slow
+@full_run_only
+def test_an_unreadable_checkpoint_is_reported_and_kept(node):
+    kernel = node.kernel(LOAD, "data = [1]")
+    kernel.save()
+    kernel.kill()
+    # A link to itself is unreadable even for root.
+    aside = node.folder.rename(node.home / "aside")
+    node.folder.symlink_to(node.folder)
+    assert "cannot read" in kernel.start_elsewhere()
+    node.folder.unlink()
+    aside.rename(node.folder)
+    kernel.run(f"{LOAD}\nother = [2]")
+    kernel.kill()
+    kernel.start()
+    assert kernel.value("data") == [1]
+
+
+@pytest.mark.slow
+@full_run_only
+def test_a_save_that_hangs_in_a_fork_handler_gives_a_warning(node):
+    kernel = node.kernel(LOAD, "import os, time, regent_checkpoint.attempt as attempt; attempt.STALL_S = 1")
+    output = kernel.run("os.register_at_fork(after_in_child=lambda: time.sleep(600)); data = [1]")
+    kernel.wait_for_status("failed")
+    assert "all variables" in listed(output + kernel.run("pass"), "not saved")

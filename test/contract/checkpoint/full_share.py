@@ -1,0 +1,20 @@
+from contextlib import suppress
+
+from image_node import equal, mount, start_node
+from support.checkpoint_kernel import LOAD, listed
+
+node = start_node()
+mount("share", node.folder, "tmpfs", "size=16m")
+kernel = node.kernel(LOAD, "import os; kept = [1]; changed = [1]; big = os.urandom(20 << 20)")
+equal(kernel.save(), {"big": "not enough free space on the share"})
+kernel.wait_for_status("partial")
+with suppress(OSError):
+    (node.folder / "filler").write_bytes(bytes(16 << 20))
+output = kernel.run("changed.append(2); answer = 42")
+kernel.wait_for_background_save()
+assert "not saved: all variables (No space left on device)" in output + kernel.run("pass")
+equal(kernel.wait_for_status("failed"), {"*": "No space left on device"})
+equal(listed(kernel.fail_over()), {"big", "changed"})
+equal(kernel.value("kept, answer"), ([1], 42))
+(node.folder / "filler").unlink()
+equal(kernel.save(), {})
