@@ -14,7 +14,7 @@ import stat
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
-from typing import IO, Any
+from typing import IO, Any, override
 
 from jupyter_core.paths import is_file_hidden, is_hidden
 from jupyter_server.services.contents.filecheckpoints import AsyncFileCheckpoints
@@ -35,9 +35,11 @@ COPY_BYTES = 1 << 20
 
 
 class AtomicCheckpoints(AsyncFileCheckpoints):
+    @override
     def _get_os_path(self, path: str) -> str:
         return _os_path(self.root_dir, path)
 
+    @override
     async def _copy(self, src: str, dest: str) -> None:
         """Creates a checkpoint, which is as private as its file and stays replaceable."""
         with self.perm_to_403(dest):
@@ -46,6 +48,7 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
             with replacement_file(dest, mode=mode | 0o200) as file:
                 await asyncio.to_thread(_copy_into, src, file)
 
+    @override
     async def list_checkpoints(self, path: str) -> list[Model]:
         """Every rename and deletion calls this. `checkpoint_path` would first try to create the folder."""
         folder, name = os.path.split(self._get_os_path(path))
@@ -60,6 +63,7 @@ class AtomicCheckpoints(AsyncFileCheckpoints):
             os_path = self.checkpoint_path("checkpoint", path.strip("/"))
         return [await self.checkpoint_model("checkpoint", os_path)] if stat.S_ISREG(_mode_of(os_path)) else []
 
+    @override
     async def restore_checkpoint(self, contents_mgr: Any, checkpoint_id: str, path: str) -> None:
         target = contents_mgr._get_os_path(path)
         with self.perm_to_403(target), replacing(target) as staged:
@@ -70,32 +74,39 @@ class AtomicContentsManager(AsyncFileContentsManager):
     _upload_lock = asyncio.Lock()
 
     @default("checkpoints_class")
-    def _checkpoints_class_default(self) -> type[AtomicCheckpoints]:
+    def _default_checkpoints_class(self) -> type[AtomicCheckpoints]:
         return AtomicCheckpoints
 
+    @override
     def _get_os_path(self, path: str) -> str:
         return _os_path(self.root_dir, path)
 
+    @override
     async def is_hidden(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
         """Jupyter also looks up each parent, for a flag that Linux does not have."""
         os_path = os.path.normpath(self._get_os_path(path))
         relative = os.path.relpath(os_path, self.root_dir)
         return relative != "." and (_has_dot_name(relative) or is_file_hidden(os_path))
 
+    @override
     def _base_model(self, path: str) -> Model:
         if not _has_dot_name(path) and (model := describe_file(self._get_os_path(path), path)):
             return {**model, "mimetype": None}
         return super()._base_model(path)
 
+    @override
     def exists(self, path: str) -> bool:
         return _mode_of(self._get_os_path(path.strip("/")), follow_symlinks=False) != 0
 
+    @override
     async def file_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
         return stat.S_ISREG(_mode_of(self._get_os_path(path.strip("/"))))
 
+    @override
     async def dir_exists(self, path: str) -> bool:  # pyright: ignore[reportIncompatibleMethodOverride]
         return stat.S_ISDIR(_mode_of(self._get_os_path(path.strip("/"))))
 
+    @override
     async def rename_file(self, old_path: str, new_path: str) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         source, target = (self._get_os_path(path.strip("/")) for path in (old_path, new_path))
         if source == target:
@@ -117,11 +128,13 @@ class AtomicContentsManager(AsyncFileContentsManager):
         """A subclass may keep the content that a save replaces."""
         return None
 
+    @override
     @contextmanager
     def atomic_writing(self, os_path: str, text: bool = True, encoding: str = "utf-8") -> Generator[IO[Any]]:
         with self.perm_to_403(os_path), replacement_file(os_path, encoding if text else None, keep=self._keep_previous(os_path)) as file:
             yield file
 
+    @override
     async def get(  # pyright: ignore[reportIncompatibleMethodOverride]
         self, path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
     ) -> Model:
@@ -134,6 +147,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                 return model
         return await super().get(path, content, type, format, require_hash)
 
+    @override
     async def _dir_model(self, path: str, content: bool = True) -> Model:
         model = await super()._dir_model(path, content=False)
         if not content:
@@ -146,6 +160,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
                 models.append(await self.get(link, content=False))
         return {**model, "content": models, "format": "json"}
 
+    @override
     async def delete_file(self, path: str) -> None:
         """Deletes a link itself, and a folder with all its contents. A read-only file or folder is refused."""
         os_path = self._get_os_path(path.strip("/"))
@@ -161,6 +176,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
     async def _discard(self, os_path: str) -> None:
         await asyncio.to_thread(remove_tree, os_path)
 
+    @override
     async def save(self, model: Model, path: str = "") -> Model:
         if model.get("chunk") is None:
             return await super().save(model, path)
@@ -189,6 +205,7 @@ class AtomicContentsManager(AsyncFileContentsManager):
         self.emit(data={"action": "save", "path": path})
         return saved
 
+    @override
     async def _copy_dir(self, from_path: str, to_path_original: str, to_name: str, to_path: str) -> Model:
         source = self._get_os_path(from_path.strip("/"))
         target = self._get_os_path(to_path.strip("/"))

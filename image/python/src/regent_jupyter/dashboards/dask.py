@@ -5,10 +5,13 @@ import inspect
 from types import ModuleType
 from typing import Any
 
+from regent_jupyter.upstream.patch import replace, require_parameters
+
 
 def adapt_ssh_cluster(module: ModuleType) -> None:
     """Turns the dashboard on, as LocalCluster does, unless the caller's `scheduler_options` decide."""
     original = module.SSHCluster
+    require_parameters(original, "scheduler_options")
     signature = inspect.signature(original)
 
     @functools.wraps(original)
@@ -19,4 +22,4 @@ def adapt_ssh_cluster(module: ModuleType) -> None:
             call.arguments["scheduler_options"] = {"dashboard": True, **options}
         return original(*call.args, **call.kwargs)
 
-    vars(module)["SSHCluster"] = ssh_cluster
+    replace(module, "SSHCluster", ssh_cluster)

@@ -4,7 +4,7 @@ import json
 import posixpath
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from typing import Any, override
 
 from jupyter_server.auth.decorator import authorized
 from jupyter_server.base.handlers import APIHandler
@@ -59,6 +59,7 @@ class OutputsHandler(APIHandler):
     def _reconciler(self) -> Reconciler:
         return self.settings["contents_manager"].reconciler
 
+    @override
     @authenticated
     @authorized
     async def post(self, action: str) -> None:

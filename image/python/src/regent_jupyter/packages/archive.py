@@ -6,7 +6,7 @@ import stat
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import IO
+from typing import IO, override
 from urllib.parse import quote, unquote
 
 from .errors import warn
@@ -24,6 +24,7 @@ Progress = Callable[[int], None]
 class _Stream(io.FileIO):
     """Given a seekable file, zipfile would go back to rewrite each member's header."""
 
+    @override
     def seekable(self) -> bool:
         return False
 

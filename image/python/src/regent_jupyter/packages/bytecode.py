@@ -16,7 +16,11 @@ from . import layout
 # Importing `typing` would slow down the start of every Python.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any
+    from typing import Any, override
+else:
+
+    def override(method: Any) -> Any:
+        return method
 
 
 def _redirect(path: str) -> str:
@@ -26,14 +30,17 @@ def _redirect(path: str) -> str:
 
 
 class Loader(machinery.SourceFileLoader):
+    @override
     def path_stats(self, path: str) -> dict[str, Any]:
         """Stricter than whole seconds, because deleting the folder no longer deletes its bytecode."""
         status = os.stat(path)
         return {"mtime": hash((status.st_ino, status.st_mtime_ns, status.st_ctime_ns)), "size": status.st_size}
 
+    @override
     def get_data(self, path: str) -> bytes:
         return super().get_data(_redirect(os.fspath(path)))
 
+    @override
     def set_data(self, path: str, data: Any, *, _mode: int = 0o666) -> None:
         super().set_data(_redirect(path), data, _mode=_mode)
 

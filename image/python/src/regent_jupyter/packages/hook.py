@@ -45,13 +45,22 @@ class Updater:
     def __init__(self) -> None:
         self.manifest: bytes | None = None
         self._retry_at = 0.0
+        self._has_warned = False
         started = time.time_ns() - _STARTUP_NS
         self._loaded = {name: changed for name, changed in _path_files().items() if changed < started or name == "regent.pth"}
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> None:
         # A namespace package, whose path is no list, can get new members. A regular package is loaded already.
-        if type(path) is not list and name not in sys.stdlib_module_names and not name.startswith("regent_") and not _is_nested_import():
-            self.update()
+        if type(path) is list or name in sys.stdlib_module_names or name.startswith("regent_"):
+            return
+        try:
+            if not _is_nested_import():
+                self.update()
+        except Exception as error:
+            # The update relies on CPython's internals, and must not fail the user's import.
+            if not self._has_warned:
+                self._has_warned = True
+                print(f"regent: cannot check for newly installed packages, so imports use the local copy: {error}", file=sys.stderr)
 
     def update(self) -> None:
         try:

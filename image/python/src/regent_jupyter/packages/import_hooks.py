@@ -19,6 +19,16 @@ ADAPTERS = {
 }
 
 
+def _adapt(module: ModuleType) -> None:
+    """The user chooses the library's version, so an adapter that does not fit must not fail the import."""
+    source, function = ADAPTERS[module.__name__]
+    try:
+        getattr(import_module(source), function)(module)
+    except Exception as error:
+        library = module.__name__.partition(".")[0]
+        print(f"regent: cannot adapt this version of {library} to the cluster, so it keeps its own defaults: {error}", file=sys.stderr)
+
+
 class Finder:
     def find_spec(self, name: str, path: "Sequence[str] | None" = None, target: ModuleType | None = None) -> ModuleSpec | None:
         spec = PathFinder.find_spec(name, path, target) if name in ADAPTERS else None
@@ -30,8 +40,7 @@ class Finder:
             load(module)
             # The modules of a ZIP archive share one loader.
             if module.__name__ == name:
-                source, function = ADAPTERS[name]
-                getattr(import_module(source), function)(module)
+                _adapt(module)
 
         spec.loader.exec_module = load_and_adapt
         return spec

@@ -4,6 +4,8 @@ from types import ModuleType
 
 from jupyter_core import paths
 
+from regent_jupyter.upstream.patch import replace
+
 from . import layout
 
 
@@ -26,5 +28,6 @@ def find_image(_paths: ModuleType) -> None:
     """The image's data and configuration, for the notebook's Python. The order of the folders is the same as in the server."""
     _prepend(paths.SYSTEM_JUPYTER_PATH, f"{layout.IMAGE}/share/jupyter")
     _prepend(paths.SYSTEM_CONFIG_PATH, f"{layout.IMAGE}/etc/jupyter")
+    is_set = paths.envset
     # Otherwise a package's python3 kernelspec would hide one that the user has installed from another environment.
-    paths.prefer_environment_over_user = lambda: bool(paths.envset("JUPYTER_PREFER_ENV_PATH"))
+    replace(paths, "prefer_environment_over_user", lambda: bool(is_set("JUPYTER_PREFER_ENV_PATH")))

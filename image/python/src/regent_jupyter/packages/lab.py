@@ -13,6 +13,8 @@ from jsonschema import Draft7Validator
 from jupyter_server.config_manager import recursive_update
 from jupyterlab_server import settings_utils, translation_utils
 
+from regent_jupyter.upstream.patch import replace
+
 from . import lab_page, layout
 
 _PACKAGES = Path(layout.VENV, layout.SITE_PACKAGES)
@@ -43,11 +45,10 @@ def _with_packages(find: _Finder, group: str) -> _Finder:
 
 
 def _find_translations() -> None:
-    for name, group in (
-        ("_get_installed_language_pack_locales", translation_utils.JUPYTERLAB_LANGUAGEPACK_ENTRY),
-        ("_get_installed_package_locales", translation_utils.JUPYTERLAB_LOCALE_ENTRY),
-    ):
-        setattr(translation_utils, name, _with_packages(getattr(translation_utils, name), group))
+    packs = _with_packages(translation_utils._get_installed_language_pack_locales, translation_utils.JUPYTERLAB_LANGUAGEPACK_ENTRY)
+    locales = _with_packages(translation_utils._get_installed_package_locales, translation_utils.JUPYTERLAB_LOCALE_ENTRY)
+    replace(translation_utils, "_get_installed_language_pack_locales", packs)
+    replace(translation_utils, "_get_installed_package_locales", locales)
 
 
 def _translate_schemas() -> None:
@@ -60,7 +61,7 @@ def _translate_schemas() -> None:
         with suppress(Exception):
             self._translator = gettext.translation(self._domain, folder, [locale_])
 
-    translation_utils.TranslationBundle.update_locale = update_from_packages
+    replace(translation_utils.TranslationBundle, "update_locale", update_from_packages)
 
 
 def _valid_defaults(handler: settings_utils.SchemaHandler, plugin: str, defaults: dict[str, Any]) -> dict[str, Any]:
@@ -94,7 +95,7 @@ def _find_default_settings() -> None:
         if problem:
             self.log.warning("Cannot read a package's default settings: %s", problem)
 
-    settings_utils.SchemaHandler.initialize = initialize_with_packages
+    replace(settings_utils.SchemaHandler, "initialize", initialize_with_packages)
 
 
 def install() -> None:

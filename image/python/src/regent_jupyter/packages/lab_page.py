@@ -18,6 +18,8 @@ from jupyter_server.config_manager import recursive_update
 from jupyter_server.services.config.manager import ConfigManager
 from jupyterlab_server import config
 
+from regent_jupyter.upstream.patch import replace
+
 from . import layout, prebuilt, unsupported
 from .distributions import Installed
 
@@ -85,4 +87,4 @@ def _static_page_config(*_args: Any, **_kwargs: Any) -> dict[str, Any]:
 
 
 def install() -> None:
-    config.__dict__.update(get_static_page_config=_static_page_config)
+    replace(config, "get_static_page_config", _static_page_config)

@@ -7,7 +7,7 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import Any, override
 
 from jupyter_core.paths import jupyter_runtime_dir
 from jupyterlab_server import handlers, settings_handler
@@ -15,15 +15,17 @@ from jupyterlab_server.settings_utils import save_settings
 from jupyterlab_server.workspaces_handler import WorkspacesManager
 
 from regent_jupyter.contents.atomic import replacing
+from regent_jupyter.upstream.patch import replace
 
 
 def install() -> None:
     """Must run before JupyterLab registers its handlers."""
-    settings_handler.__dict__.update(save_settings=_save_settings)
-    handlers.__dict__.update(WorkspacesManager=_AtomicWorkspacesManager)
+    replace(settings_handler, "save_settings", _save_settings)
+    replace(handlers, "WorkspacesManager", _AtomicWorkspacesManager)
 
 
 class _AtomicWorkspacesManager(WorkspacesManager):
+    @override
     def save(self, space_name: str, raw: str) -> Path:
         return _publish(self.workspaces_dir, lambda scratch: WorkspacesManager(scratch).save(space_name, raw))
 

@@ -3,7 +3,7 @@
 import hmac
 import json
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 from weakref import WeakSet
 
 from jupyter_server.serverapp import ServerApp
@@ -16,10 +16,12 @@ CONFIG = Path("/etc/regent/jupyter_server_config.json")
 class TrackingServer(HTTPServer):
     """Tornado's own list of connections omits those that became WebSockets."""
 
+    @override
     def initialize(self, *args: Any, **kwargs: Any) -> None:
         super().initialize(*args, **kwargs)
         self._streams: WeakSet[IOStream] = WeakSet()
 
+    @override
     def handle_stream(self, stream: IOStream, address: tuple[str, int]) -> None:
         self._streams.add(stream)
         super().handle_stream(stream, address)

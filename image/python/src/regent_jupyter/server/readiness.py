@@ -4,7 +4,7 @@ import asyncio
 import os
 from http import HTTPStatus
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, override
 
 from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.serverapp import ServerApp
@@ -31,9 +31,11 @@ class ReadinessHandler(RequestHandler):
     # Requests share one probe, so a hanging share blocks one thread at most.
     _probe: ClassVar[asyncio.Task[bool] | None] = None
 
+    @override
     def initialize(self, folder: str) -> None:
         self._folder = folder
 
+    @override
     @allow_unauthenticated
     async def get(self) -> None:
         probe = ReadinessHandler._probe
@@ -42,6 +44,7 @@ class ReadinessHandler(RequestHandler):
         await asyncio.wait([probe], timeout=TIMEOUT_S)
         self.set_status(HTTPStatus.NO_CONTENT if probe.done() and probe.result() else HTTPStatus.INSUFFICIENT_STORAGE)
 
+    @override
     def _log(self) -> None:
         """A failure repeats every second and would displace Jupyter's own messages."""
 

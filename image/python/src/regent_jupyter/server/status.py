@@ -8,6 +8,7 @@ import json
 import time
 from collections.abc import Iterable
 from pathlib import Path
+from typing import override
 
 from jupyter_server.base.handlers import APIHandler
 from jupyter_server.serverapp import ServerApp
@@ -74,6 +75,7 @@ class StatusHandler(APIHandler):
     # An open page must not make the server look busy.
     _track_activity = False
 
+    @override
     @authenticated
     async def get(self) -> None:
         hosts, names = registry.hosts, hostnames()

@@ -7,12 +7,15 @@ import pwd
 from types import ModuleType
 from typing import Any
 
+from regent_jupyter.upstream.patch import replace, require_parameters
+
 from .routes import SSH_PORT, connect_through_proxy, is_container, is_proxied
 
 
 def adapt_asyncssh(module: ModuleType) -> None:
     """Dask's SSHCluster logs in with asyncssh, and must not depend on the user's ~/.ssh/config."""
     original = module.connect
+    require_parameters(original, "host", "port", "config")
 
     @functools.wraps(original)
     def connect(host: str = "", port: Any = (), **options: Any) -> Any:
@@ -22,7 +25,7 @@ def adapt_asyncssh(module: ModuleType) -> None:
             options = _asyncssh_defaults(str(host), port or SSH_PORT, given) | given
         return original(host, port, **options)
 
-    vars(module)["connect"] = connect
+    replace(module, "connect", connect)
 
 
 def _asyncssh_defaults(host: str, port: int, given: dict[str, Any]) -> dict[str, Any]:
@@ -42,6 +45,7 @@ def _asyncssh_defaults(host: str, port: int, given: dict[str, Any]) -> dict[str,
 
 def adapt_paramiko(module: ModuleType) -> None:
     original = module.SSHClient.connect
+    require_parameters(original, "hostname", "sock")
     signature = inspect.signature(original)
 
     @functools.wraps(original)
@@ -53,4 +57,4 @@ def adapt_paramiko(module: ModuleType) -> None:
             given["sock"] = connect_through_proxy(host, port, given.get("timeout"))
         return original(*call.args, **call.kwargs)
 
-    module.SSHClient.connect = connect
+    replace(module.SSHClient, "connect", connect)

@@ -11,7 +11,7 @@ The routes under api/regent for the JupyterLab plugin and `regent versions`. Eac
 
 import os
 import stat
-from typing import Any, cast
+from typing import Any, cast, override
 
 from jupyter_server.auth.decorator import authorized
 from jupyter_server.base.handlers import APIHandler
@@ -36,6 +36,7 @@ class _Handler(APIHandler):
     def manager(self) -> VersionedContentsManager:
         return cast(VersionedContentsManager, self.contents_manager)
 
+    @override
     def write_error(self, status_code: int, **details: Any) -> None:
         """Jupyter's own method doubles each percent sign in a file name."""
         _, error, _ = details.get("exc_info", (None, None, None))
@@ -59,6 +60,7 @@ class _Handler(APIHandler):
 
 
 class VersionsHandler(_Handler):
+    @override
     @authenticated
     @authorized
     async def get(self) -> None:
@@ -70,6 +72,7 @@ class VersionsHandler(_Handler):
         models = [_model(each, each.id in same) for each in sorted(versions, key=lambda each: (-each.id, each.path))]
         self.finish({"path": path, "enabled": versions_bytes() > 0, "versions": models})
 
+    @override
     @authenticated
     @authorized
     async def delete(self) -> None:
@@ -84,6 +87,7 @@ class VersionsHandler(_Handler):
 
 
 class DiffHandler(_Handler):
+    @override
     @authenticated
     @authorized
     async def get(self) -> None:
@@ -109,6 +113,7 @@ class DiffHandler(_Handler):
 
 
 class RestoreHandler(_Handler):
+    @override
     @authenticated
     @authorized
     async def post(self) -> None:

@@ -1,6 +1,6 @@
 """Holds requests about kernels, sessions and terminals while the list on the share is being read. After a 404, a page drops its kernel."""
 
-from typing import Any
+from typing import Any, override
 
 from jupyter_server.auth.authorizer import Authorizer
 from tornado.web import HTTPError
@@ -24,6 +24,7 @@ def _needs_list(handler: Any, resource: str) -> bool:
 class HoldingAuthorizer(Authorizer):
     """Like Jupyter's default, it allows an authenticated user everything. It is the one hook that all these handlers await."""
 
+    @override
     async def is_authorized(self, handler: Any, user: Any, action: str, resource: str) -> bool:
         if _needs_list(handler, resource) and not await registry.until_listed(HOLD_S):
             raise HTTPError(503, "The list of kernels is not available, because the shared storage does not respond.")

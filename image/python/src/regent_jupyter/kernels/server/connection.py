@@ -25,12 +25,14 @@ class Connection(ZMQChannelsWebsocketConnection):
         """Tornado forgets it when the server begins to close, but the client's last messages arrive after that."""
         return self._subprotocol
 
+    @override
     async def prepare(self) -> None:
         self._kernel = self.kernel_manager
         self.session.key = b""
         await until_reachable(self.kernel_id)
         self._relay = Relay(self.websocket_handler, self.kernel_id)
 
+    @override
     async def connect(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         self._is_connected = True
         self._subprotocol = self.websocket_handler.selected_subprotocol
@@ -50,6 +52,7 @@ class Connection(ZMQChannelsWebsocketConnection):
         self.channels = {name: Channel(name, self._relay.send) for name in ("iopub", "shell", "control", "stdin")}
         self._relay.forward(self._deliver, lambda: None)
 
+    @override
     def disconnect(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         if self._is_connected:
             self._is_connected = False
@@ -57,6 +60,7 @@ class Connection(ZMQChannelsWebsocketConnection):
             self._kernel.remove_restart_callback(self.on_restart_failed, "dead")
             self._relay.close()
 
+    @override
     def handle_incoming_message(self, incoming_msg: str) -> None:
         self._relay.count_input()
         try:
@@ -76,6 +80,7 @@ class Connection(ZMQChannelsWebsocketConnection):
         except (ValueError, LookupError, TypeError) as error:
             self.log.warning("Ignoring an invalid message of kernel %s: %r", self.kernel_id, error)
 
+    @override
     def _limit_rate(self, channel: str, msg: Any, msg_list: Any) -> bool:
         # A replay arrives faster than the kernel produced it.
         return not self._is_replayed and bool(super()._limit_rate(channel, msg, msg_list))

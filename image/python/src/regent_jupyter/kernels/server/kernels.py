@@ -42,6 +42,7 @@ class Channel:
 class Restarter(AsyncIOLoopKernelRestarter):
     """A lost kernel is also polled outside the schedule."""
 
+    @override
     async def poll(self) -> None:
         manager: Any = self.kernel_manager
         if manager.turn.locked():
@@ -101,16 +102,20 @@ class KernelManager(ServerKernelManager):
             # Its container has not answered yet.
             self.execution_state = "busy"
 
+    @override
     async def _async_pre_start_kernel(self, **kw: Any) -> tuple[list[str], dict[str, Any]]:
         self.provisioner = self.provisioner or SupervisedProvisioner(kernel_id=kw["kernel_id"], parent=self)
         return await super()._async_pre_start_kernel(**kw)
 
+    @override
     def _reconcile_connection_info(self, info: Any) -> None:
         pass
 
+    @override
     def _connect_control_socket(self) -> None:
         self._control_socket = Channel("control", lambda _, parts: spawn(registry.call(str(self.kernel_id), "control", {}, parts)))
 
+    @override
     async def _async_wait(self, pollinterval: float = 0.1) -> None:
         if self.provisioner:
             await self.provisioner.wait()
@@ -118,7 +123,7 @@ class KernelManager(ServerKernelManager):
 
 class KernelsManager(AsyncMappingKernelManager):
     @default("kernel_manager_class")
-    def _default_kernel_manager_class(self) -> Any:
+    def _default_manager_class(self) -> Any:
         return f"{__name__}.KernelManager"
 
     def adopt(self, record: Json) -> None:
@@ -133,22 +138,26 @@ class KernelsManager(AsyncMappingKernelManager):
             manager.refresh()
             self.last_kernel_activity = max(self.last_kernel_activity, manager.last_activity or self.last_kernel_activity)
 
+    @override
     def start_watching_activity(self, kernel_id: str) -> None:
         self.refresh()
 
+    @override
     def remove_kernel(self, kernel_id: str) -> Any:
         registry.remove(kernel_id)
         if manager := self._kernels.get(kernel_id):
             manager.stop_restarter()
         return super().remove_kernel(kernel_id)
 
+    @override
     async def restart_kernel(self, kernel_id: str, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         manager: Any = self.get_kernel(kernel_id)
         async with manager.turn:
-            # It may have been shut down meanwhile.
-            self._check_kernel_id(kernel_id)
+            # This raises a 404 if the kernel was shut down meanwhile.
+            self.get_kernel(kernel_id)
             await manager.restart_kernel(now=now)
 
+    @override
     async def shutdown_kernel(  # pyright: ignore[reportIncompatibleVariableOverride]
         self, kernel_id: str, now: bool = False, restart: bool = False
     ) -> None:
@@ -156,5 +165,6 @@ class KernelsManager(AsyncMappingKernelManager):
         async with manager.turn:
             await super().shutdown_kernel(kernel_id, now, restart)
 
+    @override
     async def shutdown_all(self, now: bool = False) -> None:  # pyright: ignore[reportIncompatibleVariableOverride]
         """Called when the server stops, which kernels outlive."""

@@ -4,7 +4,7 @@ import asyncio
 import os
 import signal
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 from jupyter_client.connect import KernelConnectionInfo
 from jupyter_client.provisioning.provisioner_base import KernelProvisionerBase
@@ -31,9 +31,11 @@ class SupervisedProvisioner(KernelProvisionerBase):
         return str(self.kernel_id)
 
     @property
+    @override
     def has_process(self) -> bool:
         return self._id in registry.records
 
+    @override
     async def pre_launch(self, **kwargs: Any) -> dict[str, Any]:
         manager: Any = self.parent
         self.kernel_spec = manager.kernel_spec
@@ -42,6 +44,7 @@ class SupervisedProvisioner(KernelProvisionerBase):
         command = [word.replace(os.path.realpath(manager.connection_file), "{connection_file}") for word in command]
         return await super().pre_launch(cmd=command, own_env=additions(kwargs.get("env", {})), **kwargs)
 
+    @override
     async def launch_kernel(self, cmd: list[str], **kwargs: Any) -> KernelConnectionInfo:
         manager: Any = self.parent
         cwd, env = str(kwargs.get("cwd") or os.getcwd()), additions(kwargs["env"])
@@ -57,30 +60,37 @@ class SupervisedProvisioner(KernelProvisionerBase):
         await registry.start(registry.records.get(self._id, {}) | record, request)
         return {}
 
+    @override
     async def poll(self) -> int | None:
         if not self.has_process or registry.is_lost(self._id):
             return LOST
         return (registry.state(self._id) or {}).get("exitCode")
 
+    @override
     async def wait(self) -> int | None:
         while (code := await self.poll()) is None:
             await registry.changes.next()
         return code
 
+    @override
     async def send_signal(self, signum: int) -> None:
         if await self.poll() is None:
             await registry.call(self._id, "signal", {"signal": signum})
 
+    @override
     async def kill(self, restart: bool = False) -> None:
         await self.send_signal(signal.SIGKILL)
 
+    @override
     async def terminate(self, restart: bool = False) -> None:
         await self.send_signal(signal.SIGTERM)
 
+    @override
     async def cleanup(self, restart: bool = False) -> None:
         if not restart:
             await asyncio.wait([registry.remove(self._id)], timeout=RECORD_TIMEOUT_S)
 
+    @override
     def resolve_path(self, path: str) -> str | None:
         resolved = Path(registry.records[self._id]["cwd"], Path(path).expanduser()).resolve()
         return str(resolved) if resolved.exists() else None

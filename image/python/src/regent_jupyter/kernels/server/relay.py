@@ -17,6 +17,7 @@ from tornado.web import HTTPError
 from tornado.websocket import WebSocketClosedError
 
 from regent_jupyter.container.tasks import spawn
+from regent_jupyter.upstream.patch import replace
 
 from ..link import Json, Link
 from .registry import registry
@@ -46,7 +47,7 @@ def _ignore_write_errors(stream: IOStream) -> None:
         except ConnectionError:
             return len(data)
 
-    stream.write_to_fd = write_or_discard
+    replace(stream, "write_to_fd", write_or_discard)
 
 
 class Relay:
@@ -63,7 +64,8 @@ class Relay:
         self._finished = asyncio.Event()
         self._inputs = self._written = self._last_replayed = 0
         self._awaits_pong = False
-        self._keep_alive, socket.on_pong = socket.on_pong, self._on_pong
+        self._keep_alive = socket.on_pong
+        replace(socket, "on_pong", self._on_pong)
 
     async def open(self) -> Json | None:
         """Returns the supervisor's answer, or None after closing the WebSocket for another attempt."""

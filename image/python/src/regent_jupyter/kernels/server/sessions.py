@@ -1,7 +1,7 @@
 """Keeps each kernel's sessions in its record, so that the next Jupyter has them."""
 
 from contextlib import suppress
-from typing import Any
+from typing import Any, override
 
 from jupyter_core.utils import ensure_async
 from jupyter_server.services.sessions.sessionmanager import SessionManager
@@ -18,6 +18,7 @@ class SessionsManager(SessionManager):
             if not self.cursor.execute("SELECT 1 FROM session WHERE session_id=?", session[:1]).fetchone():
                 self.cursor.execute("INSERT INTO session VALUES (?,?,?,?,?)", (*session, record["id"]))
 
+    @override
     async def start_kernel_for_session(
         self, session_id: str, path: str | None, name: Any, type: str | None, kernel_name: Any, kernel_id: str | None = None
     ) -> str:
@@ -30,11 +31,13 @@ class SessionsManager(SessionManager):
             sessions=[[session_id, path, name, type]],
         )
 
+    @override
     async def save_session(self, session_id: str, *args: Any, **kwargs: Any) -> Json:
         model: Any = await super().save_session(session_id, *args, **kwargs)
         await self._record(model["kernel"]["id"], {})
         return model
 
+    @override
     async def update_session(self, session_id: str, **kwargs: Any) -> None:
         before: Any = await self.get_session(session_id=session_id)
         await super().update_session(session_id, **kwargs)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 from jinja2 import BaseLoader, Environment
 from jupyter_server.serverapp import ServerApp
@@ -38,6 +38,7 @@ class ResumingLoader(BaseLoader):
     def __init__(self, loader: BaseLoader) -> None:
         self._loader = loader
 
+    @override
     def get_source(self, environment: Environment, template: str) -> tuple[str, str | None, Callable[[], bool] | None]:
         source, file, is_current = self._loader.get_source(environment, template)
         if template == "index.html":

@@ -4,7 +4,7 @@ import json
 import os
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, override
 
 import terminado.websocket
 from jupyter_server_terminals.handlers import TermSocket
@@ -42,6 +42,7 @@ class TerminalsManager(TerminalManager):
             elif registry.is_lost(terminal.id):
                 self._start(registry.records[terminal.id])
 
+    @override
     def new_named_terminal(self, **kwargs: Any) -> tuple[str, Any]:
         name = str(kwargs.pop("name", None) or self._next_available_name())
         if name not in self.terminals:
@@ -49,10 +50,13 @@ class TerminalsManager(TerminalManager):
             self._start(record)
         return name, self.terminals[name]
 
+    @override
     async def terminate(self, name: str, force: bool = False) -> None:
-        self._check_terminal(name)
+        # This raises a 404 for an unknown name.
+        self.get(name)
         self._remove(name)
 
+    @override
     async def terminate_all(self) -> None:
         """Called when the server stops, which terminals outlive."""
 
@@ -80,6 +84,7 @@ class TerminalsManager(TerminalManager):
 
 
 class WithoutLocalShell(terminado.websocket.TermSocket):
+    @override
     def open(self, url_component: Any = None) -> None:
         pass
 
@@ -89,6 +94,7 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
 
     _relay: Relay | None = None
 
+    @override
     async def open(self, url_component: Any = None) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         super().open(url_component)
         self.term_name = str(url_component)
@@ -104,6 +110,7 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
             self.send_json_message(["setup", {}])
         relay.forward(lambda _channel, parts, _is_replayed: self.on_pty_read(parts[0].decode()), self._on_end)
 
+    @override
     async def on_message(self, message: Any) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]
         if self._relay is None:
             return
@@ -116,6 +123,7 @@ class TerminalSocket(TermSocket, WithoutLocalShell):  # pyright: ignore (its bas
                 case ["set_size", int(rows), int(columns), *_]:
                     self._relay.send("size", [], size=[rows, columns])
 
+    @override
     def on_close(self) -> None:
         if self._relay:
             self._relay.close()

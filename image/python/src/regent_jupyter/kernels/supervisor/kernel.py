@@ -9,6 +9,7 @@ import uuid
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import override
 
 from regent_jupyter.container import settings
 from regent_jupyter.container.tasks import spawn
@@ -74,12 +75,15 @@ class Kernel(Hosted):
         self._is_exit_requested = False
 
     @property
+    @override
     def activity(self) -> str:
         return "busy" if self._cells else "idle" if self.is_ready else "starting"
 
+    @override
     def state(self) -> Json:
         return {**super().state(), "journal": self.flusher.summary()}
 
+    @override
     async def start(self, request: Json) -> None:
         self._is_exit_requested = False
         if request["isRecovery"] and self.child:
@@ -98,6 +102,7 @@ class Kernel(Hosted):
         channels.connect(self._on_message)
         spawn(self._supervise(self.child.exited, channels, self._report))
 
+    @override
     def take(self, client: Client, header: Json, parts: list[bytes]) -> None:
         if header["channel"] in ("shell", "control", "stdin") and len(parts) >= 4:
             self.send(header["channel"], client.owner, parts)
@@ -119,9 +124,11 @@ class Kernel(Hosted):
         if self._is_exit_requested:
             self.journal.forget([run.id for run in self.journal.runs.by_id.values() if run.is_attended])
 
+    @override
     def client_joined(self) -> None:
         self._update_attendance()
 
+    @override
     def client_left(self) -> None:
         self._update_attendance()
 
@@ -171,15 +178,18 @@ class Kernel(Hosted):
         self._channels.send("shell", message(kind, content, self._own_session, message_id=message_id))
         return await reply
 
+    @override
     def greeting(self) -> Entry | None:
         return self._status(self.activity) if self.is_ready else None
 
+    @override
     def signal(self, number: int) -> None:
         if number == signal.SIGKILL and self._report:
             self._report.cancel()
         self._is_exit_requested |= number in (signal.SIGKILL, signal.SIGTERM)
         super().signal(number)
 
+    @override
     def close(self) -> None:
         self.signal(signal.SIGKILL)
         self._reset_widgets()

@@ -8,6 +8,7 @@ import termios
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from typing import override
 
 from ..link import Json
 from .backlog import Backlog, Entry
@@ -32,6 +33,7 @@ class Terminal(Hosted):
         self._decoder = codecs.getincrementaldecoder("utf-8")(errors="replace")
         self._input = bytearray()
 
+    @override
     async def start(self, request: Json) -> None:
         cwd = await asyncio.to_thread(existing_folder, request["cwd"])
         master, slave = os.openpty()
@@ -53,6 +55,7 @@ class Terminal(Hosted):
         self._resize()
         self._write()
 
+    @override
     def take(self, client: Client, header: Json, parts: list[bytes]) -> None:
         if header["channel"] == "stdin":
             self._input += parts[0]
@@ -61,9 +64,11 @@ class Terminal(Hosted):
             client.size = tuple(header["size"])
             self._resize()
 
+    @override
     def client_left(self) -> None:
         self._resize()
 
+    @override
     def close(self) -> None:
         self._hang_up()
         self._loop.call_later(KILL_AFTER_S, self.signal, signal.SIGKILL)

@@ -1,27 +1,33 @@
 """
 Adapts server extensions whose assumptions do not hold here. test/compat has a case for each adaptation.
 
-May import: kernels.
+May import: kernels, upstream.patch.
 """
 
 import contextlib
 import sys
-from typing import Any
 
 from jupyter_server.serverapp import ServerApp
+
+from regent_jupyter.upstream.patch import replace
 
 from . import jupytext, resource_usage
 
 
-def _keep_working_directory_in_nbdime() -> None:
+def _keep_working_directory_in_nbdime(_app: ServerApp) -> None:
     """Its diff with git leaves Jupyter in the repository. Once that is deleted or the share is remounted, no kernel could start."""
-    module: Any = sys.modules.get("nbdime.gitfiles")
-    if module is not None:
-        module.pushd = contextlib.chdir
+    if module := sys.modules.get("nbdime.gitfiles"):
+        replace(module, "pushd", contextlib.chdir)
+
+
+_ADAPTERS = {"nbdime": _keep_working_directory_in_nbdime, "jupytext": jupytext.install, "jupyter-resource-usage": resource_usage.install}
 
 
 def install(app: ServerApp) -> None:
     """Call this after the server extensions are loaded. It imports none of them."""
-    _keep_working_directory_in_nbdime()
-    jupytext.install(app)
-    resource_usage.install(app)
+    for package, adapt in _ADAPTERS.items():
+        try:
+            adapt(app)
+        except Exception as error:
+            # The user chooses the extension's version. An error here would keep Jupyter from serving in every container.
+            app.log.warning("Cannot adapt this version of %s: %s", package, error)

@@ -8,10 +8,14 @@ from typing import Any
 
 from jupyter_server.serverapp import ServerApp
 
+from regent_jupyter.upstream.patch import UnknownVersionError, replace
+
 
 def install(app: ServerApp) -> None:
     manager: Any = app.web_app.settings["contents_manager"]
     if not hasattr(manager, "paired_notebooks"):
+        if type(manager).__module__.startswith("jupytext."):
+            raise UnknownVersionError(f"{type(manager).__name__} has no paired_notebooks")
         return
     get, known = manager.get, set[str]()
 
@@ -34,4 +38,4 @@ def install(app: ServerApp) -> None:
             known.add(key)
         return model
 
-    manager.get = get_knowing_pairs
+    replace(manager, "get", get_knowing_pairs)

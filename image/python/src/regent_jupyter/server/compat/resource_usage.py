@@ -15,6 +15,7 @@ from tornado.web import authenticated
 from regent_jupyter.kernels.link import Json
 from regent_jupyter.kernels.server.host import Host, RefusedError
 from regent_jupyter.kernels.server.registry import registry
+from regent_jupyter.upstream.patch import UnknownVersionError
 
 ANSWER_TIMEOUT_S = 3
 
@@ -38,8 +39,11 @@ def _add(metrics: Json, usages: list[Json], warning_thresholds: dict[str, float]
 def install(app: ServerApp) -> None:
     config = app.web_app.settings.get("jupyter_resource_usage_display_config")
     original: Any = getattr(sys.modules.get("jupyter_resource_usage.api"), "ApiHandler", None)
-    if config is None or original is None:
+    if config is None:
         return
+    if original is None:
+        raise UnknownVersionError("jupyter_resource_usage.api has no ApiHandler")
+    has_warned = False
 
     class MetricsHandler(original, APIHandler):
         _usages: list[Json]
@@ -52,9 +56,16 @@ def install(app: ServerApp) -> None:
 
         @override
         def write(self, chunk: Any) -> None:
+            nonlocal has_warned
             if self.get_status() == 200:
-                thresholds = {"memory": config.mem_warning_threshold, "cpu": config.cpu_warning_threshold}
-                chunk = json.dumps(_add(json.loads(chunk), self._usages, thresholds))
+                try:
+                    thresholds = {"memory": config.mem_warning_threshold, "cpu": config.cpu_warning_threshold}
+                    chunk = json.dumps(_add(json.loads(chunk), self._usages, thresholds))
+                except (AttributeError, LookupError, TypeError, ValueError) as error:
+                    # Each page polls this route.
+                    if not has_warned:
+                        app.log.warning("Cannot add the kernels' usage in this version of jupyter-resource-usage: %r", error)
+                    has_warned = True
             super().write(chunk)
 
     # `add_handlers` would put it after the extension's own handler.
