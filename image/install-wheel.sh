@@ -20,5 +20,7 @@ mv "$root$modules/bin" "$root/usr/lib/regent/libexec"
 rm -r "$root$modules"/*.dist-info
 # The folder is read-only later. "unchecked-hash" ignores the modification times, which packing the layer resets.
 run /opt/jupyter/bin/python -m compileall -q --invalidation-mode unchecked-hash $modules
+# After an upstream rename, an override or a patch would silently have no effect.
+run PYTHONPATH=$modules /opt/jupyter/bin/python -B -m regent_jupyter.upstream.check
 rm -r "${layer:?}$modules"
 cp -r "$root/usr/lib/regent" "$layer/usr/lib"

@@ -25,10 +25,10 @@ import {
   renewedFile,
   rootfsDirectory,
   defaultPackages,
-  wheelSources,
   type NodeImage,
   type NotebookPackages,
 } from './image.ts';
+import { installWheel } from './own-wheel.ts';
 import { resolvePackages } from './packages.ts';
 import { runDownload, inTemporaryFolder, packLayer, run, timed } from './steps.ts';
 import { refuseUnsupported } from './unsupported.ts';
@@ -39,6 +39,7 @@ import { fetchWheels } from './wheels.ts';
  * @param log receives a line when a step starts, and one with its duration when it ends
  * @param renewed a timestamp that forces a new download of Debian's packages; the previous image is kept until the build succeeds
  * @throws {MachineError} if a download fails three times; the next call resumes at that step
+ * @throws {MachineError} if a package of the base lacks something that Regent relies on
  * @throws {UsageError} if the user's packages cannot be installed
  */
 export async function buildImage(
@@ -97,7 +98,7 @@ async function packArchive(cache: string, image: NodeImage, renewed: string | un
   await inTemporaryFolder(cache, async (folder) => {
     const rootfs = join(folder, 'rootfs');
     await cp(rootfsDirectory, rootfs, { recursive: true, verbatimSymlinks: true });
-    await run(join(imageSources, 'install-wheel.sh'), [image.basePath, rootfs, ...wheelSources], { folder });
+    await installWheel(image.basePath, rootfs, folder);
     await buildExtension(rootfs);
     await packLayer(rootfs, join(folder, 'rootfs.tar'));
     const tars = [image.basePath, image.debianPath, image.etcdPath, image.addedPath, join(folder, 'rootfs.tar')].filter(
