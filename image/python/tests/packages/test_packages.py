@@ -13,7 +13,7 @@ import pytest
 from support.package_world import MIB, SITE, before, content, kill_at, write
 
 # The forked commands use none of the threads of pytest or of other tests.
-pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:This process .* is multi-threaded:DeprecationWarning")]
 full_run_only = pytest.mark.skipif(os.environ.get("REGENT_TEST_FULL") != "1", reason="a further variant of the kills during an install")
 
 PIP = "pip install --quiet --no-index"
@@ -41,7 +41,6 @@ def each_kill(restore, attempt):
             return
 
 
-@pytest.mark.slow
 def test_pip_installs_upgrades_and_uninstalls_for_every_container(world):
     a, b = world.container("a"), world.container("b")
     kernel = b.kernel()
@@ -70,7 +69,6 @@ def test_pip_installs_upgrades_and_uninstalls_for_every_container(world):
     assert not [name for name in world.archives() if name.startswith("app")]
 
 
-@pytest.mark.slow
 def test_uv_installs_and_uninstalls_for_every_container_but_leaves_a_project_its_own_environment(world):
     a, b = world.container("a"), world.container("b")
     world.wheel("app", 1)
@@ -89,7 +87,6 @@ def test_uv_installs_and_uninstalls_for_every_container_but_leaves_a_project_its
     assert (a.version("app"), world.archives()) == ("None", [])
 
 
-@pytest.mark.slow
 def test_an_editable_install_runs_from_the_share_and_keeps_its_bytecode_local(world):
     a, b = world.container("a"), world.container("b")
     kernel = b.kernel()
@@ -140,7 +137,6 @@ def test_an_installer_dies_with_its_transaction(world):
     assert a.packages() == {}
 
 
-@pytest.mark.slow
 def test_a_kill_at_any_step_of_an_install_leaves_the_old_or_the_new_environment(world):
     a, b = world.container("a"), world.container("b")
     assert a.install(FIRST) == 0 and b.packages() == OLD
@@ -154,7 +150,6 @@ def test_a_kill_at_any_step_of_an_install_leaves_the_old_or_the_new_environment(
     assert outcomes == sorted(outcomes) and outcomes.count(False) > 10 and outcomes.count(True) > 3, outcomes
 
 
-@pytest.mark.slow
 @full_run_only
 def test_a_kill_at_any_step_of_an_update_or_a_rollback_is_repaired(world):
     a, b = world.container("a"), world.container("b")
@@ -184,12 +179,10 @@ def kill_pip(world, steps):
         assert a.version("app") == "1" and a.packages() == b.packages() == old, step
 
 
-@pytest.mark.slow
 def test_pip_that_is_killed_in_an_upgrade_leaves_the_old_version(world):
     kill_pip(world, [3, 10])
 
 
-@pytest.mark.slow
 @full_run_only
 def test_pip_that_is_killed_at_any_step_leaves_the_old_version(world):
     kill_pip(world, itertools.count(1))
@@ -208,7 +201,6 @@ def test_installs_take_turns_and_imports_do_not_wait_for_them(world):
     assert a.packages().keys() == {"first.py", "second.py", "third.py"}
 
 
-@pytest.mark.slow
 def test_a_writer_that_has_lost_its_lock_cannot_undo_the_next_install(world):
     a, b = world.container("a"), world.container("b")
     assert a.install(FIRST) == 0
@@ -273,7 +265,6 @@ def test_an_install_says_once_that_a_server_extension_is_not_loaded(world):
     assert (first.install("touch a.py"), first.log) == (0, "")
 
 
-@pytest.mark.slow
 def test_an_install_for_the_user_is_refused_and_changes_nothing(world):
     first = world.container("first")
     status, output = first.attempt(f"pip install --no-index --user {world.wheel('a', 1)}")
@@ -434,7 +425,6 @@ def test_downloads_in_the_shared_cache_stay_in_use_and_nothing_there_is_deleted(
     assert not (a.cache / "models").is_symlink()
 
 
-@pytest.mark.slow
 def test_an_old_environment_migrates_offline_keeps_its_paths_and_works_after_a_rollback(world):
     a = world.container("a")
     as_released = world.create_old_environment(a)
@@ -478,7 +468,6 @@ def test_the_search_path_in_a_checkpoint_works_after_an_upgrade_and_after_a_roll
     assert kernel(f"sys.path.append({old[1]!r}); print(from_stored({old}))") == str([*local[:2], *old[1:]])
 
 
-@pytest.mark.slow
 @full_run_only
 def test_a_kill_at_any_step_of_a_migration_loses_nothing(world):
     a, b = world.container("a"), world.container("b")
