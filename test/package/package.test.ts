@@ -82,7 +82,11 @@ test("demo serves the inspector's page to a user without root", async (t) => {
 test("the copy that runs has the checkout's sources, image files and lock file, and no development modules", async () => {
   assert.equal((await regent('--version')).stdout, `${version}\n`);
   const [runtime = assert.fail('no copy in the cache')] = globSync(join(home, '.cache/regent/runtime/*'));
-  assert.deepEqual(await contentOf(runtime, 'src', 'image'), await contentOf(installationRoot, 'src', 'image'));
+  // The Python tests, and what they leave in a checkout, are not shipped.
+  const shipped = (await contentOf(installationRoot, 'src', 'image')).filter(
+    (line) => !/image\/python\/(tests\/|\.)|__pycache__/.test(line),
+  );
+  assert.deepEqual(await contentOf(runtime, 'src', 'image'), shipped);
   assert.deepEqual(
     readFileSync(join(runtime, 'node_modules/.regent-lock.json')),
     readFileSync(join(installationRoot, 'package-lock.json')),
