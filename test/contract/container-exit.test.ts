@@ -33,7 +33,7 @@ function cases(): void {
       node.inside(`sv up jupyter; ${startKernel}`);
       await holds('the kernel runs', 'pgrep -x tail');
       node.inside(command);
-      await holds('only the executor is left', `[ -s /run/status ] && ! pgrep -r DRST 'runsv|sshd|python|tail|^run$'`);
+      await holds('only the executor is left', `[ -s /run/status ] && ! pgrep -r DRST 'runsv|sshd|python|^regent-|tail|^run$'`);
       assert.equal(node.inside('cat /run/status').trim(), status);
     });
 }

@@ -29,7 +29,7 @@ const onAll = (script: string): Promise<readonly string[]> => Promise.all(site.s
 const configuration = `ip -4 -brief address | sed 's/@[^ ]* */ /'; ip -4 route; nft --stateless list ruleset | grep -iE 'regent|cali' || true
   ss -Hltun | awk '{ print $1, $5 }' | sort; findmnt --raw --output TARGET | grep regent || true
   systemctl list-unit-files --no-legend --state=enabled | awk '{ print $1 }'; find /etc /opt /usr/local -name '*regent*'
-  ps -eo comm= | grep -E 'etcd|gluster|docker|containerd|java|node|MainThread|mesos|calico|python|wireguard|keepalived' || true`;
+  ps -eo comm= | grep -E 'etcd|gluster|docker|containerd|java|node|MainThread|mesos|calico|python|^regent-|wireguard|keepalived' || true`;
 
 before(async () => {
   site = cleanup.adopt(await Site.start(), (started) => started.destroy());
