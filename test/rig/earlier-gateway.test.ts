@@ -7,9 +7,10 @@ import { clusterPaths } from '../../src/targets/local/description.ts';
 import { ask, Upstream } from '../contract/gateway/fixtures.ts';
 import { freePort, TestEtcd, start, type Program } from '../contract/servers.ts';
 import { until, within } from '../deadline.ts';
+import { clusterName } from '../cluster-name.ts';
 
 test("the gateway follows a format 1 cluster's unsigned routes, only from its etcd and into its pool", async (t) => {
-  const name = `gw${process.pid.toString(36)}`;
+  const name = clusterName('gw');
   const { run } = clusterPaths(name);
   const etcd = await TestEtcd.start();
   t.after(() => etcd.stop());

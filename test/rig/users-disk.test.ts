@@ -11,11 +11,12 @@ import { command, tryCommand } from '../../src/util/process.ts';
 import { leftovers } from './leftovers.ts';
 import { upkeepLockWaitMs, withLock } from '../../src/util/lock.ts';
 import { runQuietly } from '../../src/util/phase.ts';
+import { clusterName } from '../cluster-name.ts';
 
 const removeCluster = (cluster: string, { purge }: { readonly purge: boolean }): ReturnType<typeof removeClusterLocked> =>
   withLock(cluster, upkeepLockWaitMs, () => removeClusterLocked(cluster, { purge, phase: runQuietly }));
 
-const name = `d${process.pid.toString(36)}`;
+const name = clusterName('d');
 const { state } = clusterPaths(name);
 
 describe("a user's disk", () => {
