@@ -25,7 +25,7 @@ def install(app: ServerApp) -> None:
         return path.endswith(".ipynb") or any((one["path"], one["type"]) == (path, "notebook") for one in await sessions.list_sessions())
 
     async def get_knowing_pairs(
-        path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
+        path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False, **options: Any
     ) -> Any:
         key = path.strip("/")
         if require_hash and not content and key not in known and await is_notebook(key):
@@ -33,7 +33,7 @@ def install(app: ServerApp) -> None:
             with suppress(Exception):
                 await manager.read_unmerged(key)
                 known.add(key)
-        model = await get(path, content=content, type=type, format=format, require_hash=require_hash)
+        model = await get(path, content=content, type=type, format=format, require_hash=require_hash, **options)
         if content and model["type"] == "notebook":
             known.add(key)
         return model
