@@ -2,6 +2,7 @@
 
 import ast
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -11,6 +12,8 @@ from pathlib import Path
 import ipykernel
 import pytest
 from jupyter_client import BlockingKernelClient, write_connection_file
+
+from regent_jupyter.kernels.spare_app import EARLY_NAMES
 
 pytestmark = pytest.mark.slow
 
@@ -49,3 +52,11 @@ def test_a_kernel_starts_as_ordered(edit, tmp_path):
     observed = reply["content"]["user_expressions"]["it"]["data"]["text/plain"]
     assert ast.literal_eval(observed) == [str(folder), "yes", edit is None]
     assert ("regent: cannot preload this version of ipykernel" in (tmp_path / "log").read_text()) == (edit is not None)
+
+
+def test_the_order_of_an_older_ipykernel_is_accepted():
+    """The environment of Python 3.10 has ipykernel 7.3, whose `initialize` has one more early step."""
+    python = os.environ.get("REGENT_TEST_OLD_PYTHON") or pytest.skip("needs REGENT_TEST_OLD_PYTHON")
+    code = "import inspect, ipykernel.kernelapp as m; print(*inspect.unwrap(m.IPKernelApp.initialize).__code__.co_names)"
+    names = subprocess.check_output([python, "-c", code], text=True).split()
+    assert set(names[: names.index("init_connection_file")]) == EARLY_NAMES

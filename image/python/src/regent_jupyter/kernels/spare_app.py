@@ -29,8 +29,8 @@ PRELOADED = (
     "regent_history",
     "regent_remount",
 )
-# What `IPKernelApp.initialize` may use before the pause. None of it depends on the notebook.
-EARLY_NAMES = {"super", "initialize", "subapp", "init_pdb", "init_blackhole"}
+# What `IPKernelApp.initialize` may use before the pause. None of it depends on the notebook. The first was removed in 7.4.
+EARLY_NAMES = {"_init_asyncio_patch", "super", "initialize", "subapp", "init_pdb", "init_blackhole"}
 
 
 def check_order() -> None:
