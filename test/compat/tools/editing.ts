@@ -16,12 +16,17 @@ export const languageServer: Tool = {
       // The language server has ended with its container, and the extension does not reconnect.
       if (round === 2) await tab.reload();
       await world.shell(installSmallWheel('pip', `for_lsp_${round}`, 1));
-      await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round})`);
-      await tab.save();
-      await tab
-        .cell(0)
-        .locator('.cm-lintRange', { hasText: `undefined_${round}` })
-        .waitFor();
+      // The extension drops an edit that is made before it has connected to the language server.
+      const mark = tab.cell(0).locator('.cm-lintRange', { hasText: `undefined_${round}` });
+      let attempt = 0;
+      const isMarked = async (): Promise<boolean> => {
+        await tab.edit(0, `import for_lsp_${round} as added\nprint(undefined_${round}, ${(attempt += 1)})`);
+        return mark.waitFor({ timeout: 5_000 }).then(
+          () => true,
+          () => false,
+        );
+      };
+      await until('the undefined name is marked', isMarked, 90_000);
 
       // The import is in another cell, which never runs, so the kernel's completer cannot know the name.
       // The language server reads the leader's copy of the packages, which follows an install within seconds.
