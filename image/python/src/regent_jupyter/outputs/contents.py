@@ -5,6 +5,7 @@ import time
 from collections.abc import AsyncGenerator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, override
 
 from tornado.web import HTTPError
@@ -90,11 +91,19 @@ class OutputsContentsManager(MergeWritingContentsManager):
             raise HTTPError(503, "The versions are purged, but a journal of kept outputs is not reachable. Try again.")
 
     async def _get_with_outputs(
-        self, path: str, content: bool = True, type: str | None = None, format: str | None = None, require_hash: bool = False
+        self,
+        path: str,
+        content: bool = True,
+        type: str | None = None,
+        format: str | None = None,
+        require_hash: bool = False,
+        **options: Any,
     ) -> Model:
+        """`options` are those that a subclass adds."""
         key = key_of(path)
+        get = partial(self._derived_get, path, content=content, type=type, format=format, require_hash=require_hash, **options)
         if not ((content or require_hash) and (type == "notebook" or key.endswith(".ipynb") or key in self._ledger.records)):
-            model = await self._derived_get(path, content=content, type=type, format=format, require_hash=require_hash)
+            model = await get()
             model.pop(FILE_HASH, None)
             return model
         merges = await self.reconciler.is_ready() and content
@@ -103,7 +112,7 @@ class OutputsContentsManager(MergeWritingContentsManager):
         async with self.reconciler.lock(key):
             if merges:
                 await self.reconciler.reconcile(key)
-            model = await self._derived_get(path, content=content, type=type, format=format, require_hash=require_hash)
+            model = await get()
             file_hash = model.pop(FILE_HASH, None)
             return {**model, FIELD: self._describe(key, model, file_hash)} if file_hash and keeps_outputs() else model
 
