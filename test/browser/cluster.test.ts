@@ -1,6 +1,6 @@
 /**
  * JupyterLab and the inspector on a real cluster, which the commands of docs/tutorial.md start and remove. `REGENT_PICTURES=1` saves the
- * tutorial's screenshots.
+ * tutorial's screenshots and the README's animation.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -15,6 +15,7 @@ import { clusterName } from '../cluster-name.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { freePort } from '../rig/free-ports.ts';
 import { countThrough, type Fault } from './counting.ts';
+import { filmFailover } from './failover-animation.ts';
 import { walkThroughJupyterLab } from './jupyterlab.ts';
 import { watchReplacement, type Node } from './replacement.ts';
 import { useWidgetsAndExtension } from './widgets.ts';
@@ -81,7 +82,7 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
 
     await using inspector = await Visitor.open(browser, inspectorUrl, { reducedMotion: 'reduce' });
     await openLeaderChart(inspector, name);
-    assert.match(await run(next('chaos')), /downtime \d+ ms.* failed requests/);
+    assert.match(await filmFailover(lab, inspector.page, () => run(next('chaos'))), /downtime \d+ ms.* failed requests/);
     const logLines =
       tutorial.match(/^\| .*\*.*/gm)?.map((row) => capture(/\*([^*]+)\*[^*]*$/, row)) ?? assert.fail('no table of log lines');
     await replayFailover(inspector, logLines);

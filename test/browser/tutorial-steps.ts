@@ -47,7 +47,7 @@ export async function awaitLastNumber(page: Page): Promise<number> {
   return numbers.length;
 }
 
-const activeState = (page: Page, name: string): Locator => page.locator('.sc-state.active > .sc-name', { hasText: name }).first();
+export const activeState = (page: Page, name: string): Locator => page.locator('.sc-state.active > .sc-name', { hasText: name }).first();
 
 export async function openLeaderChart(visitor: Visitor, cluster: string): Promise<void> {
   const { page } = visitor;
