@@ -12,7 +12,7 @@ import pytest
 import regent_sessions
 
 # A shell that stands for Jupyter starts a terminal, whose background job has a process group of its own.
-JUPYTER = "setsid bash -c 'set -m; sleep 600 & echo $$ $!; wait' & wait"
+JUPYTER = "setsid bash --norc -c 'set -m; sleep 600 & echo $$ $!; wait' & wait"
 
 
 @pytest.fixture
