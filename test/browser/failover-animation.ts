@@ -2,34 +2,34 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { activeState } from './tutorial-steps.ts';
+import { replayFailover } from './tutorial-steps.ts';
+import type { Visitor } from './visitor.ts';
 
 const frameSeconds = 3;
 const captionHeight = 60;
-const labArea = { x: 0, y: 0, width: 1100, height: 560 };
+const labArea = { width: 1100, height: 560 };
 /** The chart without the inspector's panels. */
 const chartArea = { x: 302, y: 142, width: 1138, height: 648 };
 const chartWidth = Math.round((chartArea.width * labArea.height) / chartArea.height);
 
 /** Runs `killLeader`. With `REGENT_PICTURES=1`, it also saves the animation. */
-export async function filmFailover<T>(lab: Page, inspector: Page, killLeader: () => Promise<T>): Promise<T> {
+export async function filmFailover<T>(lab: Page, inspector: Visitor, killLeader: () => Promise<T>): Promise<T> {
   if (process.env['REGENT_PICTURES'] === undefined) return killLeader();
   const frames: string[] = [];
-  const addFrame = async (caption: string): Promise<void> => {
-    const [left, right] = await Promise.all([lab.screenshot({ clip: labArea }), inspector.screenshot({ clip: chartArea })]);
+  const addFrame = async (caption: string, earlierLab?: Buffer): Promise<void> => {
+    const [left, right] = [earlierLab ?? (await lab.screenshot()), await inspector.page.screenshot({ clip: chartArea })];
     frames.push(`<g style="animation-delay: ${frames.length * frameSeconds}s"${frames.length === 0 ? '' : ' opacity="0"'}>
 <rect width="100%" height="100%" fill="#f3f4f8"/><text x="20" y="40">${frames.length + 1}. ${caption}</text>
 ${image(left, 0, labArea.width)}${image(right, labArea.width, chartWidth)}</g>`);
   };
-  const filmRest = async (): Promise<void> => {
-    await activeState(inspector, 'hostingJupyter').waitFor({ state: 'detached' });
-    await addFrame('The leader is killed. Jupyter moves to another container, and Regent starts a replacement.');
-    await activeState(inspector, 'follower').waitFor();
-    await lab.getByText('Cluster healthy').waitFor();
-    await addFrame('The replacement has joined as a follower. The cell has not missed a number.');
-  };
   await addFrame('The leader serves Jupyter, and a cell counts on a follower.');
-  const [result] = await Promise.all([killLeader(), filmRest()]);
+  const result = await killLeader();
+  const labAfterKill = await lab.screenshot();
+  // The replacement passes through its states faster than a screenshot is taken, so this frame's chart is a replay.
+  const caption = 'The leader is killed. Jupyter moves to another container, and Regent starts a replacement.';
+  await replayFailover(inspector, [], () => addFrame(caption, labAfterKill));
+  await lab.getByText('Cluster healthy').waitFor();
+  await addFrame('The replacement has joined as a follower. The cell has not missed a number.');
 
   const size = `0 0 ${labArea.width + chartWidth} ${labArea.height + captionHeight}`;
   const style = `text { font: 28px sans-serif; fill: #1c2030 }

@@ -47,7 +47,7 @@ export async function awaitLastNumber(page: Page): Promise<number> {
   return numbers.length;
 }
 
-export const activeState = (page: Page, name: string): Locator => page.locator('.sc-state.active > .sc-name', { hasText: name }).first();
+const activeState = (page: Page, name: string): Locator => page.locator('.sc-state.active > .sc-name', { hasText: name }).first();
 
 export async function openLeaderChart(visitor: Visitor, cluster: string): Promise<void> {
   const { page } = visitor;
@@ -63,8 +63,15 @@ export async function openLeaderChart(visitor: Visitor, cluster: string): Promis
   await screenshot(page, 'leader');
 }
 
-/** @param lines text that the event log must contain */
-export async function replayFailover(visitor: Visitor, lines: readonly string[]): Promise<void> {
+/**
+ * @param lines text that the event log must contain
+ * @param atReplacement runs while the chart shows the moment at which the replacement got its offer
+ */
+export async function replayFailover(
+  visitor: Visitor,
+  lines: readonly string[],
+  atReplacement = (): Promise<unknown> => screenshot(visitor.page, 'replacement'),
+): Promise<void> {
   const { page } = visitor;
   await activeState(page, 'follower').waitFor();
   await visitor.show('Event log');
@@ -79,7 +86,7 @@ export async function replayFailover(visitor: Visitor, lines: readonly string[])
   await (await find('to replace')).getByTitle('Go to this moment').click();
   await visitor.show('Statechart');
   await activeState(page, 'offered').waitFor();
-  await screenshot(page, 'replacement');
+  await atReplacement();
   await page.keyboard.press('l');
   await activeState(page, 'follower').waitFor();
 }
