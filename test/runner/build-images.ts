@@ -17,7 +17,8 @@ const bases = isNodeOnly ? [] : [baseArchive(12), baseArchive(13)].map((build) =
 try {
   const [exitCode] = await once(spawn(join(thisCheckout, 'regent'), ['image'], { stdio: 'inherit' }), 'exit');
   if (exitCode !== 0) process.exitCode = 1;
-  else if (!isNodeOnly) await Promise.all(releaseCommits.map((commit) => prepareRelease(commit).catch(reportFailure)));
+  // One at a time: each links the base layer, and tar fails if a file gets another link while it is read.
+  else if (!isNodeOnly) for (const commit of releaseCommits) await prepareRelease(commit).catch(reportFailure);
 } finally {
   await Promise.all(bases);
 }
