@@ -13,6 +13,7 @@ import { shellQuote } from '../../src/util/shell.ts';
 import { until } from '../deadline.ts';
 import { installSmallWheel } from '../small-wheel.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
+import { assertWorkKept, leaveWork } from './notebook-work.ts';
 import { prepareRelease, releaseCommits } from './releases.ts';
 import { assertNoRequestFails, assertRuns } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout } from './test-host.ts';
@@ -33,6 +34,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
   let host: TestHost;
   let cluster: HostedCluster;
   let oldPackages = '';
+  let kernelId = '';
 
   const asUser = (k: number, script: string): Promise<string> => cluster.run('ssh', `${name}-${k}`, '--', script);
   const hashOldPackages = (): Promise<string> => asUser(0, 'find ~/python -type f | sort | xargs sha256sum');
@@ -60,6 +62,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
       for (const content of ['first', 'second']) await sendToJupyter('PUT', 'report.txt', content);
       await sendToJupyter('PUT', 'deleted.txt', 'deleted');
       await sendToJupyter('DELETE', 'deleted.txt');
+      kernelId = await leaveWork(cluster);
     }
     await cluster.inContainer(1, 'etcdctl put app/key value');
     await host.sh('umask 077; echo secret >/root/password');
@@ -117,6 +120,8 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     assert.equal(await asUser(2, 'later; find ~/.packages ! -user regent'), 'later 1\n');
     if (is030) assert.equal(await hashOldPackages(), oldPackages);
   });
+
+  if (!is030) test('its kernel has its variables, and its notebook its outputs', () => assertWorkKept(cluster, kernelId));
 
   if (!is030) test('its earlier versions and deleted files can be restored', () => assertHistoryKept('upgraded'));
 
