@@ -27,10 +27,7 @@ export function provideEnvironment(version: string, locks: readonly string[], pr
     const install = (...args: string[]): Promise<string> =>
       command(join(folder, 'bin/python'), ['-I', join(pip, 'pip'), 'install', '--quiet', '--no-deps', '--no-compile', ...args], slow);
     await install('--require-hashes', '--only-binary=:all:', ...[...new Set([installer, ...locks])].flatMap((lock) => ['-r', lock]));
-    if (project === undefined) return;
-    await install('--no-build-isolation', '--editable', project);
-    // hatchling copies force-included modules even into an editable install, where they would hide the checkout's.
-    for (const copy of globSync(join(folder, 'lib/*/site-packages/regent*.py'))) rmSync(copy);
+    if (project !== undefined) await install('--no-build-isolation', '--editable', project);
   });
 }
 
@@ -57,6 +54,7 @@ async function provideFolder(name: string, program: string, fill: (folder: strin
   const stamp = join(folder, 'complete');
   const fillOnce = async (): Promise<void> => {
     if (existsSync(stamp)) return;
+    process.stderr.write(`regent: installing ${folder} …\n`);
     rmSync(folder, { recursive: true, force: true });
     await fill(folder);
     writeFileSync(stamp, '');

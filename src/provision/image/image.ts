@@ -66,7 +66,9 @@ export const extensionDirectory: string = join(imageSources, 'extension');
 export const pythonDirectory: string = join(imageSources, 'python');
 
 /** The wheel's inputs, without those in `rootfsDirectory`. */
-export const wheelSources: readonly string[] = ['pyproject.toml', 'src', 'forwarding'].map((entry) => join(pythonDirectory, entry));
+export const wheelSources: readonly string[] = ['pyproject.toml', 'hatch_build.py', 'src', 'forwarding'].map((entry) =>
+  join(pythonDirectory, entry),
+);
 
 export interface NodeImage {
   /** Name in the Docker engine, `regent-node:<hash>`. */

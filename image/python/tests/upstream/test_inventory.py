@@ -80,7 +80,7 @@ def undeclared(user, module, own):
 
 def test_the_inventory_lists_every_use(own):
     found = {user: undeclared(user, module, own) for user, module in MODULES.items() if user != "upstream.patch"}
-    assert {user: names for user, names in found.items() if names} == {}
+    assert {user: names for user, names in found.items() if names} == {}, "list these in upstream/inventory.py"
 
 
 def test_the_inventory_lists_no_name_that_its_user_has_dropped():
