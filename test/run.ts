@@ -14,7 +14,7 @@ import { contractTarget, OptionError } from './contract/options.ts';
 import { removeClusters } from './runner/clusters.ts';
 import { describeOmissions, planRun, type Selection } from './runner/plan.ts';
 import { runSteps } from './runner/schedule.ts';
-import { suites, type Tier } from './runner/suites.ts';
+import { filesOf, suites, type Tier } from './runner/suites.ts';
 import { formatSummary } from './runner/summary.ts';
 import { simOptions } from './sim/options.ts';
 
@@ -36,6 +36,7 @@ function parse() {
         help: { type: 'boolean', short: 'h' },
         all: { type: 'boolean' },
         remaining: { type: 'boolean' },
+        skip: { type: 'string', multiple: true, default: [] },
         full: { type: 'boolean' },
         kvm: { type: 'boolean' },
         seeds: { type: 'string' },
@@ -70,6 +71,7 @@ cluster with JupyterLab in Chromium.
 
   --all           every suite except compat, soak, engines and vm
   --remaining     what --all adds to the basic tier
+  --skip FILE     leave out a test file, given relative to the checkout; repeatable
   --full          also the slow cases; without a suite, it implies --all and adds compat
 
 Suites: ${[...suites.keys()].join(', ')}
@@ -124,6 +126,8 @@ if (requested.includes('engines')) {
 const unknown = requested.find((name) => !suites.has(name));
 if (unknown !== undefined) refuse(`unknown suite "${unknown}"; choose from ${[...suites.keys()].join(', ')}, or none for the basic tier.`);
 if (options.remaining === true && (requested.length > 0 || options.all === true)) refuse('--remaining takes neither a suite nor --all.');
+const unknownFile = options.skip.find((file) => ![...suites.values()].some((suite) => filesOf(suite).includes(file)));
+if (unknownFile !== undefined) refuse(`--skip: "${unknownFile}" is not a test file; expected a path such as test/rig/routes.test.ts.`);
 
 const { seeds, from, seed, faults, strikes, size, trace } = options;
 if ((seeds ?? from ?? seed ?? faults ?? strikes ?? size ?? trace) !== undefined && requested.length > 0 && !requested.includes('sim'))
@@ -141,7 +145,7 @@ const isFull = process.env['REGENT_TEST_FULL'] === '1';
 // The seeded simulation runs are in the remaining tier, so their options select both.
 const runsBothTiers = options.all === true || isFull || simArguments().length > 0;
 const tiers: readonly Tier[] = options.remaining === true ? ['remaining'] : runsBothTiers ? ['basic', 'remaining'] : ['basic'];
-const selection: Selection = { named: requested, tiers, isFull };
+const selection: Selection = { named: requested, tiers, isFull, skipped: options.skip };
 
 const reports = mkdtempSync(join(tmpdir(), 'regent-test-reports-'));
 // The contract tests write what they compared into this file, which is printed at the end.

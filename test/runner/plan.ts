@@ -9,6 +9,8 @@ export interface Selection {
   readonly named: readonly string[];
   readonly tiers: readonly Tier[];
   readonly isFull: boolean;
+  /** Test files to leave out, relative to the checkout. */
+  readonly skipped: readonly string[];
 }
 
 export interface PlanOptions {
@@ -27,21 +29,30 @@ const checks = Object.entries({
 }).map(([name, line]): ScheduledStep => ({ name, args: `node_modules/.bin/${line}`.split(' '), mode: 'background' }));
 
 /** Beside a cluster, its disk writes would stall Docker for seconds: unmounting a dead container's root syncs the file system. */
-const hostImages: ScheduledStep = { name: 'images', args: ['test/runner/build-images.ts'], mode: 'alone' };
+function hostImages(skipped: readonly string[]): ScheduledStep {
+  return { name: 'images', args: ['test/runner/build-images.ts', ...skipped.map((file) => `--skip=${file}`)], mode: 'alone' };
+}
+
 /** The build uses one CPU at most, so the background steps start beside it. */
 const nodeImage: ScheduledStep = { name: 'node image', args: ['test/runner/build-images.ts', '--node-only'], mode: 'shared' };
 
 /** One list of steps for each tier, or a single one for named suites. The lists run one after the other. */
-export function planRun({ named, tiers, isFull }: Selection, options: PlanOptions): readonly (readonly ScheduledStep[])[] {
+export function planRun({ named, tiers, isFull, skipped }: Selection, options: PlanOptions): readonly (readonly ScheduledStep[])[] {
   if (named.length > 0) {
     const needsHosts = named.includes('hosts') || named.includes('engines');
     const selected = [...suites].filter(([name]) => named.includes(name));
-    return [[...(needsHosts ? [hostImages] : []), ...(named.includes('unit') ? checks : []), ...stepsOf(selected, undefined, options)]];
+    return [
+      [
+        ...(needsHosts ? [hostImages(skipped)] : []),
+        ...(named.includes('unit') ? checks : []),
+        ...stepsOf(selected, undefined, skipped, options),
+      ],
+    ];
   }
   const selected = [...suites].filter(([name, { isOptional }]) => isOptional !== true || (isFull && name === 'compat'));
   return tiers.map((tier) => {
-    const steps = stepsOf(selected, tier, options);
-    if (tier === 'remaining') return [hostImages, ...steps];
+    const steps = stepsOf(selected, tier, skipped, options);
+    if (tier === 'remaining') return [hostImages(skipped), ...steps];
     // The cluster mostly waits, so it follows the build at once, and the background steps go on beside it.
     const { cluster = [], other = [] } = Object.groupBy(steps, ({ name }) => (name === 'browser' ? 'cluster' : 'other'));
     return [nodeImage, ...cluster.map((step): ScheduledStep => ({ ...step, mode: 'shared' })), ...checks, ...other];
@@ -49,11 +60,11 @@ export function planRun({ named, tiers, isFull }: Selection, options: PlanOption
 }
 
 /** What a run leaves out, for its summary: one line for each command that runs more. */
-export function describeOmissions({ named, tiers, isFull }: Selection): readonly string[] {
+export function describeOmissions({ named, tiers, isFull, skipped }: Selection): readonly string[] {
   const names = (predicate: (suite: Suite, name: string) => boolean): string =>
     [...suites].flatMap(([name, suite]) => (predicate(suite, name) ? [name] : [])).join(', ');
-  const slowCases = isFull ? [] : ['The slow cases of each suite: add --full'];
-  if (named.length > 0) return [names((_, name) => !named.includes(name)), ...slowCases];
+  const cases = [...skipped.map((file) => `${file}: skipped`), ...(isFull ? [] : ['The slow cases of each suite: add --full'])];
+  if (named.length > 0) return [names((_, name) => !named.includes(name)), ...cases];
   const isSplit = (suite: Suite, name: string): boolean =>
     name === 'python' || (suite.basic !== undefined && filesOf(suite, 'remaining').length > 0);
   const isRemaining = (suite: Suite, name: string): boolean =>
@@ -61,15 +72,22 @@ export function describeOmissions({ named, tiers, isFull }: Selection): readonly
   return [
     ...(tiers.includes('basic') ? [] : ['The basic tier: ./regent test']),
     ...(tiers.includes('remaining') ? [] : [`${names(isRemaining)}, and the rest of ${names(isSplit)}: ./regent test --remaining`]),
-    ...slowCases,
+    ...cases,
     `${names(({ isOptional }, name) => isOptional === true && !(isFull && name === 'compat'))}: ./regent test SUITE`,
   ];
 }
 
-function stepsOf(selected: readonly (readonly [string, Suite])[], tier: Tier | undefined, options: PlanOptions): readonly ScheduledStep[] {
+function stepsOf(
+  selected: readonly (readonly [string, Suite])[],
+  tier: Tier | undefined,
+  skipped: readonly string[],
+  options: PlanOptions,
+): readonly ScheduledStep[] {
   const groups: { name: string; suite: Suite; files: readonly string[] }[] = [];
   for (const [name, suite] of selected) {
-    const files = filesOf(suite, tier).filter((file) => name !== 'contract' || options.contract.files.test(file));
+    const files = filesOf(suite, tier).filter(
+      (file) => !skipped.includes(file) && (name !== 'contract' || options.contract.files.test(file)),
+    );
     if (files.length === 0 && name !== 'python') continue;
     const previous = groups.at(-1);
     if (suite.pool !== undefined && previous?.suite.pool === suite.pool)

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { installationRoot } from '../../src/util/installation.ts';
 import { describeOmissions, planRun, type Selection } from '../runner/plan.ts';
 
-const selection = (changes: Partial<Selection>): Selection => ({ named: [], tiers: ['basic'], isFull: false, ...changes });
+const selection = (changes: Partial<Selection>): Selection => ({ named: [], tiers: ['basic'], isFull: false, skipped: [], ...changes });
 
 function stepsOf(changes: Partial<Selection>, simArguments: readonly string[] = []) {
   return planRun(selection(changes), { reports: '/reports', simArguments, contract: { files: /./, env: {} } }).flat();
@@ -59,4 +59,16 @@ test('the summary names what did not run, and how to run it', () => {
   assert.deepEqual(describeOmissions(selection({ tiers: ['basic', 'remaining'], isFull: true })), [
     'soak, engines, vm: ./regent test SUITE',
   ]);
+});
+
+test('a skipped file does not run, and the summary names it', () => {
+  const file = 'test/hosts/upgrade.test.ts';
+  const all = filesOf({ tiers: ['remaining'] });
+  assert.ok(all.includes(file));
+  const steps = stepsOf({ tiers: ['remaining'], skipped: [file] });
+  assert.deepEqual(
+    steps.flatMap(({ args }) => args.filter((argument) => all.includes(argument))).toSorted(),
+    all.filter((each) => each !== file),
+  );
+  assert.ok(describeOmissions(selection({ skipped: [file] })).includes(`${file}: skipped`));
 });
