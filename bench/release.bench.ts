@@ -1,4 +1,5 @@
 /** Saves, cells, failovers and a standby's memory, against the last release. Both have a local cluster on this machine, and they take turns. */
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { prepareRelease } from '../test/hosts/releases.ts';
@@ -83,6 +84,8 @@ async function timeFailover({ name, jupyterUrl, token, dockerHost, regent, sampl
   const follower = containers.find((container) => container.name === `${name}-1`)?.containerId ?? '';
   const status = docker(dockerHost, 'exec', follower, 'sh', '-c', 'cat /proc/$(pgrep -f "regent_standb[y]")/status');
   samples.memory.push(Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1]) / 1024);
+  // Docker syncs the disk when a container exits. Without this, each side would pay for whatever the other had written.
+  execFileSync('sync');
   samples.failover.push(await untilCellRuns(new URL(jupyterUrl).origin, token, () => void docker(dockerHost, 'kill', leader)));
   // This waits until the cluster is healthy again.
   regent('up', '--json', '--quiet');
