@@ -6,6 +6,7 @@ import type { ChaosCluster } from './cluster.ts';
 import { contentOf, type Change, type Content, type Files } from './file-model.ts';
 
 export const notebookFolder = '/shared/notebooks';
+const versionsRoute = '/api/regent/versions';
 const timeoutMs = 10_000;
 const purgeTimeoutMs = 60_000;
 const program = readFileSync(join(import.meta.dirname, 'file_operation.py'), 'utf8');
@@ -27,19 +28,35 @@ export interface ContainerClient extends FileClient {
   increment(directory: string, file: string): Promise<number>;
 }
 
+export interface JupyterFileClient extends FileClient {
+  /** Keeps a workload's files out of the user's history. Failures are ignored: earlier releases lack the route, and versions expire. */
+  purgeHistory(path: string): Promise<void>;
+}
+
+/** Runs a command as the notebook user. */
+type Execute = (command: readonly string[], timeoutMs: number) => Promise<{ exitCode: number; stdout: string; stderr: string }>;
+
+/** Resolves to the body, or to `null` if a GET finds nothing. Rejects on any other failure. */
+type Request = (method: string, path: string, body?: object) => Promise<string | null>;
+
 export function containerClient({ engine }: ChaosCluster, { id, taskId }: ObservedContainer): ContainerClient {
+  return commandClient(taskId ?? id, notebookFolder, (command, withinMs) => engine.exec(id, command, { timeoutMs: withinMs }));
+}
+
+/** @param folder the notebook folder, as the commands see it */
+export function commandClient(name: string, folder: string, execute: Execute): ContainerClient {
   async function run(
     directory: string,
     operation: Change | { kind: 'read' | 'increment' | 'mkdir' | 'purge'; file: string },
     withinMs = timeoutMs,
   ): Promise<unknown> {
-    const command = ['python3', '-IS', '-c', program, join(notebookFolder, directory), JSON.stringify(operation)];
-    const { exitCode, stdout, stderr } = await engine.exec(id, command, { timeoutMs: withinMs });
+    const command = ['python3', '-IS', '-c', program, join(folder, directory), JSON.stringify(operation)];
+    const { exitCode, stdout, stderr } = await execute(command, withinMs);
     if (exitCode !== 0) throw new Error(exitReason(exitCode, stderr).split('\n').at(-1));
     return JSON.parse(stdout);
   }
   return {
-    name: taskId ?? id,
+    name,
     reportsOutageAsMissing: false,
     supports: () => true,
     read: async (directory, file) => parseContent(await run(directory, { kind: 'read', file })),
@@ -50,19 +67,23 @@ export function containerClient({ engine }: ChaosCluster, { id, taskId }: Observ
   };
 }
 
-export function jupyterClient({ outside, token }: ChaosCluster): FileClient {
-  async function request(method: string, path: string, body?: object): Promise<string | null> {
-    const response = await outside.ask(`/api/contents/${path}`, {
+export function jupyterClient({ outside, token }: ChaosCluster): JupyterFileClient {
+  return contentsClient(async (method, path, body) => {
+    const response = await outside.ask(path, {
       method,
       headers: { authorization: `token ${token}`, 'content-type': 'application/json' },
-      signal: AbortSignal.timeout(timeoutMs),
+      signal: AbortSignal.timeout(path.startsWith(versionsRoute) ? purgeTimeoutMs : timeoutMs),
       ...(body !== undefined && { body: JSON.stringify(body) }),
     });
     const text = await response.text();
     if (method === 'GET' && response.status === 404) return null;
     if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}`);
     return text;
-  }
+  });
+}
+
+export function contentsClient(send: Request): JupyterFileClient {
+  const request: Request = (method, path, body) => send(method, `/api/contents/${path}`, body);
   return {
     name: 'Jupyter',
     reportsOutageAsMissing: true,
@@ -79,16 +100,8 @@ export function jupyterClient({ outside, token }: ChaosCluster): FileClient {
       if (change.kind === 'delete') return request('DELETE', path);
       throw new Error(`Jupyter's contents API cannot ${change.kind} a file`);
     },
+    purgeHistory: async (path) => void (await send('DELETE', `${versionsRoute}?path=${path}`).catch(() => undefined)),
   };
-}
-
-/** Keeps a workload's files out of the user's history. Failures are ignored: earlier releases lack the route, and versions expire. */
-export async function purgeHistory({ outside, token }: ChaosCluster, path: string): Promise<void> {
-  const init = { method: 'DELETE', headers: { authorization: `token ${token}` }, signal: AbortSignal.timeout(purgeTimeoutMs) };
-  await outside
-    .ask(`/api/regent/versions?path=${path}`, init)
-    .then((response) => response.text())
-    .catch(() => undefined);
 }
 
 function parseContent(value: unknown): Content {

@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorMessageOf } from '../../domain/errors.ts';
-import type { ObservedContainer } from '../cluster-view.ts';
-import { containerClient, jupyterClient, notebookFolder, purgeHistory, type ContainerClient, type FileClient } from './file-clients.ts';
+import { notebookFolder, type ContainerClient, type FileClient, type JupyterFileClient } from './file-clients.ts';
 import {
   applyChange,
+  changesName,
   checkCounter,
   checkDirectory,
   contentOf,
@@ -16,7 +16,7 @@ import {
   type ReadCall,
   type Violation,
 } from './file-model.ts';
-import type { WorkloadResult, WorkloadContext, Workload } from './workloads.ts';
+import type { WorkloadResult, Workload } from './workloads.ts';
 
 const fileNames = ['a.txt', 'b.txt'] as const;
 const counterFile = 'counter';
@@ -33,18 +33,27 @@ interface Directory {
   files: Files;
 }
 
+export interface FileContext {
+  /** A function, because faults replace containers. */
+  readonly containers: () => readonly ContainerClient[];
+  readonly jupyter: JupyterFileClient;
+  readonly random: () => number;
+  /** How long a cache may hide another client's change of a name. */
+  readonly staleMs: number;
+}
+
 export class FileWorkload implements Workload {
   readonly #root = `chaos-files-${randomUUID()}`;
-  readonly #context: WorkloadContext;
+  readonly #context: FileContext;
   readonly #directories: Directory[] = [];
   readonly #increments: IncrementCall[] = [];
   readonly #loops: Promise<unknown>;
   #isStopped = false;
   #version = 0;
 
-  constructor(context: WorkloadContext) {
+  constructor(context: FileContext) {
     this.#context = context;
-    const increment = (): Promise<void> => this.#increment(this.#pick(this.#containerClients()));
+    const increment = (): Promise<void> => this.#increment(this.#pick(this.#context.containers()));
     this.#loops = Promise.all([
       this.#repeat(pauseMs.change, () => this.#change()),
       this.#repeat(pauseMs.read, async () => {
@@ -56,23 +65,26 @@ export class FileWorkload implements Workload {
     ]);
   }
 
-  async stop(containers: readonly ObservedContainer[]): Promise<WorkloadResult> {
+  async stop(): Promise<WorkloadResult> {
     this.#isStopped = true;
     await this.#loops;
-    const failures = await this.#finalPass(containers);
+    const failures = await this.#finalPass();
     const changes = this.#directories.flatMap((directory) => directory.changes);
     const acknowledged = changes.filter(({ isAcknowledged }) => isAcknowledged).length;
     const reads = this.#directories.flatMap((directory) => directory.reads).length;
     const increments = this.#increments.filter(({ value }) => value !== null).length;
     const violations = [
-      ...this.#directories.flatMap((directory) => describe(directory.path, checkDirectory(directory.changes, directory.reads))),
+      ...this.#directories.flatMap((directory) =>
+        describe(directory.path, checkDirectory(directory.changes, directory.reads, this.#context.staleMs)),
+      ),
       ...describe(`${this.#root}/${counterFile}`, checkCounter(this.#increments)),
     ];
     const all = [...failures, ...new Set(violations)];
-    await purgeHistory(this.#context.cluster, this.#root);
+    await this.#context.jupyter.purgeHistory(this.#root);
     // After a violation the files stay for diagnosis.
     if (violations.length === 0)
-      await this.#containerClients(containers)[0]
+      await this.#context
+        .containers()[0]
         ?.purge(this.#root)
         .catch(() => undefined);
     return {
@@ -84,7 +96,7 @@ export class FileWorkload implements Workload {
   }
 
   /** On the repaired cluster, every client must be able to read every file and save one, and every container to take the lock. */
-  async #finalPass(containers: readonly ObservedContainer[]): Promise<readonly string[]> {
+  async #finalPass(): Promise<readonly string[]> {
     const failures: string[] = [];
     const readAll = async (client: FileClient): Promise<void> => {
       for (const directory of this.#directories) for (const file of fileNames) await this.#read(client, directory, file, true);
@@ -96,15 +108,15 @@ export class FileWorkload implements Workload {
       if ((await client.read(this.#root, file)) !== file) throw new Error('it reads back other content');
     };
     await Promise.all([
-      ...this.#clients(containers).map((client) => readAll(client).catch(fail(client, 'read files'))),
-      ...this.#containerClients(containers).map((client) =>
+      ...this.#clients().map((client) => readAll(client).catch(fail(client, 'read files'))),
+      ...this.#context.containers().map((client) =>
         client
           .makeDirectory(this.#root)
           .then(() => this.#increment(client))
           .catch(fail(client, 'update the locked counter')),
       ),
     ]);
-    await Promise.all(this.#clients(containers).map((client, k) => save(client, `final-${k}.txt`).catch(fail(client, 'save a file'))));
+    await Promise.all(this.#clients().map((client, k) => save(client, `final-${k}.txt`).catch(fail(client, 'save a file'))));
     return failures;
   }
 
@@ -126,7 +138,7 @@ export class FileWorkload implements Workload {
 
   async #addDirectory(): Promise<Directory> {
     const directory: Directory = { path: `${this.#root}/${(this.#version += 1)}`, changes: [], reads: [], files: new Map() };
-    await this.#pick(this.#containerClients()).makeDirectory(directory.path);
+    await this.#pick(this.#context.containers()).makeDirectory(directory.path);
     this.#directories.push(directory);
     return directory;
   }
@@ -144,6 +156,8 @@ export class FileWorkload implements Workload {
     );
     directory.changes.push({ client: client.name, change, startMs, endMs: performance.now(), isAcknowledged });
     directory.files = applyChange(directory.files, change);
+    // A change through a cached name could reach the file that had this name before.
+    if (changesName(change)) await delay(this.#context.staleMs);
   }
 
   #possibleChanges(files: Files): readonly Change[] {
@@ -184,12 +198,8 @@ export class FileWorkload implements Workload {
     }
   }
 
-  #containerClients(containers = this.#context.containers()): readonly ContainerClient[] {
-    return containers.map((container) => containerClient(this.#context.cluster, container));
-  }
-
-  #clients(containers = this.#context.containers()): readonly FileClient[] {
-    return [...this.#containerClients(containers), jupyterClient(this.#context.cluster)];
+  #clients(): readonly FileClient[] {
+    return [...this.#context.containers(), this.#context.jupyter];
   }
 
   #pick<T>(items: readonly T[]): T {

@@ -12,10 +12,11 @@ import { watchDowntime } from './downtime-watch.ts';
 import { takeSnapshot, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
 import { endpointOf, faults, observeRoles, type InjectedFault, type Fault, type FaultContext } from './faults.ts';
+import { containerClient, jupyterClient, type ContainerClient } from './file-clients.ts';
 import { FileWorkload } from './file-workload.ts';
 import { requireHealthy, failuresOf } from './round.ts';
 import { killBrick, killStorageClient } from './storage-faults.ts';
-import { etcdWorkload, jupyterWorkload, shareWorkload } from './workloads.ts';
+import { etcdWorkload, jupyterWorkload, shareWorkload, type Workload, type WorkloadContext } from './workloads.ts';
 
 const named = (...names: readonly FaultName[]): readonly Fault[] => names.map((name) => faults[name]);
 
@@ -54,7 +55,7 @@ export async function runMix(
   // The workloads draw at unpredictable times. Sharing the seeded generator would make the faults unrepeatable.
   const context = { cluster, random: Math.random, containers: () => containers };
   const watch = await watchDowntime(cluster.outside, cluster.token);
-  const workloads = [etcdWorkload(context), jupyterWorkload(context), shareWorkload(context), new FileWorkload(context)];
+  const workloads = [etcdWorkload(context), jupyterWorkload(context), shareWorkload(context), fileWorkload(context)];
   try {
     const injected: string[] = [];
     const recoveries: Promise<readonly string[]>[] = [];
@@ -111,6 +112,12 @@ export async function runMix(
     watch.stop();
     throw error;
   }
+}
+
+/** A local cluster is one host, which sees its own changes at once with every `share-cache`. */
+function fileWorkload({ cluster, containers, random }: WorkloadContext): Workload {
+  const clients = (): readonly ContainerClient[] => containers().map((container) => containerClient(cluster, container));
+  return new FileWorkload({ containers: clients, jupyter: jupyterClient(cluster), random, staleMs: 0 });
 }
 
 /** Lists the containers again, or returns the previous list if that fails, as it does while no Mesos master responds. */

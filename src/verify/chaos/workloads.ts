@@ -5,7 +5,7 @@ import type { Operation, Value } from '../../domain/linearizability.ts';
 import { RegisterHistories } from '../../domain/register-histories.ts';
 import { etcdEndpoints, execIn, exitReason, type ObservedContainer } from '../cluster-view.ts';
 import type { ChaosCluster } from './cluster.ts';
-import { purgeHistory } from './file-clients.ts';
+import { jupyterClient } from './file-clients.ts';
 
 /** A workload's summary, and one message per violated guarantee. */
 export interface WorkloadResult {
@@ -120,7 +120,7 @@ export function jupyterWorkload({ cluster }: WorkloadContext): Workload {
       await saving;
       const read = await Promise.all(containers.map(({ id }) => execIn(cluster, id, `cat /shared/notebooks/${file}`, finalCheck)));
       await request('DELETE').catch(() => undefined);
-      await purgeHistory(cluster, file);
+      await jupyterClient(cluster).purgeHistory(file);
       return {
         did: `${saves} saves through Jupyter`,
         violations: read.flatMap(({ exitCode, stdout, stderr }, k) => {
