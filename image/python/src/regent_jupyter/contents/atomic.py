@@ -16,6 +16,7 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, Any
 
+from regent_jupyter.container import name_cache
 from regent_jupyter.container.share import is_outage
 
 STAGING = "/shared/.jupyter/staging"
@@ -123,6 +124,8 @@ def commit(staged: str, target: str, mode: int | None = None, keep: KeepPrevious
 
 def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, keep: KeepPrevious | None, check: Check | None) -> None:
     status = None
+    # The content that is kept, or checked, must be the one that the rename replaces.
+    name_cache.refresh(target)
     with suppress(FileNotFoundError):
         status = os.stat(target)
         current = status.st_mode
@@ -148,6 +151,7 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
     if status and not (keep and keep(target, status, False)):
         _retain(target)
     if check:
+        name_cache.refresh(target)
         check()
     try:
         os.replace(staged, target)

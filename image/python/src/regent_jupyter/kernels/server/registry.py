@@ -48,6 +48,10 @@ class Registry:
     def has_roster(self) -> bool:
         return self._epoch is not None
 
+    @property
+    def may_run_kernels_elsewhere(self) -> bool:
+        return self._spreads or any(record["kind"] == "kernel" and record["host"] != self._own for record in self.records.values())
+
     async def open(self, roster: Json | None, root: str) -> None:
         """Adopts what earlier servers have left. A daemon of an earlier release sends no roster."""
         if self._opening is None:

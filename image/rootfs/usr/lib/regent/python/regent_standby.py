@@ -84,6 +84,8 @@ def main():
     import regent_versions.handlers
     from regent_acceptor import Acceptor
     from regent_dashboards import handler as dashboards
+    from regent_jupyter.container import name_cache
+    from regent_jupyter.server import visibility
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
     from regent_outputs import handlers as outputs_handlers
@@ -148,7 +150,9 @@ def main():
                 writer.write(b"reloaded\n" if regent_login.reload_token(self, self._http_server) else b"invalid configuration\n")
             if order == "serve" and is_awaited(asker):
                 regent_login.reload_token(self, self._http_server)
-                await registry.open(roster, self.root_dir)
+                # This host may have cached the name of a file that the previous server has replaced.
+                expiry = asyncio.sleep(0 if self._is_serving else name_cache.wait_s())
+                await asyncio.gather(registry.open(roster, self.root_dir), expiry)
                 if is_awaited(asker):
                     writer.write(f"{await self._serve()}\n".encode())
             if order == "roster":
@@ -174,6 +178,7 @@ def main():
                 self._acceptor = Acceptor(self._http_server, listeners, lambda: regent_lease_proof.read_proof(since))
                 regent_atomic.start_sweeping()
                 contents = self.web_app.settings["contents_manager"]
+                visibility.install(contents)
                 contents.reconciler.start()
                 contents.history.start_upkeep()
                 # Open pages load further scripts without a reload.
