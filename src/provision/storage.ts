@@ -12,17 +12,45 @@ export const mountOptions: readonly string[] = [
   '--negative-timeout=0',
 ];
 
-/** No change bypasses the cache, so this bounds only how long it hides the effect of a failed operation, or outlives its client. */
+/** The values of `share-cache`. */
+export type ShareCache = 'on' | 'off' | '1s';
+
+/** With `1s`, the longest time for which a change may be hidden from another host. */
+export const staleLimitMs = 1_000;
+
+/**
+ * Far below that limit, because Jupyter waits this long after a failover and after a save that a kernel on another host may read. A longer
+ * time saves few requests. regent_jupyter/container/name_cache.py has the wait.
+ */
+export const nameCacheSeconds = 0.15;
+
+/**
+ * For one of several clients. Only names are cached: with a cached size, the kernel would truncate what it reads. There is no
+ * write-behind, because GlusterFS lets an unlock overtake the writes that it holds back.
+ */
+export const nameCachingMountOptions: readonly string[] = [
+  '--auto-invalidation=yes',
+  '--attribute-timeout=0',
+  `--entry-timeout=${nameCacheSeconds}`,
+  '--negative-timeout=0',
+  // The client checks permissions. The kernel would fetch the attributes of each folder in every path to do so.
+  '--acl',
+  // The kernel drops changed pages itself. It skips that if this invalidation arrives meanwhile, and can then read a page that is not
+  // dropped yet, even under a lock. The price is that an overwrite which preserves size and mtime goes unnoticed.
+  '--xlator-option=*-md-cache.global-cache-invalidation=off',
+];
+
+/** With `on`, no change bypasses the cache, so this bounds only how long it hides a failed operation's effect, or outlives its client. */
 export const cacheSeconds = 600;
 
 /**
  * For a client that is the volume's only one. Every change passes through its kernel, which updates the cache before the call returns.
  * With a second client, these options cause stale reads. So does GlusterFS' md-cache with invalidation: see docs/design-notes.md.
  */
-export const cachedMountOptions = (replicas: number): readonly string[] => [
+export const cachedMountOptions = (replicas: number, seconds = cacheSeconds): readonly string[] => [
   '--auto-invalidation=yes',
-  `--attribute-timeout=${cacheSeconds}`,
-  `--entry-timeout=${cacheSeconds}`,
+  `--attribute-timeout=${seconds}`,
+  `--entry-timeout=${seconds}`,
   // Without a quorum, a lookup can report a file as missing that the only reachable brick lacks.
   '--negative-timeout=0',
   // A listing comes from one brick, whose copy of a listed file may be out of date. The kernel would truncate reads to that size.
@@ -68,10 +96,12 @@ export interface Volume {
   readonly brickDisksMib: readonly number[];
   /** The addresses that may mount it. */
   readonly clients: readonly string[];
+  /** Only for a volume with one client, whose reads wait for the writes that it holds back. */
+  readonly hasWriteBehind?: boolean;
 }
 
 /** `up` also applies these to an existing volume. */
-export function volumeOptions({ brickDisksMib, clients }: Volume): Readonly<Record<string, string>> {
+export function volumeOptions({ brickDisksMib, clients, hasWriteBehind = false }: Volume): Readonly<Record<string, string>> {
   const replicas = brickDisksMib.length;
   return {
     // The number of seconds for which a lost brick blocks clients. The default is 42.
@@ -83,14 +113,15 @@ export function volumeOptions({ brickDisksMib, clients }: Volume): Readonly<Reco
     'client.strict-locks': 'on',
     // GlusterFS refuses these for a volume with one brick.
     ...(replicas > 1 && replicationOptions(replicas)),
-    // Disable client caching and write-behind, so that a write on one agent is immediately visible on the others.
+    // Disable client caching, so that a write on one agent is immediately visible on the others.
     'performance.quick-read': 'off',
     'performance.io-cache': 'off',
     'performance.read-ahead': 'off',
     'performance.readdir-ahead': 'off',
     'performance.open-behind': 'off',
+    // `close` waits for the writes, and reports their errors.
     'performance.flush-behind': 'off',
-    'performance.write-behind': 'off',
+    'performance.write-behind': hasWriteBehind ? 'on' : 'off',
     // With a timeout of 0 md-cache serves nothing. It invalidates cached pages when ctime changes, which covers an overwrite that
     // preserves size and mtime (`cp -p`).
     'performance.stat-prefetch': 'on',

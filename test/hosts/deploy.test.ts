@@ -14,12 +14,14 @@ import type { JupyterClient } from './site/jupyter-client.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { describeExperience, User } from './site/user.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
-import { checkFullDisk, checkRestartWithoutPeers } from './storage-checks.ts';
+import { checkCellSeesSave, checkFullDisk, checkRestartWithoutPeers } from './storage-checks.ts';
 
 let site: Site;
 let cluster: DeployedCluster;
 let client: JupyterClient;
 let user: User;
+/** It stays on its host when Jupyter moves. */
+let keptKernel: string;
 let bare: readonly string[];
 const cleanup = new AsyncDisposableStack();
 
@@ -134,9 +136,15 @@ deployedTest('egress: internet reaches no address of any host', () => checkOther
 deployedTest('a brick restarts while its peers are unresponsive', () => checkRestartWithoutPeers(cluster));
 
 deployedTest('switchover moves Jupyter to the named container, without a failed request', async (t) => {
+  keptKernel = await client.startKernel();
   const experience = await user.worksDuring(() => checkSwitchover(cluster));
   t.diagnostic(describeExperience(experience));
   assert.deepEqual(experience.failures, []);
+});
+
+deployedTest('a cell on another host sees each save, although that host caches names', async () => {
+  await checkCellSeesSave(client, keptKernel);
+  await client.stopKernel(keptKernel);
 });
 
 deployedTest('chaos kill-leader needs a confirmation, and then loses no save', async (t) => {

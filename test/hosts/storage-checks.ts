@@ -6,6 +6,7 @@ import { hostPaths, unitName } from '../../src/targets/servers/paths.ts';
 import { succeeds } from '../../src/util/attempt.ts';
 import { until } from '../deadline.ts';
 import type { DeployedCluster } from './site/deployed-cluster.ts';
+import type { JupyterClient } from './site/jupyter-client.ts';
 
 /** No storage process needs a peer's glusterd to restart. */
 export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promise<void> {
@@ -45,6 +46,25 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
     await successorsOf(restarted);
   }
   await cluster.redundant();
+}
+
+/** The kernel must run on another host than Jupyter. A thread of it keeps the file's name in that host's cache. */
+export async function checkCellSeesSave(client: JupyterClient, kernel: string): Promise<void> {
+  const run = (code: string): Promise<string> => client.runInKernel(kernel, code);
+  await client.save('cached.txt', 'save 0');
+  await run(`
+import os, threading
+path, done = "/shared/notebooks/cached.txt", threading.Event()
+def keep_cached():
+    while not done.wait(0.02): os.access(path, os.R_OK)
+threading.Thread(target=keep_cached).start()`);
+  assert.match(await run('print(open("/proc/self/mountinfo").read())'), / - fuse\.glusterfs (?!.*default_permissions)/, 'names are cached');
+  for (let count = 1; count <= 8; count += 1) {
+    await client.save('cached.txt', `save ${count}`);
+    assert.equal(await run('print(open(path).read())'), `save ${count}\n`);
+  }
+  await client.request('DELETE', '/api/contents/cached.txt');
+  assert.equal(await run('done.set(); print(os.path.exists(path))'), 'False\n');
 }
 
 /** Another program fills the disk of the leader's host. */

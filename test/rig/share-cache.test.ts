@@ -1,26 +1,9 @@
 /** Hunts for stale reads on the caching mount, with the file model of `chaos mix` as the judge. Needs no cluster. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { checkDirectory, type Change, type ChangeCall, type ReadCall } from '../../src/verify/chaos/file-model.ts';
 import { slowTest } from '../extent.ts';
+import { countUnderLock, createHunt, everyChange, type Hunt } from './share-cache/hunt.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';
-
-type Planned = Change & { readonly keep?: 'linked' | 'open' };
-
-/** Every kind of change. Sizes repeat, because a new size alone invalidates cached pages. */
-const everyChange: readonly Planned[] = [
-  { kind: 'overwrite', file: 'a', data: 'v1' },
-  { kind: 'overwrite', file: 'a', data: 'v2' },
-  { kind: 'replace', file: 'a', data: 'v3' },
-  { kind: 'replace', file: 'a', data: 'v4', keep: 'linked' },
-  { kind: 'replace', file: 'a', data: 'v5', keep: 'open' },
-  { kind: 'rename', file: 'a', to: 'b' },
-  { kind: 'overwrite', file: 'a', data: 'v6' },
-  { kind: 'append', file: 'b', data: ' and more' },
-  { kind: 'truncate', file: 'b', size: 4 },
-  { kind: 'delete', file: 'a' },
-];
 
 describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs root' }, () => {
   const cleanup = new AsyncDisposableStack();
@@ -33,19 +16,7 @@ describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs 
   });
   after(() => cleanup.disposeAsync());
 
-  /** Creates a folder. The result applies changes in it, and returns the violations in its whole history. */
-  async function hunter(folder: string, shares = volume.shares): Promise<(planned: readonly Planned[]) => Promise<readonly string[]>> {
-    const views = shares.map((share) => join(share, folder));
-    await volume.sh(`mkdir ${views[0]}`);
-    const [changes, reads]: [ChangeCall[], ReadCall[]] = [[], []];
-    return async (planned) => {
-      const output = await python(join(import.meta.dirname, 'share-cache/hunt.py'), JSON.stringify(planned), ...views);
-      const history = JSON.parse(output) as { changes: ChangeCall[]; reads: ReadCall[] };
-      changes.push(...history.changes);
-      reads.push(...history.reads);
-      return checkDirectory(changes, reads).map(({ kind, detail }) => `${kind}: ${detail}`);
-    };
-  }
+  const hunter = (folder: string, shares = volume.shares): Promise<Hunt> => createHunt(volume, folder, shares);
 
   /** The brick keeps an older, shorter `a` and a `b` that no longer exists. */
   async function outdatedBrick(brick: number): Promise<void> {
@@ -80,16 +51,7 @@ describe('the caching mount', { skip: process.getuid?.() === 0 ? false : 'needs 
   });
 
   test('no increment under a POSIX lock is lost, although each agent keeps the file open', async () => {
-    const count = [
-      'import fcntl, os, sys',
-      'f = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)',
-      'for _ in range(20):',
-      '    fcntl.lockf(f, fcntl.LOCK_EX)',
-      '    os.pwrite(f, b"%04d" % (int(os.pread(f, 4, 0) or 0) + 1), 0)',
-      '    fcntl.lockf(f, fcntl.LOCK_UN)',
-    ].join('\n');
-    await Promise.all(volume.shares.map((share) => python('-c', count, `${share}/counter`)));
-    assert.equal((await volume.sh(`cat ${volume.shares[0]}/counter`)).trim(), '0060');
+    assert.equal(await countUnderLock(volume, volume.shares, 20), 60);
   });
 
   test('names and attributes come from the cache, but nothing can be opened on a dead mount', async () => {

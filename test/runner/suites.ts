@@ -52,7 +52,10 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['lab', { ...cpuBound, folders: ['labs'] }],
   ['sim', { ...cpuBound, folders: ['sim'], basic: /\/(cut-off|forming|headline|latency)\.test/ }],
   // Of the parallel files, only `routes` changes the host's network.
-  ['rig', { ...withClusters, folders: ['rig'], parallel: /\/(brick-crash|felix|packet-rules|routes|server-forwarding|share-cache)\.test/ }],
+  [
+    'rig',
+    { ...withClusters, folders: ['rig'], parallel: /\/(brick-crash|felix|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/ },
+  ],
   ['attacks', { ...withClusters, folders: ['attacks'] }],
   ['hosts', { ...withClusters, folders: ['hosts'] }],
   ['browser', { ...withClusters, folders: ['browser'], basic: /\/cluster\.test/, parallel: /(?<!\/cluster)\.test/, mode: 'alone' }],

@@ -53,6 +53,8 @@ export interface LocalCluster {
   readonly agents: readonly LocalAgent[];
   /** Whether all agents use one caching GlusterFS client. Absent if not, as in earlier releases. */
   readonly shareCache?: boolean;
+  /** Whether that client caches for less than a second, and holds writes back: `share-cache: 1s`. */
+  readonly hasWriteBehind?: boolean;
 }
 
 export interface ClusterPaths {

@@ -5,6 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { MachineError, RegentError, UsageError } from '../../domain/errors.ts';
 import { isClusterName } from '../../domain/settings.ts';
+import type { ShareCache } from '../../provision/storage.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
 import { readFormerDescription, readDescription, clusterPaths, type LocalCluster } from './description.ts';
@@ -34,7 +35,7 @@ export interface LocalSettings {
   /** The number of embedded Mesos masters. Default: 1. */
   readonly masters?: 1 | 3;
   /** Default: on for a new cluster; any other keeps what it had. */
-  readonly shareCache?: 'on' | 'off' | undefined;
+  readonly shareCache?: ShareCache | undefined;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -99,7 +100,8 @@ export function planCluster(
   const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'on' : shareCacheOf(previous));
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
-    ...(shareCache === 'on' && { shareCache: true }),
+    ...(shareCache !== 'off' && { shareCache: true }),
+    ...(shareCache === '1s' && { hasWriteBehind: true }),
     name: settings.name,
     runDir: run,
     stateDir: state,
@@ -131,7 +133,10 @@ export function planCluster(
   };
 }
 
-export const shareCacheOf = (cluster: LocalCluster | null): 'on' | 'off' => (cluster?.shareCache === true ? 'on' : 'off');
+export function shareCacheOf(cluster: LocalCluster | null): ShareCache {
+  if (cluster?.shareCache !== true) return 'off';
+  return cluster.hasWriteBehind === true ? '1s' : 'on';
+}
 
 /** Rejects changes to settings that are fixed while the cluster is up. */
 function refuseOtherSettings(settings: ClusterLayout, standing: LocalCluster): void {

@@ -1,8 +1,11 @@
 /** The GlusterFS clients of a local cluster: one per agent, or with `share-cache` one on the host for all agents. */
-import { cachedMountOptions, mountOptions } from '../../provision/storage.ts';
+import { cachedMountOptions, cacheSeconds, mountOptions, staleLimitMs } from '../../provision/storage.ts';
 import { agentFolders } from './agent-mounts.ts';
 import { bricksOf } from './bricks.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
+
+/** Leaves a tenth of the limit for the time that an answer takes to reach the cache. */
+const briefCacheSeconds = (0.9 * staleLimitMs) / 1_000;
 
 export interface ShareClient {
   readonly service: string;
@@ -28,7 +31,7 @@ export function shareClients(cluster: LocalCluster): readonly ShareClient[] {
     options: mountOptions,
   }));
   if (cluster.shareCache !== true) return clients;
-  const options = cachedMountOptions(bricks.length);
+  const options = cachedMountOptions(bricks.length, cluster.hasWriteBehind === true ? briefCacheSeconds : cacheSeconds);
   // It runs on the host, so that the loss of no agent takes the share from the others.
   return clients.slice(0, 1).map((first) => ({ ...first, service: 'share-host', home: null, agents, options }));
 }

@@ -58,6 +58,8 @@ export interface Deployment {
   readonly calico: Engine;
   /** `archive` is a path on every host. */
   readonly image: { readonly tag: string; readonly archive: string };
+  /** Absent if the share has no cache, as in earlier releases. It outlasts the key in cluster.yaml. */
+  readonly shareCache?: '1s';
   /** The keys of cluster.yaml as canonical text. Paths name the uploaded copies on the hosts. */
   readonly values: Readonly<Record<string, string>>;
 }

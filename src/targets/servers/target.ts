@@ -50,7 +50,8 @@ export function serversTarget(selection: DeployedSelection, { name, config }: Op
     },
     async startSettings() {
       const { refresh, deployment } = (await open()).servers;
-      return (await refresh().catch(deployment)).values;
+      const { values, shareCache = 'off' } = await refresh().catch(deployment);
+      return { ...values, 'share-cache': shareCache };
     },
     savedSettings: async () => ({}),
   };

@@ -1,6 +1,7 @@
 """
-hunt.py CHANGES FOLDER…: applies the changes through the folders in turn, and prints the history for the file model. The folders are
-views of one folder on the share. Every view is listed and read before and after each change, and by another thread throughout.
+hunt.py CHANGES STALE_MS FOLDER…: applies the changes through the folders in turn, and prints the history for the file model. The folders
+are views of one folder on the share. Every view is read before and after each change, and by another thread throughout. A
+change of a name is followed by a pause of STALE_MS.
 """
 
 import json
@@ -16,8 +17,9 @@ sys.path.append(str(Path(__file__).parents[3] / "src/verify/chaos"))
 import file_operation  # pyright: ignore[reportMissingImports]
 
 NAMES = ("a", "b")
+STALE_S = int(sys.argv[2]) / 1000
 # As from a working directory: a path through the mount's root costs a round trip, which can hide a race.
-views = {folder: f"/proc/self/fd/{os.open(folder, os.O_PATH)}" for folder in sys.argv[2:]}
+views = {folder: f"/proc/self/fd/{os.open(folder, os.O_PATH)}" for folder in sys.argv[3:]}
 changes: list[dict[str, Any]] = []
 reads: list[dict[str, Any]] = []
 done = threading.Event()
@@ -29,7 +31,9 @@ def now_ms() -> float:
 
 def read_all() -> None:
     for client, view in views.items():
-        os.listdir(view)
+        # A listing refreshes the cached names, which would hide a timeout that is too long.
+        if STALE_S == 0:
+            os.listdir(view)
         for name in NAMES:
             start = now_ms()
             content = file_operation.read(f"{view}/{name}")
@@ -54,6 +58,8 @@ def apply(change: dict[str, Any], client: str, held: ExitStack) -> None:
     start = now_ms()
     file_operation.run({**change, **paths})
     changes.append({"client": client, "change": change, "isAcknowledged": True, "startMs": start, "endMs": now_ms()})
+    if change["kind"] in ("replace", "rename", "delete"):
+        time.sleep(STALE_S)
 
 
 reader = threading.Thread(target=keep_reading, daemon=True)

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { volume } from '../../../src/provision/bricks.ts';
-import { cachedMountOptions, volumeOptions } from '../../../src/provision/storage.ts';
+import { cachedMountOptions, volumeOptions, type ShareCache } from '../../../src/provision/storage.ts';
 import { agentFolders } from '../../../src/targets/local/agent-mounts.ts';
 import { planCluster } from '../../../src/targets/local/settings.ts';
 import { clientAddresses } from '../../../src/targets/local/share-clients.ts';
@@ -27,24 +27,24 @@ export interface Volume {
   sh(script: string): Promise<string>;
   /** Runs the service as runit would. */
   mount(): Promise<void>;
-  /** Mounts the volume with the same options through a second client, of whose changes the first learns nothing. Returns the path. */
-  mountAgain(): Promise<string>;
+  /** Mounts the volume through another client, by default with the same options. No client learns of its changes. Returns the path. */
+  mountAgain(options?: readonly string[]): Promise<string>;
   killBrick(brick: number): Promise<void>;
   restartBricks(): Promise<void>;
   /** Runs the self-heal daemon until all bricks agree. */
   heal(): Promise<void>;
 }
 
-export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volume> {
+/** @param otherOptions of the volume */
+export async function createVolume(cleanup: AsyncDisposableStack, shareCache: ShareCache = 'on', otherOptions = {}): Promise<Volume> {
   const root = mkdtempSync(join(tmpdir(), 'regent-share-'));
   cleanup.defer(() => rmSync(root, { recursive: true, force: true }));
-  const planned = planCluster(trial, { standing: null, former: null, taken: [] });
+  const planned = planCluster({ ...trial, shareCache }, { standing: null, former: null, taken: [] });
   const agents = planned.agents.map((agent) => ({ ...agent, storageDir: join(root, agent.name) }));
   const cluster = { ...planned, agents, runDir: root, logDir: join(root, 'log') };
   const folders = agents.map((agent) => agentFolders(cluster, agent));
   const shares = folders.map(({ share }) => share);
-  const otherShare = join(root, 'other');
-  for (const folder of [...shares, otherShare, ...folders.map(({ rawShare }) => rawShare)]) mkdirSync(folder, { recursive: true });
+  for (const folder of [...shares, ...folders.map(({ rawShare }) => rawShare)]) mkdirSync(folder, { recursive: true });
   addStorageServices(cluster, join(root, 'service'));
 
   // The shell is the namespace's init: it reaps the daemons, and they die with it.
@@ -60,7 +60,8 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
 
   const server = agents[0]?.address ?? '';
   const options = {
-    ...volumeOptions({ brickDisksMib: [1_000, 1_000, 1_000], clients: clientAddresses(cluster) }),
+    ...volumeOptions({ brickDisksMib: [1_000, 1_000, 1_000], clients: clientAddresses(cluster), hasWriteBehind: shareCache === '1s' }),
+    ...otherOptions,
     // A busy machine must not disconnect the client.
     'network.ping-timeout': '60',
     // A returning brick stays out of date.
@@ -75,8 +76,8 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
     gluster --mode=script volume set ${volume} ${Object.entries(options).flat().join(' ')}
     gluster --mode=script volume start ${volume}`);
 
-  const isConnected = (brick: number, value: 0 | 1): string =>
-    `grep -qx 'connected = ${value}' ${shares[0]}/.meta/graphs/active/${volume}-client-${brick}/private`;
+  const isConnected = (brick: number, value: 0 | 1, share = shares[0]): string =>
+    `grep -qx 'connected = ${value}' ${share}/.meta/graphs/active/${volume}-client-${brick}/private`;
   const awaitConnections = async (): Promise<void> => {
     await eventually('the client is connected', [0, 1, 2].map((brick) => isConnected(brick, 1)).join(' && '));
   };
@@ -91,9 +92,10 @@ export async function createVolume(cleanup: AsyncDisposableStack): Promise<Volum
       await awaitConnections();
     },
     killClient: `kill -KILL $(cat ${root}/client.pid); while stat --file-system ${shares[0]} >/dev/null 2>&1; do sleep 0.05; done`,
-    async mountAgain(): Promise<string> {
-      await sh(`glusterfs ${cachedMountOptions(3).map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
-      await eventually('the second client is mounted', `mountpoint ${otherShare}`);
+    async mountAgain(mountOptions = cachedMountOptions(3)): Promise<string> {
+      const otherShare = mkdtempSync(join(root, 'other-'));
+      await sh(`glusterfs ${mountOptions.map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
+      await eventually('the other client is connected', [0, 1, 2].map((brick) => isConnected(brick, 1, otherShare)).join(' && '));
       return otherShare;
     },
     async killBrick(brick: number): Promise<void> {

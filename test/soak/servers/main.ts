@@ -22,7 +22,7 @@ program
   .name('npm run soak --')
   .addArgument(new Argument('[scenario...]', 'default: all').choices([...scenarios.keys(), 'restore']))
   .addOption(new Option('--debian <release>', 'of the control hosts').choices(['12', '13']).default('12'))
-  .option('--seed <number>', 'for mixed', wholeNumber, randomInt(1e6))
+  .option('--seed <number>', 'for storage and mixed', wholeNumber, randomInt(1e6))
   .option('--faults <number>', 'for mixed', wholeNumber, 25)
   .parse();
 const { debian, seed, faults } = program.opts<{ debian: string; seed: number; faults: number }>();

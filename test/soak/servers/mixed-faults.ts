@@ -51,7 +51,34 @@ const hostFaults: readonly Fault[] = [
   { name: '20 ms delay', inject: ({ site }) => site.network.setDelay(20), revert: ({ site }) => site.network.setDelay(0) },
 ];
 
+/** Each fault that affects the share, once for each of three seeds. */
+export const storageFaults: Scenario = {
+  checksFiles: true,
+  async run(stage) {
+    const { site, cluster, user, log } = stage;
+    const faults: readonly Fault[] = [
+      { name: 'kill the brick', inject: signal('KILL', 'glusterd') },
+      { name: 'kill the storage client', inject: signal('KILL', 'share') },
+      ...hostFaults.filter(({ name }) => name.startsWith('partition')),
+    ];
+    for (const seed of [stage.seed, stage.seed + 1, stage.seed + 2]) {
+      const random = new Random(seed);
+      const first = random.int(0, faults.length - 1);
+      for (const fault of [...faults.slice(first), ...faults.slice(0, first)]) {
+        const server = random.pick(site.servers);
+        log(`seed ${seed}, ${server.name}: ${fault.name}`);
+        await fault.inject(stage, server);
+        await delay(random.int(5_000, 10_000));
+        await fault.revert?.(stage, server);
+        await user.saved();
+        await cluster.redundant();
+      }
+    }
+  },
+};
+
 export const mixedFaults: Scenario = {
+  checksFiles: true,
   async run(stage) {
     const { site, cluster, user, seed, faultCount, log } = stage;
     const random = new Random(seed);

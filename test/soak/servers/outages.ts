@@ -21,6 +21,7 @@ async function powerCycle(stage: Stage, server: Server): Promise<void> {
 }
 
 export const eachHost: Scenario = {
+  checksFiles: true,
   async run(stage) {
     for (const server of stage.site.servers) await powerCycle(stage, server);
   },
@@ -40,6 +41,7 @@ export const allHosts: Scenario = {
 
 /** The user can still reach the isolated host, which has the floating address and the old Jupyter. */
 export const partition: Scenario = {
+  checksFiles: true,
   async run(stage) {
     const worst = await arrangeWorstHost(stage.cluster);
     await stage.site.network.partition(worst.name);

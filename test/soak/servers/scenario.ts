@@ -15,6 +15,8 @@ export interface Stage {
 
 /** Starts and ends with three running servers. The user works throughout, and `verify` follows. */
 export interface Scenario {
+  /** Whether every host also changes and reads files, which the file model checks. */
+  readonly checksFiles?: boolean;
   run(stage: Stage): Promise<void>;
   check?(experience: Experience): void;
 }

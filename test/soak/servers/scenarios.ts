@@ -1,8 +1,9 @@
+import { checkFilesDuring } from '../../hosts/site/file-workload.ts';
 import { describeExperience } from '../../hosts/site/user.ts';
 import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceHost, upgrade } from './changes.ts';
 import { debianPackages, egress } from './environment.ts';
 import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrites } from './infrastructure.ts';
-import { mixedFaults } from './mixed-faults.ts';
+import { mixedFaults, storageFaults } from './mixed-faults.ts';
 import { allHosts, delayed, eachHost, partition } from './outages.ts';
 import type { Scenario, Stage } from './scenario.ts';
 
@@ -24,16 +25,20 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['load-balancer', loadBalancer],
   ['egress', egress],
   ['packages', debianPackages],
+  ['storage', storageFaults],
   ['mixed', mixedFaults],
 ]);
 
 export async function play(scenario: Scenario, stage: Stage): Promise<void> {
-  const { cluster, user, log } = stage;
+  const { cluster, client, user, log } = stage;
   await cluster.redundant();
-  const experience = await user.worksDuring(async () => {
+  const run = async (): Promise<void> => {
     await scenario.run(stage);
     await cluster.redundant();
-  });
+  };
+  const experience = await user.worksDuring(async () =>
+    scenario.checksFiles === true ? log(await checkFilesDuring(cluster, client, run)) : run(),
+  );
   log(describeExperience(experience));
   scenario.check?.(experience);
   await cluster.verify();

@@ -29,7 +29,9 @@ test('a host may have a user, a port and another address', () => {
   assert.deepEqual(entry, { ssh: 'me@a.example:2222', user: 'me', hostname: 'a.example', port: 2222, address: '192.0.2.1' });
 });
 
-test('servers accept share-cache only as off', () => {
+test("servers accept share-cache as off, or as 1s for Regent's own storage", () => {
+  assert.equal(read(`${minimal}share-cache: 1s\n`).settings.shareCache, '1s');
+  assert.throws(() => read(`${minimal}share-cache: 1s\nstorage: /srv\n`), /share-cache.*storage/);
   for (const off of ['off', 'false']) assert.equal(read(`${minimal}share-cache: ${off}\n`).settings.shareCache, 'off');
   for (const on of ['on', 'true']) assert.throws(() => read(`${minimal}share-cache: ${on}\n`), /share-cache.*stale files/);
 });

@@ -66,7 +66,7 @@ const isAllowed: Readonly<Record<string, (text: string) => boolean>> = {
   checkpoints: (value) => ['opt-in', 'all'].includes(value),
   'keep-outputs': (value) => ['on', 'off'].includes(value),
   'versions-size': integerIn(0, 1024 ** 2),
-  'share-cache': (value) => ['on', 'off'].includes(value),
+  'share-cache': (value) => ['on', 'off', '1s'].includes(value),
   standby: (value) => ['warm', 'cold'].includes(value),
   standbys: integerIn(0, 2),
   masters: (value) => ['1', '3'].includes(value),

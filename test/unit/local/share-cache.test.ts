@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { LocalCluster } from '../../../src/targets/local/description.ts';
 import { serviceNames } from '../../../src/targets/local/services.ts';
-import { planCluster, type HostState } from '../../../src/targets/local/settings.ts';
+import { planCluster, shareCacheOf, type HostState } from '../../../src/targets/local/settings.ts';
 import { clientAddresses, resolveShareService } from '../../../src/targets/local/share-clients.ts';
 import { addStorageServices } from '../../../src/targets/local/storage.ts';
 import { trial } from './trial.ts';
 
-const plan = (shareCache?: 'on' | 'off', host: Partial<HostState> = {}): LocalCluster =>
+const plan = (shareCache?: 'on' | 'off' | '1s', host: Partial<HostState> = {}): LocalCluster =>
   planCluster({ ...trial, shareCache }, { standing: null, former: null, taken: [], ...host });
 
 /** The scripts of the storage clients by service, with /RUN for the cluster's run folder. */
@@ -40,6 +40,14 @@ test('share-cache changes a stopped cluster, and a running one refuses', () => {
   assert.equal(plan('off', { former: plan('on') }).shareCache, undefined);
   assert.throws(() => plan('on', { standing: plan('off') }), /--share-cache: the cluster trial has off, not on/);
   assert.throws(() => plan('off', { standing: plan('on') }), /--share-cache: the cluster trial has on, not off/);
+});
+
+test('1s is kept, and caches for less than a second in the one client', (t) => {
+  assert.equal(shareCacheOf(plan(undefined, { former: plan('1s'), hasData: true })), '1s');
+  assert.equal(plan('on', { former: plan('1s') }).hasWriteBehind, undefined);
+  assert.throws(() => plan('on', { standing: plan('1s') }), /the cluster trial has 1s, not on/);
+  assert.match(clientScripts(t, plan('1s'))['share-host'] ?? '', /--attribute-timeout=0\.9 --entry-timeout=0\.9 /);
+  assert.match(clientScripts(t, plan('on'))['share-host'] ?? '', /--attribute-timeout=600 --entry-timeout=600 /);
 });
 
 test('with the cache, one client serves every agent, and the volume admits no other', (t) => {

@@ -89,9 +89,9 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
     allowed: 'an absolute path',
     commands: ['run'],
   }),
-  setting('shareCache', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
-    help: 'all agents use one caching mount of the share (default: on for a new local cluster, otherwise unchanged)',
-    commands: ['up', 'rig'],
+  setting('shareCache', withAliases(oneOf('on', 'off', '1s'), { ...offAliases, true: 'on', yes: 'on' }), {
+    help: 'how the share is cached (default: on for a new local cluster, 1s for a new deployment, otherwise unchanged)',
+    commands: ['up', 'rig', 'deploy'],
   }),
   setting('collectAddresses', onOff, {
     help: "release the addresses that this cluster's containers leak (default: on with network-policy write)",

@@ -20,6 +20,7 @@ import { logTail } from '../service-logs.ts';
 import { addService, isRunning, startService } from '../services.ts';
 import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
+import { shareCacheOf } from '../settings.ts';
 import { measureStalls } from '../stalls.ts';
 import { storageProblems } from '../storage-health.ts';
 import { provisionCluster } from '../up.ts';
@@ -116,7 +117,7 @@ export async function startCluster(
     inspect: await inspectAddress(settings.inspect, plan.addresses['inspect']),
     calicoBinDir: cluster.calicoBinDir,
     // An earlier release refuses to take over a cluster with a setting that it does not know. It must do so only if the cache is on.
-    shareCache: cluster.shareCache === true ? 'on' : undefined,
+    shareCache: cluster.shareCache === true ? shareCacheOf(cluster) : undefined,
     storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };

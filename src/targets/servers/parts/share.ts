@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { MachineError } from '../../../domain/errors.ts';
 import { volume } from '../../../provision/bricks.ts';
 import { chownShare } from '../../../provision/owned-folder.ts';
-import { mountOptions } from '../../../provision/storage.ts';
+import { mountOptions, nameCachingMountOptions } from '../../../provision/storage.ts';
 import { isControlHost, type Deployment } from '../deployment.ts';
 import type { Part, Placement } from '../part.ts';
 import { unitName } from '../paths.ts';
@@ -17,13 +17,13 @@ import { dropLegacyOption } from './gluster/versions.ts';
 import { highPriority, script, seeLog } from './support.ts';
 import { succeeds } from '../../../util/attempt.ts';
 
-const clientOptions = [
+const clientOptions = ({ shareCache }: Deployment): readonly string[] => [
   '--no-daemon',
   '--secure-mgmt',
   '--log-level=WARNING',
   '--log-file=-',
   '--fuse-mountopts=nosuid,nodev',
-  ...mountOptions,
+  ...(shareCache === '1s' ? nameCachingMountOptions : mountOptions),
   `--volfile-id=/${volume}`,
 ];
 
@@ -63,7 +63,7 @@ export const share: Part = {
       description: `Shared storage of ${name}`,
       program: {
         command: usesGluster(deployment)
-          ? action('gluster', glusterLayout(paths).enter, 'glusterfs', ...clientOptions)
+          ? action('gluster', glusterLayout(paths).enter, 'glusterfs', ...clientOptions(deployment))
           : action('bind', siteShare(deployment)),
       },
       unit: { After: [...networkUnits(name), usesGluster(deployment) ? unitName(name, 'glusterd') : 'remote-fs.target'] },

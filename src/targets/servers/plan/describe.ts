@@ -50,6 +50,7 @@ function settingChanges({ fleet, target: { deployment: after } }: Plan): readonl
     ...Object.keys({ ...before.values, ...after.values })
       .filter((flag) => before.values[flag] !== after.values[flag])
       .map((flag) => `change ${flag} from ${shown(before.values[flag])} to ${shown(after.values[flag])}`),
+    ...(before.shareCache === after.shareCache ? [] : ['warning: each host remounts the share, which invalidates its open files']),
   ];
 }
 

@@ -83,7 +83,14 @@ export function requireDeployable(file: ClusterFile): void {
     );
   for (const [flag, next] of Object.entries(inapplicable)) if (flag in values) refuse(file, flag, 'does not apply to a deployment', next);
   if (settings.shareCache === 'on')
-    refuse(file, 'share-cache', 'a cache on each server would return stale files', 'Remove the key: only a local cluster has the cache.');
+    refuse(file, 'share-cache', 'a cache on each server would return stale files', 'Use 1s or off: only a local cluster has on.');
+  if (settings.shareCache === '1s' && settings.storage !== undefined)
+    refuse(
+      file,
+      'share-cache',
+      'cannot be combined with storage',
+      "Remove the key, and set the caching in the file system's mount options.",
+    );
   if (values['tls'] === 'false') refuse(file, 'tls', 'the gateways always use TLS', 'Remove the key.');
   for (const [one, other] of exclusive)
     if (one in values && other in values) refuse(file, other, `cannot be combined with ${one}`, 'Remove one of them.');

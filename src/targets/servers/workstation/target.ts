@@ -13,6 +13,7 @@ import type { Engine, Secrets } from '../deployment.ts';
 import { fromBase64 } from '../facts.ts';
 import { hostPaths } from '../paths.ts';
 import type { Fleet } from '../plan/fleet.ts';
+import { shareCacheFor } from '../plan/share-cache.ts';
 import type { Target } from '../plan/target.ts';
 import type { Artifact } from '../server.ts';
 import { RegentError, errorMessageOf } from '../../../domain/errors.ts';
@@ -32,6 +33,7 @@ import { resolveEnginePackage, type PackageRequest } from './engine-package.ts';
 export interface TargetRequest extends Pick<Fleet, 'record' | 'secrets'>, PackageRequest {
   /** Use this workstation's image even if the deployed one has the same inputs, as after `image --renew`. */
   readonly prefersLocalImage: boolean;
+  readonly isRestore?: boolean;
   readonly warn: (message: string) => void;
 }
 
@@ -69,6 +71,7 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
       mesos: mesos.engine,
       calico: calico.engine,
       image: imageOnHosts(paths, tag),
+      ...(shareCacheFor(file.settings, record?.deployment, request.isRestore === true) === '1s' && { shareCache: '1s' }),
       values: Object.fromEntries(values),
     },
   };

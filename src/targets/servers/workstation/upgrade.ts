@@ -1,6 +1,7 @@
 /** `upgrade` for servers: a deploy that may change only the version and the image. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Plan } from '../plan/plan.ts';
+import { shareCacheAdvice } from '../plan/share-cache.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Output } from '../../../util/output.ts';
@@ -34,6 +35,6 @@ function toUpgrade({ fleet: { record }, target, stages }: Plan, steps: readonly 
     to: version,
     strategy: isCurrent ? 'none' : 'rolling',
     steps: isCurrent ? [] : steps,
-    notes: [],
+    notes: isCurrent ? [] : shareCacheAdvice(target.deployment),
   };
 }

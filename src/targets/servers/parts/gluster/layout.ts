@@ -4,7 +4,7 @@ import type { Deployment } from '../../deployment.ts';
 import type { HookContext } from '../../part.ts';
 import type { HostPaths } from '../../paths.ts';
 
-export const usesGluster = ({ values }: Deployment): boolean => values['storage'] === undefined;
+export const usesGluster = ({ values }: Pick<Deployment, 'values'>): boolean => values['storage'] === undefined;
 
 interface GlusterLayout {
   /** Contains the brick, glusterd's state and the logs. */
