@@ -22,7 +22,7 @@ export default async function measure(): Promise<readonly Row[]> {
   const plain = await timePlainJupyter();
   const previous = await timeCluster(release);
   const current = await timeCluster(thisCheckout, idleMs);
-  return tableOf({ plain, previous, current }, { hasTargets: true });
+  return tableOf({ plain, previous, current });
 }
 
 async function timeCluster(checkout: string, idleForMs?: number): Promise<Samples> {

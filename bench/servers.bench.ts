@@ -1,22 +1,16 @@
 /** The targets of a deployment on three servers. REGENT_BENCH_PARTS selects among them, and REGENT_BENCH_ROUNDS sets the repetitions. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ClusterStatus } from '../src/domain/status.ts';
-import { containerProcesses, killAll } from '../test/hosts/site/container-processes.ts';
-import type { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
 import { User } from '../test/hosts/site/user.ts';
-import { arrangeWorstHost } from '../test/hosts/site/worst-host.ts';
-import { until } from '../test/deadline.ts';
 import { withDeployment, type Deployed } from './deployed.ts';
 import type { LimitName } from './goals.ts';
 import { spread } from './own-cluster.ts';
 import { withReferenceCluster } from './reference-cluster.ts';
 import type { Row } from './run.ts';
+import { cutWorstHost, killLeader, settleMs } from './server-faults.ts';
 
 const { REGENT_BENCH_PARTS, REGENT_BENCH_ROUNDS } = process.env;
 const rounds = Number(REGENT_BENCH_ROUNDS ?? 5);
-/** The time that standby daemons and Jupyters need to load. */
-const settleMs = 10_000;
 const outageMinutes = 5;
 
 export const parts = new Map([
@@ -65,38 +59,13 @@ async function repeatDeploy({ cluster, deployMs }: Deployed): Promise<readonly R
   ];
 }
 
-/** Resolves to the time at which a save has succeeded and a cell has then run in a new kernel. */
-async function usableAtMs(client: JupyterClient): Promise<number> {
-  await until(
-    'a save succeeds',
-    () =>
-      client.save('bench.txt', 'saved').then(
-        () => true,
-        () => false,
-      ),
-    120_000,
-    20,
-  );
-  await until('a cell runs', async () => (await client.runCell('print(6 * 7)').catch(String)) === '42\n', 120_000, 20);
-  return performance.now();
-}
-
 async function cutPower({ cluster, client }: Deployed): Promise<readonly Row[]> {
-  const { site } = cluster;
   const usableMs: number[] = [];
   const votersMs: number[] = [];
   for (let round = 1; round <= rounds; round += 1) {
-    await arrangeWorstHost(cluster);
-    await delay(settleMs);
-    const worst = await arrangeWorstHost(cluster);
-    await client.save('bench.txt', 'before the cut');
-    const cutAtMs = performance.now();
-    await site.cut(worst);
-    const [usable, voters] = await Promise.all([usableAtMs(client), cluster.healthy().then(() => performance.now())]);
-    usableMs.push(usable - cutAtMs);
-    votersMs.push(voters - cutAtMs);
-    process.stderr.write(`  cut ${round}, ${worst.name}: usable ${seconds(usable - cutAtMs)}, voters ${seconds(voters - cutAtMs)}\n`);
-    await worst.host.boot();
+    const { usable, voters } = await cutWorstHost(cluster, client);
+    usableMs.push(usable);
+    votersMs.push(voters);
   }
   await cluster.redundant();
   await cluster.verify();
@@ -104,17 +73,6 @@ async function cutPower({ cluster, client }: Deployed): Promise<readonly Row[]> 
     inSeconds(`${rounds} power cuts, until a save succeeds and a cell runs`, usableMs, 'servers.usable'),
     inSeconds('The same, until three voters', votersMs, 'servers.voters'),
   ];
-}
-
-async function killLeader(client: JupyterClient, healthy: () => Promise<ClusterStatus>): Promise<number> {
-  await delay(settleMs);
-  const { containers, leader } = await healthy();
-  const pids = containerProcesses(containers.find(({ taskId }) => taskId === leader));
-  const killedAtMs = performance.now();
-  killAll(pids);
-  const tookMs = (await usableAtMs(client)) - killedAtMs;
-  await until('the leader is replaced', async () => (await healthy()).containers.every(({ taskId }) => taskId !== leader), 60_000, 500);
-  return tookMs;
 }
 
 function killLeaders({ cluster, client }: Deployed): Promise<readonly Row[]> {

@@ -13,6 +13,7 @@ from typing import Any
 from IPython.core.getipython import get_ipython
 
 ARCHIVE = "/tmp/everyday.tar"
+COMMIT = "git -c user.name=a -c user.email=a@example.org commit -q"
 Times = dict[str, float]
 
 
@@ -23,18 +24,35 @@ def shell_ms(script: str) -> float:
 
 
 def create_repository(files: int) -> Times:
+    return unpack(files) | commit_all()
+
+
+def unpack(files: int) -> Times:
     with tarfile.open(ARCHIVE, "w") as archive:
         for number in range(files):
             content = f"x = {number}\n".encode() * 300
             entry = tarfile.TarInfo(f"repository/p{number % 25}/q/m{number}.py")
             entry.size, entry.mtime = len(content), 10**9
             archive.addfile(entry, io.BytesIO(content))
-    unpack = shell_ms(f"tar -xf {ARCHIVE}")
+    return {"unpack": shell_ms(f"tar -xf {ARCHIVE}")}
+
+
+def commit_all() -> Times:
     shell_ms("git init -q -b main repository")
-    commit = shell_ms("cd repository && git add . && git -c user.name=a -c user.email=a@example.org commit -qm files")
+    commit = shell_ms(f"cd repository && git add . && {COMMIT} -m files")
     # git rereads files that are as new as its index.
     time.sleep(2)
-    return {"unpack": unpack, "commit": commit}
+    return {"commit": commit}
+
+
+def commit_one() -> Times:
+    return {"commitOne": shell_ms(f"cd repository && echo 'y = 1' >>p1/q/m1.py && {COMMIT} -am change")}
+
+
+def write_in_pieces(megabytes: int) -> Times:
+    elapsed = shell_ms(f"dd if=/dev/zero of=pieces bs=8k count={megabytes * 128} conv=fsync status=none")
+    os.unlink("pieces")
+    return {"pieces": elapsed}
 
 
 def status() -> Times:

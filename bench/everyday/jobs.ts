@@ -29,20 +29,13 @@ export async function timeJobs(client: JupyterClient, idleMs?: number): Promise<
   const record = (times: Partial<Record<Measurement, number>>): void => {
     for (const [job, ms] of Object.entries(times)) (samples[job as Measurement] ??= []).push(ms);
   };
-  // Without a path, the kernel would work on the container's own disk.
-  const { id: kernel } = JSON.parse(String(await client.request('POST', '/api/kernels', { path: '' }))) as { id: string };
-  const call = async (expression: string): Promise<Partial<Record<Job, number>>> => {
-    const output = await client.runInKernel(kernel, `print("\\n" + __import__("json").dumps(${expression}))`);
-    const result = /^\{.*\}$/m.exec(output) ?? assert.fail(`${expression} printed: ${output}`);
-    return JSON.parse(result[0]) as never;
-  };
+  const call = await loadJobs(client);
   const list = async (): Promise<number> => {
     const { ms, body } = await timeRequest(client, 'GET', 'many');
     assert.equal((JSON.parse(body) as { content: unknown[] }).content.length, sizes.listed);
     return ms;
   };
 
-  await client.runInKernel(kernel, readFileSync(join(import.meta.dirname, 'jobs.py'), 'utf8'));
   await uploadWheels(client);
   await call('install_pandas()');
   await call(`create_folder(${sizes.listed})`);
@@ -63,9 +56,21 @@ export async function timeJobs(client: JupyterClient, idleMs?: number): Promise<
   if (idleMs !== undefined) {
     await call(`create_repository(${sizes.tracked})`);
     await delay(idleMs);
-    record({ idleStatus: (await call('status()')).status ?? Number.NaN, idleList: await list() });
+    record({ idleStatus: (await call('status()'))['status'] ?? Number.NaN, idleList: await list() });
   }
   return samples;
+}
+
+/** Starts a kernel with jobs.py. The result evaluates a call of one of its functions, and resolves to the milliseconds by job. */
+export async function loadJobs(client: JupyterClient): Promise<(expression: string) => Promise<Partial<Record<string, number>>>> {
+  // Without a path, the kernel would work on the container's own disk.
+  const { id: kernel } = JSON.parse(String(await client.request('POST', '/api/kernels', { path: '' }))) as { id: string };
+  await client.runInKernel(kernel, readFileSync(join(import.meta.dirname, 'jobs.py'), 'utf8'));
+  return async (expression) => {
+    const output = await client.runInKernel(kernel, `print("\\n" + __import__("json").dumps(${expression}))`);
+    const result = /^\{.*\}$/m.exec(output) ?? assert.fail(`${expression} printed: ${output}`);
+    return JSON.parse(result[0]) as never;
+  };
 }
 
 export async function timeRequest(

@@ -29,7 +29,7 @@ const idleJobs = [
 ] as const;
 
 /** The cells for the docs are the job, plain JupyterLab, the previous release and this one. */
-export function tableOf(results: Results, { hasTargets }: { readonly hasTargets: boolean }): readonly Row[] {
+export function tableOf(results: Results): readonly Row[] {
   const of = (subject: keyof Results, job: Measurement): ReturnType<typeof spread> => spread(results[subject][job] ?? []);
   const compared = jobs.map(([job, what, baseline]): Row => {
     const [plain, previous, current] = [of('plain', job), of('previous', job), of('current', job)];
@@ -37,7 +37,7 @@ export function tableOf(results: Results, { hasTargets }: { readonly hasTargets:
       what: `${what}, against ${baseline === 'plain' ? 'plain' : previousRelease}`,
       measured: `${current.text}; plain ${plain.medianMs} ms, ${previousRelease} ${previous.medianMs} ms`,
       ratio: of(baseline, job).medianMs / current.medianMs,
-      ...(hasTargets && { figure: [`everyday.${job}`, current.medianMs / of(baseline, job).medianMs] }),
+      figure: [`everyday.${job}`, current.medianMs / of(baseline, job).medianMs],
       cells: [what, plain.text, previous.text, current.text],
     };
   });

@@ -49,10 +49,11 @@ test('a repair ends when three voters without the killed member all have the new
 });
 
 test('the everyday table compares each job with its own baseline', () => {
-  const rows = tableOf(
-    { plain: { save: [10], status: [1] }, previous: { save: [90], status: [800] }, current: { save: [20], status: [100], idleList: [5] } },
-    { hasTargets: true },
-  );
+  const rows = tableOf({
+    plain: { save: [10], status: [1] },
+    previous: { save: [90], status: [800] },
+    current: { save: [20], status: [100], idleList: [5] },
+  });
   const find = (what: string): unknown[] => rows.filter((row) => row.what.startsWith(what)).map(({ figure }) => figure);
   assert.deepEqual(
     [find('Save'), find('`git status`'), find('The listing')],

@@ -1,0 +1,45 @@
+/** What a job costs on test hosts, besides time. */
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { volume } from '../../src/provision/bricks.ts';
+import { glusterLayout } from '../../src/targets/servers/parts/gluster/layout.ts';
+import { hostPaths } from '../../src/targets/servers/paths.ts';
+import type { DeployedCluster } from '../../test/hosts/site/deployed-cluster.ts';
+
+export interface Counters {
+  /** Sent to the three bricks by the client of Jupyter's host. */
+  readonly requests: number;
+  /** Clock ticks of CPU time. */
+  readonly wireguardTicks: number;
+  readonly busyTicks: number;
+}
+
+const sum = (values: readonly (string | number | undefined)[]): number => values.reduce<number>((total, each) => total + Number(each), 0);
+
+/** The result reads the counters, which only grow while no fault strikes. */
+export async function meterOf(cluster: DeployedCluster): Promise<() => Promise<Counters>> {
+  const { containers, leader } = await cluster.healthy();
+  const agent = containers.find(({ taskId }) => taskId === leader)?.agent;
+  const { servers } = cluster.site;
+  const graph = join(glusterLayout(hostPaths(cluster.name)).share, '.meta/graphs/active');
+  const clients = servers
+    .filter(({ name }) => name === agent)
+    .flatMap(({ host }) => [0, 1, 2].map((brick) => host.path(join(graph, `${volume}-client-${brick}/private`))));
+  const tunnels = await Promise.all(
+    servers.map(
+      async ({ host }) =>
+        (await host.sh('pidof wireguard-go wireguard || true')).match(/\d+/g)?.map((pid) => host.path(`/proc/${pid}/stat`)) ?? [],
+    ),
+  );
+  return async () => {
+    const states = await Promise.all(clients.map((file) => readFile(file, 'utf8')));
+    // The fields are user, nice, system, idle, iowait, irq and softirq.
+    const machine = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 8);
+    return {
+      requests: sum(states.map((state) => /^msgs_sent = (\d+)/m.exec(state)?.[1])),
+      wireguardTicks: sum(tunnels.flat().flatMap((file) => readFileSync(file, 'utf8').split(' ').slice(13, 15))),
+      busyTicks: sum(machine.toSpliced(3, 2)),
+    };
+  };
+}
