@@ -35,9 +35,6 @@ export const nameCachingMountOptions: readonly string[] = [
   '--negative-timeout=0',
   // The client checks permissions. The kernel would fetch the attributes of each folder in every path to do so.
   '--acl',
-  // The kernel drops changed pages itself. It skips that if this invalidation arrives meanwhile, and can then read a page that is not
-  // dropped yet, even under a lock. The price is that an overwrite which preserves size and mtime goes unnoticed.
-  '--xlator-option=*-md-cache.global-cache-invalidation=off',
 ];
 
 /** With `on`, no change bypasses the cache, so this bounds only how long it hides a failed operation's effect, or outlives its client. */
@@ -96,12 +93,12 @@ export interface Volume {
   readonly brickDisksMib: readonly number[];
   /** The addresses that may mount it. */
   readonly clients: readonly string[];
-  /** Only for a volume with one client, whose reads wait for the writes that it holds back. */
-  readonly hasWriteBehind?: boolean;
+  /** Set if the volume has only one client. Its reads wait for the writes that it holds back. */
+  readonly onlyClient?: { readonly hasWriteBehind: boolean } | undefined;
 }
 
 /** `up` also applies these to an existing volume. */
-export function volumeOptions({ brickDisksMib, clients, hasWriteBehind = false }: Volume): Readonly<Record<string, string>> {
+export function volumeOptions({ brickDisksMib, clients, onlyClient }: Volume): Readonly<Record<string, string>> {
   const replicas = brickDisksMib.length;
   return {
     // The number of seconds for which a lost brick blocks clients. The default is 42.
@@ -121,12 +118,17 @@ export function volumeOptions({ brickDisksMib, clients, hasWriteBehind = false }
     'performance.open-behind': 'off',
     // `close` waits for the writes, and reports their errors.
     'performance.flush-behind': 'off',
-    'performance.write-behind': hasWriteBehind ? 'on' : 'off',
+    'performance.write-behind': onlyClient?.hasWriteBehind === true ? 'on' : 'off',
     // With a timeout of 0 md-cache serves nothing. It invalidates cached pages when ctime changes, which covers an overwrite that
     // preserves size and mtime (`cp -p`).
     'performance.stat-prefetch': 'on',
     'performance.md-cache-timeout': '0',
     'performance.global-cache-invalidation': 'on',
+    // That invalidation is asynchronous. If a read's own check for changes triggers it, the kernel skips the check, and can read a page
+    // that is not dropped yet. So the bricks trigger it with the write, in every client that has used the file in the last 10 minutes.
+    'features.cache-invalidation': onlyClient === undefined ? 'on' : 'off',
+    'features.cache-invalidation-timeout': '600',
+    'performance.cache-invalidation': onlyClient === undefined ? 'on' : 'off',
     // Containers can route to the agents' network, so allow only the agents' own addresses to mount.
     'auth.allow': clients.join(','),
     // Leaves the host 2 GiB, or a tenth of the smallest disk if that is less.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { nameCachingMountOptions, staleLimitMs } from '../../src/provision/storage.ts';
+import { mountOptions, nameCachingMountOptions, staleLimitMs } from '../../src/provision/storage.ts';
 import { slowTest } from '../extent.ts';
 import { countUnderLock, createHunt, everyChange } from './share-cache/hunt.ts';
 import { createVolume, type Volume } from './share-cache/volume.ts';
@@ -18,7 +18,7 @@ describe('a client on each server', { skip }, () => {
 
   before(async () => {
     // As on servers, the bricks check no permissions.
-    volume = await createVolume(cleanup, 'on', { 'features.acl': 'off' });
+    volume = await createVolume(cleanup, 'off', { 'features.acl': 'off' });
     one = await volume.mountAgain(nameCachingMountOptions);
     other = await volume.mountAgain(nameCachingMountOptions);
     lasting = await volume.mountAgain([...nameCachingMountOptions, '--entry-timeout=600']);
@@ -66,13 +66,22 @@ describe('a client on each server', { skip }, () => {
     assert.equal(await countUnderLock(volume, [one, lasting], 3), 6);
   });
 
-  test('reads each write of another client through an open descriptor', async () => {
+  test("reads another client's last write under a lock, through a descriptor that stays open, also without the cache", async () => {
     const program = `
-import os, sys
-writer = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT); reader = os.open(sys.argv[2], os.O_RDONLY)
-values = [b"%04d" % k for k in range(1000)]
-print(sum(os.pwrite(writer, value, 0) and os.pread(reader, 4, 0) != value for value in values))`;
-    assert.equal(await volume.run('python3', '-IBS', '-c', program, `${one}/open`, `${other}/open`), '0\n');
+import fcntl, os, sys
+writer = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT); reader = os.open(sys.argv[2], os.O_RDWR)
+def locked(file, call, *args):
+    fcntl.lockf(file, fcntl.LOCK_EX); result = call(file, *args); fcntl.lockf(file, fcntl.LOCK_UN); return result
+print(sum(locked(writer, os.pwrite, b"%04d" % k, 0) and int(locked(reader, os.pread, 4, 0)) != k for k in range(200)))`;
+    for (const share of [other, await volume.mountAgain(mountOptions)])
+      assert.equal(await volume.run('python3', '-IBS', '-c', program, `${one}/open`, `${share}/open`), '0\n');
+  });
+
+  test('sees an overwrite that changes neither size nor mtime, as when that mtime lies ahead', async () => {
+    const script = `
+      echo old >${one}/ahead; touch -d tomorrow ${one}/ahead; cat ${other}/ahead
+      echo new 1<>${one}/ahead; sleep 1; cat ${other}/ahead`;
+    assert.equal(await volume.sh(script), 'old\nnew\n');
   });
 
   test("keeps root's files from the user, also while their names are cached", async () => {

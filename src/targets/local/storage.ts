@@ -34,7 +34,7 @@ function wanted(cluster: LocalCluster): VolumeConfig {
     options: volumeOptions({
       brickDisksMib: bricksOf(cluster).map((agent) => diskMib(agentFolders(cluster, agent).brick)),
       clients: clientAddresses(cluster),
-      hasWriteBehind: cluster.hasWriteBehind === true,
+      onlyClient: cluster.shareCache === true ? { hasWriteBehind: cluster.hasWriteBehind === true } : undefined,
     }),
   };
 }

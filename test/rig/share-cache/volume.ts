@@ -60,7 +60,11 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
 
   const server = agents[0]?.address ?? '';
   const options = {
-    ...volumeOptions({ brickDisksMib: [1_000, 1_000, 1_000], clients: clientAddresses(cluster), hasWriteBehind: shareCache === '1s' }),
+    ...volumeOptions({
+      brickDisksMib: [1_000, 1_000, 1_000],
+      clients: clientAddresses(cluster),
+      onlyClient: shareCache === 'off' ? undefined : { hasWriteBehind: shareCache === '1s' },
+    }),
     ...otherOptions,
     // A busy machine must not disconnect the client.
     'network.ping-timeout': '60',
