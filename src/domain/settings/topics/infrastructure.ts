@@ -91,7 +91,7 @@ export const infrastructureSettings = topic('Mesos, Calico and storage:', [
   }),
   setting('shareCache', withAliases(oneOf('on', 'off', '1s'), { ...offAliases, true: 'on', yes: 'on' }), {
     help: 'how the share is cached (default: on for a new local cluster, 1s for a new deployment, otherwise unchanged)',
-    commands: ['up', 'rig', 'deploy'],
+    commands: ['up', 'rig'],
   }),
   setting('collectAddresses', onOff, {
     help: "release the addresses that this cluster's containers leak (default: on with network-policy write)",

@@ -17,13 +17,15 @@ from datetime import UTC, datetime
 from itertools import batched
 from typing import Any, NamedTuple
 
+from regent_jupyter.container import name_cache
+
 Model = dict[str, Any]
 
 # Lookups mostly wait for the network.
 _THREADS = 8
 _BATCH = 64
 
-# The lookup has just fetched the attributes, so statx(2) need not fetch them again.
+# A listing, or an uncached lookup, has just fetched the attributes, so statx(2) need not fetch them again.
 _AT_SYMLINK_NOFOLLOW, _AT_STATX_DONT_SYNC, _STATX_BASIC_STATS = 0x100, 0x4000, 0x7FF
 _AT_FDCWD = -100
 # From struct statx: uid, gid, mode, size, ctime, mtime.
@@ -71,15 +73,16 @@ def list_folder(os_path: str, path: str, allow_hidden: bool, hide_globs: Sequenc
 
 def describe_file(os_path: str, path: str) -> Model | None:
     """The model without content of a regular file, or None for anything else."""
-    if (found := _look_up(_AT_FDCWD, os_path)) is None or not stat.S_ISREG(found.mode):
+    if (found := _look_up(_AT_FDCWD, os_path, is_fetched=not name_cache.is_enabled())) is None or not stat.S_ISREG(found.mode):
         return None
     return _model(path.rpartition("/")[2], path, found, os.access(os_path, os.W_OK))
 
 
-def _look_up(folder: int, name: str) -> _Attributes | None:
+def _look_up(folder: int, name: str, is_fetched: bool = True) -> _Attributes | None:
     """None if the entry is gone or unreadable."""
     result = ctypes.create_string_buffer(_STATX.size)
-    if _libc.statx(folder, os.fsencode(name), _AT_SYMLINK_NOFOLLOW | _AT_STATX_DONT_SYNC, _STATX_BASIC_STATS, result) == 0:
+    flags = _AT_SYMLINK_NOFOLLOW | (_AT_STATX_DONT_SYNC if is_fetched else 0)
+    if _libc.statx(folder, os.fsencode(name), flags, _STATX_BASIC_STATS, result) == 0:
         return _Attributes(*_STATX.unpack(result))
     # A listing that silently lacks files is worse than an error.
     if (code := ctypes.get_errno()) == errno.ENOTCONN:
