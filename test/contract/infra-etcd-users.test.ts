@@ -1,6 +1,6 @@
 /** The permissions of each program of a local cluster, in a real infra etcd. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -85,6 +85,25 @@ describe('the users of an infra etcd', { skip: noEtcd }, () => {
     await as('root').manage('user/grant', { user: 'daemon', role: 'gateway' });
     await daemon.put('/regent/demo/names', '2');
     assert.equal((await daemon.get('/regent/demo/names'))?.value, '2');
+  });
+
+  test('a client that connected while authentication was disabled logs in once it is enabled', async () => {
+    await as('root').manage('disable', {});
+    const [daemon, root] = [as('daemon'), as('root')];
+    await daemon.put('/regent/demo/names', 'anonymous');
+    await root.get('/regent/demo/names');
+    await enableInfraEtcdAuth(cluster(), etcdctl, asRoot);
+    assert.equal((await daemon.get('/regent/demo/names'))?.value, 'anonymous');
+    await root.manage('user/list', {});
+  });
+
+  test('a client that is denied logs in as the user that its login file names now', async () => {
+    const login = join(stateDir, 'replaced-login');
+    copyFileSync(loginFile(stateDir, 'calico'), login);
+    const client = createEtcdJsonClient({ ...access, login }, 2_000);
+    await assert.rejects(client.put('/regent/demo/names', 'as calico'), /permission denied/);
+    copyFileSync(loginFile(stateDir, 'daemon'), login);
+    await client.put('/regent/demo/names', 'as daemon');
   });
 
   test('lost passwords are replaced, and the data is kept', async () => {

@@ -103,8 +103,13 @@ export interface EtcdJsonClient {
 const checksPerStream = 48;
 /** The HTTP status to which the JSON gateway maps gRPC's UNAVAILABLE. */
 const unavailable = 503;
-/** etcd's errors for an expired token, for a change of its users since the login, and for newly enabled authentication. */
-const needsNewToken = /invalid auth token|revision of auth store is old|user name is empty/;
+/**
+ * etcd's errors for an expired token, for a change of its users since the login, for newly enabled authentication, and for a user that the
+ * login file may no longer name. etcd has not applied such a request, so it is safe to repeat.
+ */
+const needsNewToken = /invalid auth token|revision of auth store is old|user name is empty|permission denied/;
+/** Without this header, etcd attributes a request without a token to its own certificate, and does not ask for a login. */
+const anonymous = { accept: 'application/json' };
 const authDisabled = /authentication is not enabled/;
 
 const encode = (text: string): string => Buffer.from(text, 'utf8').toString('base64');
@@ -364,14 +369,14 @@ interface WatchMessage {
   };
 }
 
-/** @returns the authorization header; no headers if authentication is disabled */
+/** @returns the authorization header; `anonymous` if authentication is disabled */
 async function logIn(send: Request, endpoint: string, file: string, timeoutMs: number): Promise<OutgoingHttpHeaders> {
   const [name = '', password = ''] = (contentOf(file)?.toString('utf8') ?? '').trim().split(/:(.*)/s);
   try {
     const { token } = await post(send, endpoint, '/v3/auth/authenticate', { name, password }, timeoutMs);
     return { authorization: String(token) };
   } catch (error) {
-    if (error instanceof EtcdError && authDisabled.test(error.refusal ?? '')) return {};
+    if (error instanceof EtcdError && authDisabled.test(error.refusal ?? '')) return anonymous;
     throw error;
   }
 }
