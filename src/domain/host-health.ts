@@ -114,6 +114,12 @@ export function hostProblems({ name, isControl, report, error }: HostStatus, dep
   return problems;
 }
 
+/** A cloud's network may drop VRRP, or pass it and not deliver packets to the address. Neither can be told apart from a firewall. */
+export const cloudAdvice =
+  'Most clouds support neither VRRP nor an address that moves between hosts: there, set `floating-address: none` and use a load balancer';
+
+export const vrrpAdvice = `A firewall must allow VRRP (IP protocol 112) between the control hosts. ${cloudAdvice}`;
+
 export function addressProblems(deployment: DeploymentStatus): readonly HostProblem[] {
   const { floatingAddress } = deployment;
   const holders = holdersOf(deployment);
@@ -121,7 +127,7 @@ export function addressProblems(deployment: DeploymentStatus): readonly HostProb
   const [subject, fix] =
     holders.length === 0
       ? ['no reachable host holds', 'Check `./regent logs keepalived` and `./regent logs gateway`.']
-      : [`${holders.join(' and ')} each hold`, 'Allow VRRP (IP protocol 112) between the hosts.'];
+      : [`${holders.join(' and ')} each hold`, `${vrrpAdvice}.`];
   return [{ message: `${subject} the floating address ${floatingAddress}`, fix, costsRedundancy: true }];
 }
 

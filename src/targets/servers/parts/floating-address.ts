@@ -1,6 +1,7 @@
 /** keepalived keeps the floating address on a control host whose gateway can serve. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { cloudAdvice, vrrpAdvice } from '../../../domain/host-health.ts';
 import { accepts } from '../../../provision/bricks.ts';
 import { lowMemoryFlags, regentProgram } from '../../../provision/program.ts';
 import { controlHosts, isControlHost } from '../deployment.ts';
@@ -19,11 +20,11 @@ const electionMs = 1_500;
 async function addressProblem({ deployment, paths, run }: HookContext): Promise<string | null> {
   const address = deployment.floatingAddress ?? '';
   if (!(await accepts(address, deployment.ports.gateway)))
-    return `cannot connect to ${address}:${deployment.ports.gateway}; firewalls must allow that port`;
+    return `cannot connect to ${address}:${deployment.ports.gateway}. A firewall must allow that port. ${cloudAdvice}`;
   if ((await run('ip', ['address', 'show', 'to', address])) === '') return null;
   const { hosts } = await surveyHosts({ ...deployment, hosts: controlHosts(deployment) }, overMesh(paths));
   const holders = hosts.filter(({ report }) => report?.hasFloatingAddress).map(({ name }) => name);
-  return holders.length > 1 ? `${holders.join(' and ')} hold ${address}; firewalls must allow VRRP (IP protocol 112) between them` : null;
+  return holders.length > 1 ? `${holders.join(' and ')} hold ${address}. ${vrrpAdvice}` : null;
 }
 
 export const floatingAddress: Part = {
