@@ -110,7 +110,8 @@ export const daemon: Part = {
       program: daemonProgram(paths.runtime, paths.daemonConfig),
       // At shutdown, the daemon releases its lock while the local etcd member still runs.
       unit: { After: [...networkUnits(name), unitName(name, 'infra-etcd')] },
-      service: { ...highPriority, RestartSec: '500ms' },
+      // By default, systemd stops the whole unit if the kernel kills one of its processes, such as restic, for lack of memory.
+      service: { ...highPriority, RestartSec: '500ms', OOMPolicy: 'continue' },
     });
     const readAtStart = [
       JSON.stringify(

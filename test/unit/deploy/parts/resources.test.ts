@@ -44,6 +44,10 @@ test('no change of hosts, size or version restarts the mesh, the storage or the 
   assert.deepEqual(restartedBy({ version: '2' }), ['infra-etcd', 'bricks', 'daemon']);
 });
 
+test('an OOM kill of restic does not stop the daemon that started it', () => {
+  assert.match(resourcesOf(daemon).units?.[0]?.text ?? '', /^OOMPolicy=continue$/m);
+});
+
 test("the mesh's packets fit the smallest link", () => {
   assert.equal(meshMtu({ hosts: [9_000, 1_450, 1_500].map((mtu) => ({ ...hostOf(1), mtu })) }), 1_390);
 });
