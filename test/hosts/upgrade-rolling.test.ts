@@ -171,6 +171,7 @@ function upgradeTests({ commit, version: released }: (typeof releases)[number]):
     const leftovers =
       'find /etc/systemd/system /var/lib /var/log /run -maxdepth 2 -name "regent*"; systemctl --all --no-legend list-units "regent*"';
     assert.equal(await host.sh(leftovers), '');
+    assert.equal(await host.sh('find /etc -path "/etc/needrestart/*regent*"'), '');
   });
 
   test('the backup that the release wrote is restored', async () => {

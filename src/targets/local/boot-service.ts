@@ -1,7 +1,8 @@
 /** The systemd unit that starts a local cluster at boot and stops it at shutdown. */
 import { existsSync, rmSync } from 'node:fs';
 import { MachineError } from '../../domain/errors.ts';
-import { writeDurably } from '../../util/files.ts';
+import { needrestartOverride, removeNeedrestartOverride } from '../../provision/needrestart.ts';
+import { installFile, writeDurably } from '../../util/files.ts';
 import { command, tryCommand } from '../../util/process.ts';
 import { clusterPaths } from './description.ts';
 import { launcherOf } from '../../provision/versions/contents.ts';
@@ -56,9 +57,11 @@ WantedBy=multi-user.target
 `;
 }
 
-/** Creates or updates the unit file. */
+/** Creates or updates the unit file and its needrestart override. */
 export async function writeBootService(name: string): Promise<void> {
   writeDurably(unitFile(name), unitText(name), 0o644);
+  const { path, content, mode } = needrestartOverride(name);
+  installFile(path, content, mode);
   if (hasSystemd()) await systemctl('daemon-reload');
 }
 
@@ -71,6 +74,7 @@ export async function installBootService(name: string): Promise<void> {
 export async function uninstallBootService(name: string): Promise<boolean> {
   if (!isBootServiceInstalled(name)) return false;
   await systemctl('disable', unitName(name));
+  removeNeedrestartOverride(name);
   rmSync(unitFile(name));
   // After the reload the unit has no stop command. The other two calls fail if systemd has already unloaded it.
   for (const args of [['daemon-reload'], ['stop', unitName(name)], ['reset-failed', unitName(name)]]) await tryCommand('systemctl', args);

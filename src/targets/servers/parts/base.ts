@@ -2,6 +2,7 @@
 import { lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { newKeyFile } from '../../../adapters/store/key-file.ts';
+import { needrestartOverride, removeNeedrestartOverride } from '../../../provision/needrestart.ts';
 import type { Part } from '../part.ts';
 import { ensureLink, targetOf } from './engines/link.ts';
 
@@ -21,6 +22,7 @@ export const base: Part = {
     return {
       files: [
         { path: `/etc/tmpfiles.d/regent-${deployment.name}.conf`, content: `d ${paths.run} 0755 root root\n`, mode: 0o644 },
+        needrestartOverride(deployment.name, dirname(paths.config)),
         ...encoded.flatMap(({ path, base64 }) => (base64 === undefined ? [] : { path, content: Buffer.from(base64, 'base64') })),
       ],
     };
@@ -33,7 +35,8 @@ export const base: Part = {
     if (lstatSync(command, { throwIfNoEntry: false }) === undefined) symlinkSync(join(link, 'regent'), command);
   },
 
-  remove: async ({ paths }) => {
+  remove: async ({ deployment, paths }) => {
+    removeNeedrestartOverride(deployment.name, dirname(paths.config));
     if (targetOf(command) === join(paths.runtime.sourceDir, 'regent')) rmSync(command);
   },
 };
