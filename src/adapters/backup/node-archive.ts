@@ -6,6 +6,8 @@ import { connect, type SshOptions } from '../ssh/connection.ts';
 const program = '/usr/lib/regent/python/regent_backup.py';
 /** Python's exit status if it cannot open the program. */
 const programMissing = 2;
+/** Failures that another attempt avoids. GlusterFS and NFS can fail a read of a file that another client replaces at that moment. */
+const replacedMeanwhile = /(: Stale file handle|^the packages changed while they were read)$/;
 
 /** @throws {RegentError} `REGENT_BACKUP_INCOMPLETE` or `REGENT_BACKUP_STALE_FILE`, possibly after the last chunk */
 export async function* archiveFromNode(
@@ -30,8 +32,7 @@ export async function* archiveFromNode(
     if (status === programMissing)
       throw new RegentError('REGENT_OLDER_CONTAINERS', 'the node image is too old for backups', { next: 'Run `./regent upgrade`.' });
     const reason = typeof status === 'number' ? lastLine.slice(-300) : 'the container or its backup process stopped';
-    // GlusterFS and NFS can fail a read of a file that another client replaces at that moment.
-    const code = reason.endsWith(': Stale file handle') ? 'REGENT_BACKUP_STALE_FILE' : 'REGENT_BACKUP_INCOMPLETE';
+    const code = replacedMeanwhile.test(reason) ? 'REGENT_BACKUP_STALE_FILE' : 'REGENT_BACKUP_INCOMPLETE';
     throw new RegentError(code, `cannot read all of the cluster's data: ${reason}`, {
       next: 'Earlier backups are unchanged. Check `./regent status`, and try again.',
     });

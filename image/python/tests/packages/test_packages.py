@@ -225,11 +225,10 @@ def test_an_update_starts_again_if_an_install_deletes_its_archives(world):
     assert b.log == "" and b.packages() == NEW
 
 
-def test_a_backup_has_the_archives_of_its_manifest_although_a_package_is_upgraded_meanwhile(world):
-    first = world.container("first")
-    assert first.install("echo old > a.py") == 0
-    # tar reads this after the manifest and before the archives, and blocks until its output is read.
-    write(world.store / "padding", "x" * 4 * MIB)
+def back_up_around(world, container, change, padding="padding"):
+    """Makes the change while tar reads the padding. By default that is after the manifest and before the archives."""
+    # tar blocks until its output is read.
+    write(world.store / padding, "x" * 4 * MIB)
     reader, writer = os.pipe()
 
     def back_up():
@@ -241,20 +240,63 @@ def test_a_backup_has_the_archives_of_its_manifest_although_a_package_is_upgrade
         tempfile.TemporaryDirectory = lambda **_: scratch
         command.enter_share = lambda _: os.chdir(world.home.parent)
         command.save_snapshot = lambda _, folder: (folder / ".regent").mkdir()
-        command.main()
+        try:
+            command.main()
+        except SystemExit as failure:
+            os.write(2, str(failure).encode())
+            return 1
 
-    backup = first.fork(back_up)
+    backup = container.fork(back_up)
     os.close(writer)
     with open(reader, "rb") as stream:
         archive = stream.read(MIB)
-        assert first.install("echo newer > a.py") == 0
+        change()
         archive += stream.read()
-    assert first.wait(backup) == 0
+    return container.wait(backup), archive
+
+
+def test_a_backup_has_the_archives_of_its_manifest_although_a_package_is_upgraded_meanwhile(world):
+    first = world.container("first")
+    assert first.install("echo old > a.py") == 0
+
+    def upgrade():
+        assert first.install("echo newer > a.py") == 0
+
+    status, archive = back_up_around(world, first, upgrade)
+    assert status == 0
     assert first.install("true") == 0
     world.assert_no_garbage()
     shutil.rmtree(world.store)
     subprocess.run(["tar", "-x", "-C", world.home.parent], input=archive, check=True)
     assert world.container("restored").packages() == {"a.py": b"old\n"}
+
+
+def test_a_backup_fails_if_it_has_lost_its_lock_and_a_package_is_upgraded_meanwhile(world):
+    first, second = world.container("first"), world.container("second")
+    assert first.install("echo old > a.py") == 0
+
+    def upgrade():
+        # The writer no longer sees the lock, as after the backup's host has reconnected to the share.
+        (world.store / "backup.lock").unlink()
+        assert first.install("echo newer > a.py") == 0
+
+    assert back_up_around(world, second, upgrade)[0] == 1
+    assert second.log == "the packages changed while they were read"
+
+
+def test_a_backup_fails_if_it_misses_the_manifest(world):
+    first = world.container("first")
+    assert first.install("echo old > a.py") == 0
+    # On the share, a file can seem missing while another host replaces it.
+    assert back_up_around(world, first, (world.store / "manifest.json").unlink, padding="before-manifest")[0] == 1
+    assert first.log == "the packages changed while they were read"
+
+
+def test_an_archive_that_was_already_lost_does_not_prevent_backups(world):
+    first = world.container("first")
+    assert first.install("echo old > a.py") == 0
+    (world.store / "zip" / world.archives()[0]).unlink()
+    assert back_up_around(world, first, lambda: None)[0] == 0
 
 
 def test_an_install_says_once_that_a_server_extension_is_not_loaded(world):

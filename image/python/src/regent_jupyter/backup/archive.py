@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from .packages import MANIFEST, PACKAGES_CHANGED, PackageCheck
+
 # `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
 RESTORE_FOLDER = ".regent/restore"
 # Earlier etcd snapshots, unfinished saves, and the files of health checks.
@@ -79,11 +81,13 @@ def write_archive(scratch: str) -> list[str]:
     error = ""
     latest = ""
     has_missed_version = False
+    packages = PackageCheck()
     environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8"}
     with subprocess.Popen(command, stderr=subprocess.PIPE, env=environment, encoding="utf-8", errors="replace") as tar:
         for line in (each.rstrip("\n") for each in tar.stderr or ()):
             if not line.startswith("tar: "):
                 latest = line
+                packages.note_archived(line)
                 # tar archives such a path, but cannot extract it.
                 if len(unescape(line)) >= PATH_MAX:
                     error = f"a path is too long to be restored: {line[:100]}"
@@ -96,7 +100,9 @@ def write_archive(scratch: str) -> list[str]:
                 if unescape(changed[1]) == unescape(latest):
                     warnings.append(f"{latest[2:200]} changed while it was read, so its copy may be inconsistent")
             elif removed := REMOVED.fullmatch(line):
-                if os.path.lexists(unescape(removed[1])):
+                if removed[1] == MANIFEST:
+                    error = PACKAGES_CHANGED
+                elif os.path.lexists(unescape(removed[1])):
                     warnings.append(f"{removed[1][2:200]} was deleted and created again meanwhile, so it is not in the backup")
             else:
                 error = line.removeprefix("tar: ")
@@ -106,4 +112,6 @@ def write_archive(scratch: str) -> list[str]:
     # Status 1 means that files changed.
     if tar.returncode not in ((0, 1, 2) if has_missed_version else (0, 1)):
         sys.exit(f"tar exited with status {tar.returncode}")
+    if packages.has_missed_archive():
+        sys.exit(PACKAGES_CHANGED)
     return warnings[:MAX_WARNINGS]
