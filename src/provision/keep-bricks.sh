@@ -8,7 +8,7 @@ run=$1 volume=$2 enter=$3
 # A timed read from an empty pipe sleeps without starting a process.
 exec {empty}<> <(:)
 
-glusterd=0 cleaned_pid=
+glusterd=0 rounds=0 cleaned_pid=
 # By folder under RUN_FOLDER/gluster: `vols` is the brick, and `shd` the self-heal daemon.
 declare -A recorded_pid missed
 
@@ -109,12 +109,19 @@ check() {
   fi
 }
 
+# GlusterFS writes these logs itself, and the host may have no logrotate. They are checked about once a minute.
+rotate_logs() {
+  ((rounds++ % 40 == 0)) || return
+  bash "${0%/*}/rotate-logs.sh" "/proc/$glusterd/root/var/log/glusterfs" 4000000 &
+}
+
 while true; do
   # Both processes get their configuration from glusterd.
   if find_glusterd; then
     state=/proc/$glusterd/root/var/lib/glusterd
     check vols
     check shd
+    rotate_logs
   fi
   read -rt 1.5 -u "$empty"
 done

@@ -37,8 +37,11 @@ export async function checkRestartWithoutPeers(cluster: DeployedCluster): Promis
     await until('the incomplete file is removed', () => succeeds(own.host.sh(`test ! -e ${incomplete}`)), 30_000, 200);
     for (const pid of restarted) assert.equal((await own.host.sh(`ps -o unit= -p ${pid}`)).trim(), glusterd);
 
-    // An upgrade restarts the supervisor.
+    // An upgrade restarts the supervisor, which also rotates the logs.
+    const log = `${glusterLayout(hostPaths(name)).data}/logs/bricks/large.log`;
+    await own.host.sh(`truncate --size=5M ${log}`);
     await cluster.systemctl(own, 'restart', 'bricks');
+    await until('the log is rotated', () => succeeds(own.host.sh(`test -s ${log}.1 -a ! -s ${log}`)), 30_000, 200);
     assert.deepEqual(await brickAndHealer(), restarted);
 
     // This stops both processes and deletes their PID files, as a boot does.

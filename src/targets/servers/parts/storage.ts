@@ -95,14 +95,8 @@ export const storage: Part = {
       program: { command: ['/bin/bash', join(paths.runtime.sourceDir, 'src/provision/keep-bricks.sh'), run, volume, enter] },
       unit: { After: unitName(name, 'glusterd') },
     });
-    const rotation = `${data}/logs/*.log ${data}/logs/bricks/*.log {\n  size 10M\n  rotate 3\n  copytruncate\n  missingok\n}\n`;
     return {
-      files: [
-        entry,
-        wrapper(cli, [enter, 'gluster']),
-        { path: config, content: glusterdConfig(context) },
-        { path: join(dirname(paths.config), 'logrotate.d', `regent-${name}`), content: rotation, mode: 0o644 },
-      ],
+      files: [entry, wrapper(cli, [enter, 'gluster']), { path: config, content: glusterdConfig(context) }],
       units: [
         { name: unitName(name, 'glusterd'), text: glusterd, restartOn: [config] },
         { name: unitName(name, 'bricks'), text: supervisor, restartOn: [deployment.version] },
