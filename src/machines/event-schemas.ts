@@ -43,7 +43,7 @@ type Fields = {
       'cluster.tearDown' | `rollout.${string}` | 'daemon.logLevel' | 'daemon.egress' | 'kernels.place'
     >
   ]: {
-    readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs'>]: object;
+    readonly [Field in Exclude<keyof Event, 'type' | 'cause' | 'spec' | 'kernelWaitMs' | 'isUrgent'>]: object;
   };
 };
 

@@ -156,6 +156,7 @@ const events: readonly AnyEventObject[] = [
   { type: 'agent.drain', hostname: 'agent0' },
   { type: 'containers.spread', kernelWaitMs: 1_000 },
   { type: 'leader.switchover', taskId: b, why: 'asked' },
+  { type: 'leader.switchover', taskId: null, why: 'its disk is full', isUrgent: true },
   { type: 'cluster.scale', size },
   { type: 'cluster.scale', size: size + 1 },
   { type: 'etcd.recover', taskId: null },
@@ -379,6 +380,14 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
       if (started === undefined || !isEvent(step, 'leader.switchover')) return;
       const { listed, leader, exposed, orders } = contextOf(step);
       const { avoid } = started.input as { avoid: readonly string[] };
+      if (step.move?.kind === 'event' && 'isUrgent' in step.move.event) {
+        const candidates = listed.filter(({ name }) => !avoid.includes(name));
+        const fit = reportsOf(step).filter(({ phase, hostname }) => phase === 'member' && !orders.drained.includes(hostname ?? ''));
+        assert.ok(candidates.length > 0 && exposed.container === leader?.taskId);
+        for (const { name, isLearner } of candidates)
+          assert.ok(!isLearner && name !== leader?.taskId && fit.some(({ taskId }) => taskId === name));
+        return;
+      }
       assert.deepEqual(
         listed.filter(({ name }) => !avoid.includes(name)),
         [member(1)],

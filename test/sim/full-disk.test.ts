@@ -118,3 +118,20 @@ test('the disk guard reports once why Jupyter stays on a full disk, and moves it
     world.give(defaultCommands);
     await reach(world, 30_000, () => ![null, full.taskId].includes(world.store.route.container));
   }));
+
+test('Jupyter leaves a full disk while a drain waits for a cell, and the drain still waits for that cell', () =>
+  simulate(async (world) => {
+    world.kernels.cellRate = 0;
+    const drained = leaderOf(world);
+    const kernel = world.kernels.running.find(({ host }) => host === drained) ?? assert.fail('the leader has no kernel');
+    const endMs = world.clock.now() + 120_000;
+    kernel.busyUntilMs = endMs;
+    world.give({ ...defaultCommands, drained: [drained.agentId] });
+    await reach(world, 30_000, () => world.eventsOf('kernel.awaited').length > 0);
+    const full = leaderOf(world);
+    fillDisk(world, full.agentId);
+    await reach(world, 12_000, () => ![null, full.taskId, drained.taskId].includes(world.store.route.container));
+    await reach(world, 150_000, () => hasReplaced(world, drained));
+    assert.ok(world.clock.now() >= endMs);
+    assert.deepEqual([world.eventsOf('kernel.interrupted'), world.eventsOf('disk.move_deferred')], [[], []]);
+  }));

@@ -196,6 +196,17 @@ test('a drain is a switchover with its reason, and a container on the drained ag
     );
   }, 4));
 
+test("an operator's switchover does not interrupt a drain's wait for a cell", () =>
+  simulate(async (site, world) => {
+    world.kernels.cellRate = 0;
+    for (const kernel of world.kernels.running) kernel.busyUntilMs = world.clock.now() + 60_000;
+    world.give({ ...world.orders, drained: [site.agentOf(site.leader)] });
+    await site.reach(() => world.eventsOf('kernel.awaited').length > 0);
+    site.switchOver(null);
+    await world.run(10_000);
+    assert.deepEqual([world.eventsOf('leader.transferring').length, world.eventsOf('kernel.awaited').length], [1, 1]);
+  }, 4));
+
 test('the cluster recovers if the daemon, the leader or the candidate dies at any point of a switchover', () =>
   simulate(async (site, world) => {
     for (const afterMs of [0, 10, 200, 600])

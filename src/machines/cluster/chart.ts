@@ -57,6 +57,8 @@ export const chart = cluster.extend({
     isRemovalDue: ({ context }) => isRemovalDue(context),
     canRemove: ({ context }) => canRemove(context),
     canSwitchOver: ({ context }, { taskId }: On<'leader.switchover'>) => switchoverObstacle(context, taskId) === null,
+    mustSwitchOver: ({ context }, { taskId, isUrgent }: On<'leader.switchover'>) =>
+      isUrgent === true && switchoverObstacle(context, taskId) === null,
     hasStaleRoster: ({ context }) => !isSameRoster(rosterOf(context), context.roster),
     hasShortage: ({ context }) => context.shortage !== '',
     hasAvoidedAgents: ({ context }) => avoidedAgents(context.troubles).length > 0,

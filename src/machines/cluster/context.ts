@@ -121,8 +121,8 @@ export type ClusterEvent =
   | EvacuationToCluster
   | { type: 'daemon.egress'; egress: string }
   | OperatorCommand
-  /** Transfers the leadership to this task or, with `null`, to any healthy follower. */
-  | { type: 'leader.switchover'; taskId: string | null; why: string }
+  /** Transfers the leadership to this task or, with `null`, to any healthy follower. An urgent one interrupts a wait for kernels. */
+  | { type: 'leader.switchover'; taskId: string | null; why: string; isUrgent?: true }
   | { type: 'member.unresponsive'; taskId: string }
   | { type: 'tasks.unconfirmed' }
   | { type: 'quorum.lost' };

@@ -32,9 +32,11 @@ export function managementOf(snapshot: ClusterSnapshot): Management {
   return canSpareMember(snapshot.context) ? 'redundant' : 'degraded';
 }
 
+const urgentMove = (taskId: string | null, why: string): ClusterEvent => ({ type: 'leader.switchover', taskId, why, isUrgent: true });
+
 function obstacleToMove(snapshot: ClusterSnapshot): string | null {
   if (snapshot.hasTag('paused')) return 'the cluster is paused';
-  const isAccepted = snapshot.can({ type: 'leader.switchover', taskId: null, why: '' });
+  const isAccepted = snapshot.can(urgentMove(null, ''));
   return switchoverObstacle(snapshot.context, null) ?? (isAccepted ? null : 'a planned change is in progress');
 }
 
@@ -68,7 +70,7 @@ export function createDiskGuard(
     if (isNews(eviction, previous.eviction)) report(eviction.event);
     if (isNews(move, previous.move)) report(move.event);
     if (eviction.kind === 'evict') cluster.send({ type: 'service.condemn', taskId: eviction.id, why: "it filled its agent's disk" });
-    if (move.kind === 'moveLeader') cluster.send({ type: 'leader.switchover', taskId: move.to, why: move.reason });
+    if (move.kind === 'moveLeader') cluster.send(urgentMove(move.to, move.reason));
     previous = { eviction, move };
   };
 }

@@ -14,7 +14,7 @@ import { nonCandidates } from './switchover.ts';
 /** The timer id of a scale command that is deferred until the cluster has formed. A later command replaces it. */
 const waitingScale = 'waitingScale';
 
-/** Only idle states accept a switchover, so that it interrupts neither a write nor a removal. */
+/** Only idle states accept an operator's switchover, so that it interrupts neither a write nor a removal. */
 const onSwitchover = { 'leader.switchover': { guard: withEvent('canSwitchOver'), target: 'switchingOver' } } as const;
 
 export const maintenance = chart.createStateConfig({
@@ -123,7 +123,11 @@ export const maintenance = chart.createStateConfig({
       description: 'The container takes no new kernels. If the cluster is degraded afterwards, the step is planned again.',
       exit: ['forgetRemoval', 'updateRollout'],
       always: { guard: not('isRemovalDue'), target: 'pausing' },
-      on: { 'kernels.awaited': { actions: [withEvent('noteBusyKernels'), 'updateRollout'] } },
+      on: {
+        'kernels.awaited': { actions: [withEvent('noteBusyKernels'), 'updateRollout'] },
+        // The wait can last hours. It begins again afterwards, so no cell is interrupted sooner.
+        'leader.switchover': { guard: withEvent('mustSwitchOver'), target: 'switchingOver' },
+      },
       initial: 'waiting',
       states: {
         waiting: {
