@@ -3,6 +3,7 @@ import { lookup } from 'node:dns/promises';
 import type { ControlPlane } from '../adapters/calico/isolation.ts';
 import { readMesosAccess } from '../adapters/mesos/access.ts';
 import { agentsOf } from '../adapters/mesos/operator.ts';
+import { requiresLogin } from '../adapters/mesos-containerizer/agent.ts';
 import { parseMasters } from '../domain/masters.ts';
 import type { Settings } from '../domain/settings.ts';
 import { mesosAgentPort } from './mesos.ts';
@@ -11,7 +12,8 @@ export type ControlPlaneSettings = Settings & { readonly mesos: string; readonly
 
 export async function controlPlaneOf(settings: ControlPlaneSettings): Promise<ControlPlane> {
   const masters = parseMasters(settings.mesos);
-  const agents = await agentsOf(readMesosAccess(settings));
+  const access = readMesosAccess(settings);
+  const agents = await agentsOf(access);
   const services = [
     ...settings.infraEtcd.map((url) => ({ ...hostOf(url), of: 'the infra etcd' })),
     ...(masters?.kind === 'urls' ? masters.urls : []).map((url) => ({ ...hostOf(url), of: 'a Mesos master' })),
@@ -24,6 +26,7 @@ export async function controlPlaneOf(settings: ControlPlaneSettings): Promise<Co
       services.map(async ({ host, port, of }) => ({ address: (await lookup(host, { family: 4 })).address, port, of })),
     ),
     neededPorts: settings.containerizer === 'mesos' ? agentPorts : [],
+    requiresLogin: ({ address, port }) => requiresLogin(`${address}:${port}`, access),
     isIncomplete: agents.length === 0,
   };
 }

@@ -1,10 +1,15 @@
 /** The daemon's network policy against a real etcd, with endpoints from the CNI plugin and rules from Felix. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { reconcileIsolation, type IsolationOptions } from '../../src/adapters/calico/isolation.ts';
 import { readEndpoints } from '../../src/adapters/calico/inventory.ts';
 import { createEvent, type RegentEvent } from '../../src/domain/events/catalog.ts';
+import { readSettings } from '../../src/domain/settings.ts';
 import { endpointName, resourceKey, resourcesOf, type Resource } from '../../src/protocols/calico/resources.ts';
+import { controlPlaneOf } from '../../src/provision/control-plane.ts';
 import { until } from '../deadline.ts';
 import { canRun, sh } from '../rig/felix/agents.ts';
 import { Replay } from './calico/replay.ts';
@@ -13,6 +18,27 @@ const service = { address: '10.50.0.1', port: 7_901, of: 'a service' };
 const open = createEvent('policy.open', { services: ['a service at 10.50.0.1:7901 (by the profile regent)'] });
 const pool = '10.60.0.0/16';
 const annotationsFor = (name: string) => ({ 'projectcalico.org/metadata': JSON.stringify({ name }) });
+
+/** Serves on loopback until the test ends. Resolves to the server and its port. */
+async function listen(context: TestContext, handler: Parameters<typeof createServer>[1]) {
+  const server = createServer(handler).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  context.after(() => server.close());
+  return { server, port: (server.address() as AddressInfo).port };
+}
+
+/** A Mesos with its own containerizer, and one agent that requires a login for these paths. */
+async function mesosWithAgent(context: TestContext, guarded: readonly string[]) {
+  const agent = await listen(context, ({ url = '', headers }, response) =>
+    response.writeHead(guarded.includes(url) && headers.authorization === undefined ? 401 : 200, { connection: 'close' }).end('{}'),
+  );
+  const agents = [{ active: true, pid: `slave(1)@127.0.0.1:${agent.port}`, agent_info: { hostname: 'agent1' } }];
+  const master = await listen(context, (_, response) =>
+    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ type: 'GET_AGENTS', get_agents: { agents } })),
+  );
+  const settings = readSettings([{ place: String, values: { containerizer: 'mesos' } }]);
+  return { agent, controlPlane: () => controlPlaneOf({ ...settings, mesos: `http://127.0.0.1:${master.port}`, infraEtcd: [] }) };
+}
 
 describe('isolation by Calico', { skip: canRun ? false : "needs root and the cache's etcd" }, () => {
   const replay = new Replay();
@@ -79,6 +105,34 @@ describe('isolation by Calico', { skip: canRun ? false : "needs root and the cac
       await start(context, { controlPlane: () => Promise.resolve({ services: [], ...plane }) }).stop();
       assert.match(JSON.stringify(await policies()), /"ports":\[15051\]/);
     }
+  });
+
+  test("the agents' port, which executors need, is reported only if the agent's API may lack a login", async (context) => {
+    const own = await attach('c5');
+    const firstEvent = async ({ controlPlane }: Pick<IsolationOptions, 'controlPlane'>): Promise<RegentEvent> => {
+      const isolation = start(context, { containers: () => [own], controlPlane });
+      const event = await isolation.nextEvent();
+      await isolation.stop();
+      return event;
+    };
+    const guarded = await mesosWithAgent(context, ['/flags', '/api/v1']);
+    assert.equal((await firstEvent(guarded)).code, 'policy.enforced');
+    for (const paths of [[], ['/flags'], ['/api/v1']]) {
+      const mesos = await mesosWithAgent(context, paths);
+      const services = [`the Mesos agent agent1 at 127.0.0.1:${mesos.agent.port} (by the profile regent)`];
+      assert.deepEqual(await firstEvent(mesos), createEvent('policy.open', { services }));
+    }
+
+    const watching = start(context, { containers: () => [own], controlPlane: guarded.controlPlane });
+    await watching.nextEvent();
+    guarded.agent.server.close();
+    const reasons = ['the Mesos agent agent1 does not respond, and may require no login'];
+    watching.check();
+    assert.deepEqual(await watching.nextEvent(), createEvent('policy.unverified', { reasons }));
+    guarded.agent.server.listen(guarded.agent.port, '127.0.0.1');
+    await once(guarded.agent.server, 'listening');
+    watching.check();
+    assert.equal((await watching.nextEvent()).code, 'policy.enforced');
   });
 
   test('an address alone does not identify an endpoint for labelling', async (context) => {

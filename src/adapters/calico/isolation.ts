@@ -15,6 +15,8 @@ export interface ControlPlane {
   readonly services: readonly (CalicoService & { readonly of: string })[];
   /** Host TCP ports that containers need: Mesos' own executors run in the container's network and connect to their agent. */
   readonly neededPorts: readonly number[];
+  /** Probes a service at one of those ports, and rejects if it does not respond. Default: no login is required. */
+  readonly requiresLogin?: (service: CalicoService) => Promise<boolean>;
   /** A newly elected master lists no agents yet. The stored policy then stays, and nothing is reported. */
   readonly isIncomplete?: boolean;
 }
@@ -50,7 +52,8 @@ export function reconcileIsolation(etcd: EtcdJsonClient, enclosure: IsolationOpt
   const evaluate = async (): Promise<readonly RegentEvent[]> => {
     const containers = enclosure.containers();
     if (writes && containers.length > 0) await labelEndpoints(etcd, cluster, containers);
-    const { services, neededPorts, isIncomplete = false } = await controlPlane();
+    const plane = await controlPlane();
+    const { neededPorts, isIncomplete = false } = plane;
     if (writes) await storePolicy(etcd, policyName, isolationPolicy(cluster, network, neededPorts), isIncomplete ? 'keep' : 'replace');
     if (containers.length === 0 || isIncomplete) return [];
     const [endpoints, tiers, policies, profiles, networkSets] = await Promise.all([
@@ -61,13 +64,19 @@ export function reconcileIsolation(etcd: EtcdJsonClient, enclosure: IsolationOpt
       list<Policies['networkSets'][number]['spec']>('globalnetworksets', 'networksets'),
     ]);
     const own = endpoints.filter((endpoint) => containers.some(({ address }) => hasAddress(endpoint, address)));
-    const open = services.flatMap(({ address, port, of }) =>
-      own.flatMap(({ metadata }) => {
-        const by = allowedBy({ address, port }, { tiers, policies, profiles, networkSets }, network, metadata.labels ?? {});
-        return by === null ? [] : [`${of} at ${address}:${port} (by ${by})`];
+    const exposures = await Promise.all(
+      plane.services.map((service) => {
+        const allowing = own.flatMap(
+          ({ metadata }) => allowedBy(service, { tiers, policies, profiles, networkSets }, network, metadata.labels ?? {}) ?? [],
+        );
+        return exposureOf(service, allowing, plane);
       }),
     );
-    const reasons = containers.flatMap((container) => whyUnverifiable(container, own, network) ?? []);
+    const open = exposures.flatMap((exposure) => exposure.open ?? []);
+    const reasons = [
+      ...containers.flatMap((container) => whyUnverifiable(container, own, network) ?? []),
+      ...exposures.flatMap(({ doubt }) => doubt ?? []),
+    ];
     const findings = [
       ...(open.length === 0 ? [] : [createEvent('policy.open', { services: [...new Set(open)] })]),
       ...(reasons.length === 0 ? [] : [createEvent('policy.unverified', { reasons })]),
@@ -98,6 +107,22 @@ export function reconcileIsolation(etcd: EtcdJsonClient, enclosure: IsolationOpt
     if (endpoints.every(({ metadata }) => metadata.labels?.['regent-cluster'] !== cluster)) await deletePolicy(etcd, policyName);
   };
   return { check, stop };
+}
+
+/**
+ * A port that containers need cannot be closed, so its service counts as open only if it requires no login.
+ *
+ * @param allowing the policies and profiles that let a container reach the service
+ */
+async function exposureOf(
+  service: ControlPlane['services'][number],
+  allowing: readonly string[],
+  { neededPorts, requiresLogin }: ControlPlane,
+): Promise<{ readonly open?: readonly string[]; readonly doubt?: string }> {
+  const { address, port, of } = service;
+  const isGuarded = allowing.length > 0 && neededPorts.includes(port) && (await requiresLogin?.(service).catch(() => null));
+  if (isGuarded === null) return { doubt: `${of} does not respond, and may require no login` };
+  return isGuarded === true ? {} : { open: allowing.map((by) => `${of} at ${address}:${port} (by ${by})`) };
 }
 
 /**

@@ -98,6 +98,17 @@ export function agentFlagsOf(agent: string, access: AgentAccess, timeoutMs = 5_0
   return queryAgent(agent, access, { what: 'its flags', path: '/flags', read: readFlags }, timeoutMs);
 }
 
+/** Whether the agent refuses anonymous requests in its read-only and its read-write realm. Rejects if it is unreachable. */
+export async function requiresLogin(agent: string, { masters, ca }: MesosAccess, timeoutMs = 5_000): Promise<boolean> {
+  const anonymous = { masters, ...(ca === undefined ? {} : { ca }) };
+  const common = { headers: { 'content-type': 'application/json' }, signal: AbortSignal.timeout(timeoutMs) };
+  const responses = await Promise.all([
+    exchange(agent, '/flags', anonymous, { ...common, method: 'GET' }),
+    exchange(agent, '/api/v1', anonymous, { ...common, method: 'POST', body: '{"type":"GET_HEALTH"}' }),
+  ]);
+  return responses.every(({ statusCode }) => statusCode === 401);
+}
+
 function readFlags(response: unknown): Readonly<Record<string, string>> {
   const { flags } = response as { flags?: Readonly<Record<string, string>> };
   if (typeof flags !== 'object') throw new Error('its answer has no flags');
