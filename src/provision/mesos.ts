@@ -8,6 +8,8 @@ export interface MesosMaster {
   readonly port: number;
   readonly workDir: string;
   readonly credentialsFile: string;
+  /** A principal that may only act as an agent. */
+  readonly agentPrincipal?: string;
   /** Set if several masters elect a leader. */
   readonly zookeeper?: { readonly url: string; readonly sessionMs: number };
 }
@@ -19,6 +21,7 @@ export function mesosMasterProgram(runtime: Runtime, master: MesosMaster): Progr
     'work-dir': master.workDir,
     'allocation-interval': 250,
     credentials: master.credentialsFile,
+    'agent-principal': master.agentPrincipal,
     zk: master.zookeeper?.url,
     'zk-session-timeout': master.zookeeper?.sessionMs,
   });

@@ -22,7 +22,7 @@ describe('a master with credentials', () => {
     url = `http://127.0.0.1:${port}`;
     const program = join(import.meta.dirname, '../../src/embedded/mesos/master.ts');
     const flags = ['--ip', '127.0.0.1', '--port', String(port), '--work-dir', join(folder, 'master'), '--credentials', credentials.all];
-    master = start(process.execPath, [program, ...flags]);
+    master = start(process.execPath, [program, ...flags, '--agent-principal', 'agent']);
     await until('the master answers', () =>
       fetch(`${url}/health`).then(
         ({ ok }) => ok,
@@ -70,5 +70,12 @@ describe('a master with credentials', () => {
       headers: readAuthHeaders(credentials.agent),
     });
     assert.equal(answer.status, 202);
+  });
+
+  test("refuses the agents' principal everywhere else", async () => {
+    for (const path of ['/api/v1', '/api/v1/scheduler', '/teardown', '/master/state.json', '/flags']) {
+      const answer = await fetch(`${url}${path}`, { method: 'POST', body: '{}', headers: readAuthHeaders(credentials.agent) });
+      assert.equal(answer.status, 403, path);
+    }
   });
 });

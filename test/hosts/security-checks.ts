@@ -192,6 +192,9 @@ async function checkLoginsRequired({ cluster, deployment, paths, server: { host 
   assert.equal(await status(`https://${meshAddress}:${deployment.ports.gateway}/api/contents`), '403');
   assert.equal(await status(`--json '{"type":"GET_AGENTS"}' http://${meshAddress}:5050/api/v1`), '401');
   assert.equal(await status(`--json '{"type":"SUBSCRIBE"}' http://${meshAddress}:5050/api/v1/scheduler`), '401');
+  const { 'mesos/agent': agentSecret } = JSON.parse(readFileSync(host.path(paths.secrets), 'utf8')) as Record<string, string>;
+  if (deployment.mesos.kind === 'embedded')
+    assert.equal(await status(`--user agent:${agentSecret} --json '{}' http://${meshAddress}:5050/api/v1/scheduler`), '403');
   if (deployment.mesos.kind === 'installed') assert.equal(await status(`http://${meshAddress}:5051/state`), '401');
 
   const listMasters = [process.execPath, join(import.meta.dirname, 'list-zookeeper.ts'), `${meshAddress}:2181`, '/mesos'];

@@ -11,14 +11,19 @@ interface Credential {
   readonly secret: string;
 }
 
-/** Returns a check for `Authorization` header values, which accepts all if `file` is empty. @throws if the file is unreadable */
-export function readAuthenticator(file: string): (authorization: string | undefined) => boolean {
-  if (file === '') return () => true;
+/**
+ * Returns a function from an `Authorization` header to its principal, or to `null` if the credential is unknown. If `file` is empty, every
+ * request is `anonymous`.
+ *
+ * @throws if the file is unreadable
+ */
+export function readAuthenticator(file: string): (authorization: string | undefined) => string | null {
+  if (file === '') return () => 'anonymous';
   const { credentials } = JSON.parse(readFileSync(file, 'utf8')) as { readonly credentials: readonly Credential[] };
-  const known = credentials.map((credential) => digest(basic(credential)));
+  const known = credentials.map((credential) => ({ principal: credential.principal, hash: digest(basic(credential)) }));
   return (authorization = '') => {
     const presented = digest(authorization);
-    return known.some((one) => timingSafeEqual(one, presented));
+    return known.find(({ hash }) => timingSafeEqual(hash, presented))?.principal ?? null;
   };
 }
 

@@ -38,6 +38,7 @@ const given = readFlags(
     port: { help: 'port to listen on', fallback: '5050' },
     'work-dir': { help: 'folder for the agent registry' },
     credentials: { help: 'JSON file with the principals and secrets that are accepted (default: no authentication)', fallback: '' },
+    'agent-principal': { help: 'a principal that may only act as an agent', fallback: '' },
     cluster: { help: 'display name of the cluster', fallback: '' },
     'allocation-interval': { help: 'milliseconds between two batch allocations', fallback: '1000' },
     'agent-ping-timeout': { help: 'agent ping timeout, in milliseconds', fallback: '15000' },
@@ -68,7 +69,7 @@ try {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exit(2);
 }
-const isAuthorized = readAuthenticator(given.credentials);
+const authenticate = readAuthenticator(given.credentials);
 mkdirSync(given['work-dir'], { recursive: true });
 const registry = join(given['work-dir'], 'agents.json');
 
@@ -131,7 +132,8 @@ const leaderApiPaths = ['/api/v1', '/api/v1/scheduler', '/teardown'];
 /** These need no authentication: frameworks use them to find the leader, and supervisors to check liveness. */
 const publicPaths = ['/', '/health', '/version', '/redirect', '/help'];
 const listedPaths = [...Object.keys(ownViews), ...Object.keys(leaderViews), ...leaderApiPaths, '/health', '/redirect', '/help'];
-const knownPaths = new Set([...listedPaths, registerPath, reportPath, pongPath]);
+const agentPaths = [registerPath, reportPath, pongPath];
+const knownPaths = new Set([...listedPaths, ...agentPaths]);
 
 async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const url = (request.url ?? '/').replace(/^\/master\//, '/');
@@ -139,10 +141,12 @@ async function handleRequest(request: IncomingMessage, response: ServerResponse)
   const body = await readBody(request, response);
   if (body === null) return;
   if (path === null) return sendText(response, 404, '404 Not Found.');
-  if (!publicPaths.includes(path) && !isAuthorized(request.headers.authorization))
+  const principal = publicPaths.includes(path) ? undefined : authenticate(request.headers.authorization);
+  if (principal === null)
     return sendText(response, 401, 'Authentication required: give a principal and its secret.', {
       'www-authenticate': 'Basic realm="mesos-master"',
     });
+  if (principal === given['agent-principal'] && !agentPaths.includes(path)) return sendText(response, 403, 'Forbidden for an agent.');
   const own = Object.hasOwn(ownViews, path) ? ownViews[path] : undefined;
   if (own !== undefined) return sendJson(response, own());
   if (path === '/health') return sendEmpty(response, 200);

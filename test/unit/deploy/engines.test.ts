@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
@@ -14,6 +16,8 @@ import { mesosAgent } from '../../../src/targets/servers/parts/mesos-agent.ts';
 import { mesosMaster } from '../../../src/targets/servers/parts/mesos-master.ts';
 import { zookeeper } from '../../../src/targets/servers/parts/zookeeper.ts';
 import { hostPaths } from '../../../src/targets/servers/paths.ts';
+import { divideSecrets } from '../../../src/targets/servers/plan/secrets.ts';
+import { installFile } from '../../../src/util/files.ts';
 import { TaskStore } from '../../../src/embedded/mesos/agent/task-store.ts';
 import { deploymentOf, hostOf } from './engine-fixtures.ts';
 
@@ -96,6 +100,46 @@ test('secrets appear only in files that are private to root', () => {
     for (const { files = [], units } of parts.map((part) => part.resources(context)))
       assert.doesNotMatch(JSON.stringify([units, files.filter(({ mode }) => mode !== undefined)]), /SECRET/);
   }
+});
+
+/** The fourth host of a deployment on a real Mesos, with what a deploy sends it. */
+async function workerContext(meshAddress = '10.230.0.4'): Promise<PartContext> {
+  const host = { ...hostOf(4, null), meshAddress };
+  const context = contextOf({ mesos: installed(folderWith(clusterdLayout)), hosts: [1, 2, 3].map((k) => hostOf(k)).concat(host) });
+  const all = { ...(await mesosAgent.createSecrets?.(context.deployment, {})), ...secrets, 'mesos/regent': 'FRAMEWORK' };
+  return { ...context, host, secrets: divideSecrets(all, parts)(host) };
+}
+
+/** Earlier releases stored the framework's secret here on every host. */
+const agentCredentials = join(hostPaths('lab', root).config, 'mesos-agent/credentials.json');
+
+test("a host that only runs containers overwrites the framework's secret, and restarts its agent", async () => {
+  const { files = [], units = [] } = mesosAgent.resources(await workerContext());
+  assert.doesNotMatch(JSON.stringify(files), /FRAMEWORK/);
+  assert.match(String(files.find(({ path }) => path === agentCredentials)?.content), /"secret":"[0-9a-f]{64}"/);
+  assert.ok(units.at(-1)?.restartOn?.includes(agentCredentials));
+});
+
+test('an agent that still has the credentials of an earlier release is healthy, so that it does not block an upgrade', async (t) => {
+  installFile(agentCredentials, JSON.stringify({ credentials: [{ principal: 'regent', secret: 'FRAMEWORK' }] }));
+  const agent = createServer(({ headers }, response) =>
+    response.writeHead(headers.authorization === `Basic ${btoa('regent:FRAMEWORK')}` ? 200 : 401).end('{"slave/registered":1}'),
+  );
+  // The port is fixed, so each process takes a loopback address of its own. Only Linux has more than one.
+  const address = process.platform === 'linux' ? `127.${process.pid % 250}.${(process.pid >> 8) % 250}.4` : '127.0.0.1';
+  await once(agent.listen(5051, address), 'listening');
+  t.after(() => agent.close());
+  assert.equal(await mesosAgent.health?.({ ...(await workerContext(address)), run: () => assert.fail(), report: assert.fail }), null);
+});
+
+test("the masters do not let the agents' principal act as a framework", () => {
+  const command = (mesos: Deployment['mesos']): string => mesosMaster.resources(contextOf({ mesos })).units?.[0]?.text ?? '';
+  assert.match(command(deploymentOf().mesos), /--agent-principal agent /);
+  const flag = JSON.parse(/"--acls=\S+"/.exec(command(installed(folderWith(clusterdLayout))))?.[0] ?? '') as string;
+  assert.partialDeepStrictEqual(JSON.parse(flag.replace('--acls=', '')), {
+    register_frameworks: [{ principals: { values: ['agent'] }, roles: { type: 'NONE' } }],
+    teardown_frameworks: [{ principals: { values: ['agent'] }, framework_principals: { type: 'NONE' } }],
+  });
 });
 
 test("the containers' MTU fits the smallest link, less WireGuard and VXLAN", () => {

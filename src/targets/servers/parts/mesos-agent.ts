@@ -6,6 +6,7 @@ import { containerizerFlags, hostCgroupVersion } from '../../../provision/apache
 import { mesosAgentPort, mesosAgentProgram } from '../../../provision/mesos.ts';
 import type { Program } from '../../../provision/program.ts';
 import { installFile } from '../../../util/files.ts';
+import { isControlHost, type Host } from '../deployment.ts';
 import type { HostFile, Part, PartContext, Placement, Unit } from '../part.ts';
 import { unitName } from '../paths.ts';
 import { commandLine, serviceFile, unitFile } from '../unit-file.ts';
@@ -21,16 +22,20 @@ import {
 } from './engines/installed-mesos.ts';
 import { cniFolders, containersCgroup, dockerHost, felixRunFolder, imageFolder } from './engines/layout.ts';
 import {
+  agentPrincipal,
   credentialOf,
   credentialsFile,
   frameworkPrincipal,
+  installedCredential,
   isGaugeSet,
   queryMesos,
+  randomSecrets,
   zooKeeperSessionMs,
   zooKeeperUrl,
+  type Credential,
 } from './engines/mesos-access.ts';
 import { unmountBelow } from './engines/mounts.ts';
-import { pickSecrets } from './support.ts';
+import { pickSecrets, secretOf } from './support.ts';
 
 interface Capacity {
   readonly cpus: number;
@@ -46,6 +51,16 @@ const configFolder = ({ paths }: Placement): string => join(paths.config, 'mesos
 const workFolder = ({ paths }: Placement): string => join(paths.data, 'mesos-agent');
 const runFolder = ({ paths }: Placement): string => join(paths.run, 'mesos-agent');
 const capacityFile = (placement: Placement): string => join(workFolder(placement), 'capacity.json');
+
+const apiSecretName = ({ index }: Host): string => `mesos/api/${index}`;
+
+/** The login for the agent's API, which runs commands as root. On a host that only runs containers, it is valid nowhere else. */
+function apiCredential(context: PartContext): Credential {
+  const { host, secrets } = context;
+  return isControlHost(host)
+    ? credentialOf(context, frameworkPrincipal)
+    : { principal: host.name, secret: secretOf(secrets, apiSecretName(host)) };
+}
 
 /**
  * The resources that the agent offers. They never shrink, because the agent would lose its id. CPUs are only weights, so even a small host
@@ -79,7 +94,7 @@ function embeddedAgent(context: PartContext, master: string, credentialFile: str
 function installedAgent(context: PartContext, master: string, credentialFile: string): Agent {
   const { deployment, host, paths } = context;
   const { cpus, memMib } = capacityOf(context);
-  const httpCredentials = credentialsFile(context, configFolder(context), [frameworkPrincipal]);
+  const httpCredentials = credentialsFile(configFolder(context), [apiCredential(context)]);
   const imageCollection = { image_disk_headroom: 0.2, image_disk_watch_interval: { nanoseconds: 3_600e9 } };
   const program = installedProgram(context, 'mesos-agent', [
     `--port=${mesosAgentPort}`,
@@ -146,12 +161,13 @@ export const mesosAgent: Part = {
   name: 'mesos-agent',
   runsOn: ({ deployment }) => deployment.mesos.kind !== 'external',
   needs: (placement) => mesosNeeds(placement, 'mesos-agent', mesosAgentPort),
-  workerSecrets: (_, secrets) => pickSecrets(secrets, 'mesos/agent', `mesos/${frameworkPrincipal}`, 'zookeeper/client'),
+  createSecrets: ({ hosts }) => randomSecrets(...hosts.filter((host) => !isControlHost(host)).map(apiSecretName)),
+  workerSecrets: (host, secrets) => pickSecrets(secrets, `mesos/${agentPrincipal}`, apiSecretName(host), 'zookeeper/client'),
 
   resources(context) {
     const { deployment, paths } = context;
     const url = { path: join(configFolder(context), 'zk'), content: zooKeeperUrl(context) };
-    const credential = { path: join(configFolder(context), 'agent.json'), content: JSON.stringify(credentialOf(context, 'agent')) };
+    const credential = { path: join(configFolder(context), 'agent.json'), content: JSON.stringify(credentialOf(context, agentPrincipal)) };
     const agent = (deployment.mesos.kind === 'embedded' ? embeddedAgent : installedAgent)(context, `file://${url.path}`, credential.path);
     const containers = containersUnit(context);
     const text = serviceFile({
@@ -185,7 +201,7 @@ export const mesosAgent: Part = {
     const isRegistered =
       context.deployment.mesos.kind === 'embedded'
         ? (await queryMesos(context, mesosAgentPort, '/health')).status === 200
-        : await isGaugeSet(context, mesosAgentPort, 'slave/registered');
+        : await isGaugeSet(context, mesosAgentPort, 'slave/registered', installedCredential(configFolder(context)));
     return isRegistered ? null : 'the Mesos agent is not registered with a master';
   },
 

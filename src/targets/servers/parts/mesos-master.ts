@@ -9,6 +9,7 @@ import { serviceFile } from '../unit-file.ts';
 import { installedProgram, mesosBuild, mesosNeeds } from './engines/installed-mesos.ts';
 import { withoutCapabilities } from './engines/layout.ts';
 import {
+  agentPrincipal,
   credentialOf,
   credentialsFile,
   frameworkPrincipal,
@@ -22,13 +23,38 @@ import {
 
 const port = 5050;
 
+/** Every host has the agents' secret, so it must neither launch nor stop tasks. Each ACL of Mesos has its own name for its object. */
+const deniedToAgents = {
+  register_frameworks: 'roles',
+  run_tasks: 'users',
+  teardown_frameworks: 'framework_principals',
+  mark_agents_gone: 'agents',
+  drain_agents: 'agents',
+  deactivate_agents: 'agents',
+  update_maintenance_schedules: 'machines',
+  start_maintenances: 'machines',
+};
+const acls = Object.fromEntries(
+  Object.entries(deniedToAgents).map(([action, object]) => [
+    action,
+    [{ principals: { values: [agentPrincipal] }, [object]: { type: 'NONE' } }],
+  ]),
+);
+
 function masterProgram(placement: Placement, urlFile: string, credentials: string): Program {
   const { deployment, host, paths } = placement;
   const workDir = join(paths.data, 'mesos-master');
   const url = `file://${urlFile}`;
   if (deployment.mesos.kind === 'embedded') {
     const zookeeper = { url, sessionMs: zooKeeperSessionMs };
-    return mesosMasterProgram(paths.runtime, { address: host.meshAddress, port, workDir, credentialsFile: credentials, zookeeper });
+    return mesosMasterProgram(paths.runtime, {
+      address: host.meshAddress,
+      port,
+      workDir,
+      credentialsFile: credentials,
+      agentPrincipal,
+      zookeeper,
+    });
   }
   return installedProgram(placement, 'mesos-master', [
     `--port=${port}`,
@@ -38,6 +64,7 @@ function masterProgram(placement: Placement, urlFile: string, credentials: strin
     `--zk=${url}`,
     `--quorum=${Math.floor(controlHostCount / 2) + 1}`,
     `--credentials=${credentials}`,
+    `--acls=${JSON.stringify(acls)}`,
     '--authenticate_agents',
     '--authenticate_frameworks',
     '--authenticate_http_frameworks',
@@ -49,10 +76,11 @@ function masterProgram(placement: Placement, urlFile: string, credentials: strin
 }
 
 async function health(context: PartContext): Promise<string | null> {
-  if ((await queryMesos(context, port, '/master/redirect')).status !== 307) return 'no Mesos master is elected';
+  const credential = credentialOf(context, frameworkPrincipal);
+  if ((await queryMesos(context, port, '/master/redirect', credential)).status !== 307) return 'no Mesos master is elected';
   if (context.deployment.mesos.kind === 'embedded') return null;
   // An empty replica needs both others to catch up, and does not vote until then.
-  return (await isGaugeSet(context, port, 'registrar/log/recovered')) ? null : "the master's replicated log has not caught up";
+  return (await isGaugeSet(context, port, 'registrar/log/recovered', credential)) ? null : "the master's replicated log has not caught up";
 }
 
 export const mesosMaster: Part = {
@@ -67,7 +95,7 @@ export const mesosMaster: Part = {
     // Mesos' ZooKeeper client would spend its whole session timeout on a member that has lost power.
     const members = deployment.mesos.kind === 'installed' ? 'local' : 'all';
     const url = { path: join(folder, 'zk'), content: zooKeeperUrl(context, members) };
-    const credentials = credentialsFile(context, folder, ['agent', frameworkPrincipal]);
+    const credentials = credentialsFile(folder, [credentialOf(context, agentPrincipal), credentialOf(context, frameworkPrincipal)]);
     const text = serviceFile({
       description: `Mesos master of Regent cluster ${deployment.name}`,
       program: masterProgram(context, url.path, credentials.path),

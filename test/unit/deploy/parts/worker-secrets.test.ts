@@ -22,7 +22,7 @@ test("a host that only runs containers gets neither the CA's key nor a secret of
     Object.keys(secrets)
       .filter((name) => sent.includes(secrets[name] ?? ''))
       .sort(),
-    ['etcd/calico', 'file/infra-etcd-login', 'mesh/4', 'mesos/agent', 'mesos/regent', 'zookeeper/client'],
+    ['etcd/calico', 'file/infra-etcd-login', 'mesh/4', 'mesos/agent', 'mesos/api/4', 'zookeeper/client'],
   );
   assert.deepEqual(secretsFor(hostOf(1)), secrets);
 });

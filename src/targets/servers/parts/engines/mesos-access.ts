@@ -1,9 +1,10 @@
 /** How masters, agents and daemons find and authenticate each other. */
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ZooKeeperLocation } from '../../../../adapters/clients/zookeeper.ts';
 import { settingsOf, type Secrets } from '../../deployment.ts';
-import type { HostFile, PartContext } from '../../part.ts';
+import type { HostFile, PartContext, Placement } from '../../part.ts';
 import type { HostPaths } from '../../paths.ts';
 import { nearestControlHosts, secretOf } from '../support.ts';
 
@@ -12,20 +13,33 @@ export const zooKeeperPort = 2181;
 export const zooKeeperSessionMs = 6_000;
 export const frameworkPrincipal = 'regent';
 
-type Principal = 'agent' | typeof frameworkPrincipal;
+export const agentPrincipal = 'agent';
+
+type Principal = typeof agentPrincipal | typeof frameworkPrincipal;
+
+export interface Credential {
+  readonly principal: string;
+  readonly secret: string;
+}
 
 export const randomSecrets = (...names: readonly string[]): Secrets =>
   Object.fromEntries(names.map((name) => [name, randomBytes(32).toString('hex')]));
 
-export const credentialOf = (context: PartContext, principal: Principal) => ({
+export const credentialOf = (context: PartContext, principal: Principal): Credential => ({
   principal,
   secret: secretOf(context.secrets, `mesos/${principal}`),
 });
 export const frameworkSecretFile = (paths: HostPaths): string => join(paths.config, 'mesos-master/framework-secret');
 
-export function credentialsFile(context: PartContext, folder: string, principals: readonly Principal[]): HostFile {
-  const credentials = principals.map((principal) => credentialOf(context, principal));
-  return { path: join(folder, 'credentials.json'), content: JSON.stringify({ credentials }) };
+const credentialsPath = (folder: string): string => join(folder, 'credentials.json');
+
+export function credentialsFile(folder: string, credentials: readonly Credential[]): HostFile {
+  return { path: credentialsPath(folder), content: JSON.stringify({ credentials }) };
+}
+
+/** The first credential of the installed `credentialsFile`. During an upgrade, it may differ from the one that the deployment wants. */
+export function installedCredential(folder: string): Credential | undefined {
+  return (JSON.parse(readFileSync(credentialsPath(folder), 'utf8')) as { readonly credentials: readonly Credential[] }).credentials[0];
 }
 
 /** The deployment's own ensemble, local member first. */
@@ -47,13 +61,13 @@ export function zooKeeperUrl(context: PartContext, members: 'all' | 'local' = 'a
 
 /** A GET request to this host's master or agent. */
 export async function queryMesos(
-  context: PartContext,
+  { host }: Placement,
   port: number,
   path: string,
+  credential?: Credential,
 ): Promise<{ readonly status: number; readonly body: string }> {
-  const { principal, secret } = credentialOf(context, frameworkPrincipal);
-  const response = await fetch(`http://${context.host.meshAddress}:${port}${path}`, {
-    headers: { authorization: `Basic ${btoa(`${principal}:${secret}`)}` },
+  const response = await fetch(`http://${host.meshAddress}:${port}${path}`, {
+    headers: credential === undefined ? {} : { authorization: `Basic ${btoa(`${credential.principal}:${credential.secret}`)}` },
     redirect: 'manual',
     signal: AbortSignal.timeout(5_000),
   }).catch((cause: unknown) => {
@@ -62,7 +76,7 @@ export async function queryMesos(
   return { status: response.status, body: await response.text() };
 }
 
-export async function isGaugeSet(context: PartContext, port: number, gauge: string): Promise<boolean> {
-  const { status, body } = await queryMesos(context, port, '/metrics/snapshot?timeout=2secs');
+export async function isGaugeSet(placement: Placement, port: number, gauge: string, credential: Credential | undefined): Promise<boolean> {
+  const { status, body } = await queryMesos(placement, port, '/metrics/snapshot?timeout=2secs', credential);
   return status === 200 && (JSON.parse(body) as Readonly<Record<string, number>>)[gauge] === 1;
 }
