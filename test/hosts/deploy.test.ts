@@ -1,8 +1,9 @@
-/** Three servers, from bare to undeployed. The tests share one site and run in order. */
+/** Three servers, from bare to undeployed, and then an upgrade. The tests share one site and run in order. */
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
+import { checkUpgradeFrom } from './deployed-upgrade.ts';
 import { checkKillLeader, checkSwitchover, historyOf } from './failover-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { slowTest } from '../extent.ts';
@@ -24,6 +25,8 @@ let user: User;
 let keptKernel: string;
 let bare: readonly string[];
 const cleanup = new AsyncDisposableStack();
+/** In pino's numbering. */
+const warningLevel = 40;
 
 const onAll = (script: string): Promise<readonly string[]> => Promise.all(site.servers.map(({ host }) => host.sh(script)));
 
@@ -105,6 +108,14 @@ test('deploy takes bare servers to a URL at which a cell runs, and C1 to C9 hold
   await withJournals(cluster.verify());
 });
 
+deployedTest('the daemons of a healthy deployment have logged no warning', async () => {
+  const lines = await cluster.daemonLogs();
+  assert.ok(lines.some(({ code }) => code === 'policy.enforced'));
+  // The hosts share this machine's CPUs, so that warning is true.
+  const warnings = lines.filter(({ level, code }) => level >= warningLevel && code !== 'container.starved');
+  assert.deepEqual(warnings, []);
+});
+
 deployedTest('a second deploy, from a new workstation, changes and restarts nothing', async () => {
   await cluster.healthy();
   const original = { url: cluster.url, instances: await cluster.instances() };
@@ -184,3 +195,5 @@ deployedTest('undeploy removes services, files and network settings, and keeps t
   const copies = await onAll(`find ${hostPaths(cluster.name).data} -name kept.txt -exec cat {} +`);
   assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
 });
+
+test('a deployment of 0.4.0 is upgraded without a failed request, and keeps all data', (t) => checkUpgradeFrom('0.4.0', site, t));

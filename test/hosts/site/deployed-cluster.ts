@@ -164,6 +164,13 @@ export class DeployedCluster {
     return [...services.flat(), ...(await this.healthy()).containers.map(({ taskId }) => taskId)].sort();
   }
 
+  /** What the daemons of all servers have logged. */
+  async daemonLogs(): Promise<readonly { readonly level: number; readonly code?: string }[]> {
+    const read = `journalctl --all --output=cat --unit=${unitName(this.name, 'daemon')}`;
+    const journals = await Promise.all(this.site.servers.map(({ host }) => host.sh(read)));
+    return journals.flatMap((journal) => journal.match(/^\{.*/gm) ?? []).map((line) => JSON.parse(line) as { level: number });
+  }
+
   /** The end of each running server's journal, for a failure report. */
   async journals(lines = 60): Promise<string> {
     const running = this.site.servers.filter(({ host }) => host.isRunning);
