@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { installationRoot } from '../../../src/util/installation.ts';
 import type { HostRecord } from '../../../src/targets/servers/record.ts';
@@ -135,4 +135,22 @@ test('errors of ssh and sudo name the host and the fix', () => {
     assert.match(message, /^a:2222: /);
     assert.match(next, fix);
   }
+});
+
+test('an upload is flushed in small steps, because a brick on the same disk waits for each flush', async (t) => {
+  const [file, sizes] = [join(root, 'large.tar'), join(root, 'sizes')];
+  // /dev/shm may be mounted noexec.
+  const script = join(mkdtempSync(join(tmpdir(), 'regent-sync-')), 'sync');
+  writeFileSync(script, `#!/bin/sh\ndu -sm ${join(root, 'flushed')} | cut -f 1 >>${sizes}\n`, { mode: 0o755 });
+  const path = process.env['PATH'];
+  process.env['PATH'] = `${dirname(script)}:${path}`;
+  t.after(() => {
+    process.env['PATH'] = path;
+    rmSync(dirname(script), { recursive: true });
+  });
+  writeFileSync(file, '');
+  truncateSync(file, 40 * 2 ** 20);
+  await transfer(imageArtifact('node:2', file), connect('flushed'));
+  const flushedMib = readFileSync(sizes, 'utf8').trim().split('\n').map(Number);
+  assert.ok(Math.max(...flushedMib) >= 40 && flushedMib.every((mib, k) => mib - (flushedMib[k - 1] ?? 0) <= 20), flushedMib.join());
 });

@@ -4,14 +4,17 @@
 #   artifact.sh assemble FOLDER MODULES ETCD MANIFEST   turns received sources into a versioned copy
 #   artifact.sh publish FOLDER
 #   artifact.sh send FOLDER                             prints a NUL byte, then a tar archive
-set -eu
+set -euo pipefail
 umask 022
 folder=$2 partial=$2.partial
 case $1 in
   receive)
     rm -rf "$partial"
     mkdir -p "$partial"
-    tar --extract --directory "$partial" --no-same-owner --warning=no-timestamp --record-size=256K --read-full-records --ignore-zeros
+    # The brick's synchronous writes wait behind a flush of the same disk, and so does every save. So no flush may be large.
+    # shellcheck disable=SC2016 # The filter's shell expands the variable.
+    SHELL=/bin/sh PARTIAL=$partial split --bytes=16M --filter='cat && sync --file-system "$PARTIAL"' |
+      tar --extract --directory "$partial" --no-same-owner --warning=no-timestamp --record-size=256K --read-full-records --ignore-zeros
     ;;
   assemble)
     cp --archive --link "$3/node_modules" "$partial"
