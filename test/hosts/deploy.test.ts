@@ -1,9 +1,8 @@
-/** Three servers, from bare to undeployed, and then an upgrade. The tests share one site and run in order. */
+/** Three servers, from bare to undeployed. The tests share one site and run in order. */
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
-import { checkUpgradeFrom } from './deployed-upgrade.ts';
 import { checkKillLeader, checkSwitchover, historyOf } from './failover-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { slowTest } from '../extent.ts';
@@ -195,5 +194,3 @@ deployedTest('undeploy removes services, files and network settings, and keeps t
   const copies = await onAll(`find ${hostPaths(cluster.name).data} -name kept.txt -exec cat {} +`);
   assert.deepEqual(copies, Array(3).fill('kept by undeploy'));
 });
-
-test('a deployment of 0.4.0 is upgraded without a failed request, and keeps all data', (t) => checkUpgradeFrom('0.4.0', site, t));

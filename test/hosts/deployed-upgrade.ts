@@ -5,6 +5,7 @@ import type { TestContext } from 'node:test';
 import { nodeImage } from '../../src/provision/image/image.ts';
 import { commandVersion } from '../../src/provision/versions/manifest.ts';
 import type { UpgradePlan } from '../../src/targets/operations/upgrade-plan.ts';
+import { unitName } from '../../src/targets/servers/paths.ts';
 import type { FileVersion } from '../../src/targets/ssh/versions.ts';
 import { isFullRun } from '../extent.ts';
 import { statusOf } from './operator-checks.ts';
@@ -16,7 +17,7 @@ import { describeExperience, User } from './site/user.ts';
 import { thisCheckout } from './test-host.ts';
 
 const commits = { '0.3.0': '27ab5502', '0.4.0': '48c385b3' } as const;
-type Release = keyof typeof commits;
+export type Release = keyof typeof commits;
 
 /** A restart of one of these kills containers, or stalls the share or the network. */
 const disruptiveUnits = /-(containers|share|mesh|glusterd|containerd|docker)\.service/;
@@ -46,9 +47,9 @@ async function assertDataKept(cluster: DeployedCluster, client: JupyterClient, k
   assert.equal(await client.read('earlier.txt'), 'first');
 }
 
-/** The site's servers must run no cluster. The client keeps the URL, the token and the CA that the release gave it. */
+/** The client keeps the URL, the token and the CA that the release gave it. */
 export async function checkUpgradeFrom(release: Release, site: Site, t: TestContext): Promise<void> {
-  const cluster = new DeployedCluster(site, `old${process.pid.toString(36)}`);
+  const cluster = new DeployedCluster(site);
   const timed = async <T>(what: string, work: Promise<T>): Promise<T> => {
     const startMs = performance.now();
     return await work.finally(() => t.diagnostic(`${what}: ${Math.round((performance.now() - startMs) / 1000)} s`));
@@ -64,14 +65,17 @@ export async function checkUpgradeFrom(release: Release, site: Site, t: TestCont
 
     cluster.launcher = join(thisCheckout, 'regent');
     const experience = await new User(site, client).worksDuring(async () => {
-      const { strategy, from, to } = JSON.parse(await timed('upgrade', cluster.run('upgrade', '--json'))) as UpgradePlan;
+      const { strategy, from, to, notes } = JSON.parse(await timed('upgrade', cluster.run('upgrade', '--json'))) as UpgradePlan;
       assert.deepEqual([strategy, from?.split('-')[0], to], ['rolling', release, commandVersion()]);
+      assert.match(notes.join('\n'), /share-cache stays off/);
     });
     t.diagnostic(describeExperience(experience));
     assert.deepEqual(experience.failures, []);
 
     await assertDataKept(cluster, client, kernelId, release);
     assert.deepEqual(await disruptive(), before);
+    for (const { host } of site.servers)
+      assert.match(await host.sh(`systemctl cat ${unitName(cluster.name, 'share')}`), / --entry-timeout=0 /, 'the share has no cache');
     const { deployment, applied, problems } = await statusOf(cluster);
     assert.deepEqual(
       { versions: deployment.hosts.map(({ report }) => report?.version), image: applied?.image, problems },

@@ -13,8 +13,10 @@ import { thisCheckout } from './test-host.ts';
 /** Early 0.1.0, late 0.1.0, 0.3.0 and 0.4.0. */
 export type ReleaseCommit = '8e28db5' | 'ebfde5d' | '27ab5502' | '48c385b3';
 
-/** The releases that this run upgrades. Of those that allow a rolling upgrade, the default run takes only the newest. */
-export const releaseCommits: readonly ReleaseCommit[] = ['8e28db5', 'ebfde5d', ...(isFullRun ? ['27ab5502' as const] : []), '48c385b3'];
+/** The releases that this run upgrades. The default run takes late 0.1.0 and the newest. */
+export const releaseCommits: readonly ReleaseCommit[] = isFullRun
+  ? ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3']
+  : ['ebfde5d', '48c385b3'];
 
 let history: Promise<unknown> | undefined;
 

@@ -10,7 +10,7 @@ import { etcdctlOptions } from '../../src/targets/local/infra-etcd-snapshot.ts';
 import { certifiedInfraEtcdOf } from '../../src/targets/local/infra-etcd.ts';
 import { shellQuote } from '../../src/util/shell.ts';
 import { HostedCluster, tasksOf } from './hosted-cluster.ts';
-import { prepareRelease } from './releases.ts';
+import { prepareRelease, releaseCommits } from './releases.ts';
 import { rollingUpgradeTests } from './rolling-upgrade.ts';
 import { TestHost, thisCheckout, type Launcher } from './test-host.ts';
 
@@ -39,7 +39,7 @@ for cell in ("%load_ext regent", sys.stdin.read()):
 manager.shutdown_kernel(now=True)
 `;
 
-for (const { commit, format } of releases) {
+for (const { commit, format } of releases.filter((release) => releaseCommits.includes(release.commit))) {
   describe(`a cluster of release ${commit}`, () => {
     const name = `compat${format}${process.pid.toString(36)}`;
     const state = `/var/lib/regent/${name}`;
