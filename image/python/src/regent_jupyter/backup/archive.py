@@ -6,12 +6,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+from regent_jupyter.container.share import NOTEBOOK_DIR
+
 from .packages import MANIFEST, PACKAGES_CHANGED, PackageCheck
 
 # `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
 RESTORE_FOLDER = ".regent/restore"
 # Earlier etcd snapshots, unfinished saves, and the files of health checks.
-EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./notebooks/.probe-*")
+EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./.jupyter/.probe-*", "./notebooks/.probe-*")
 TAR_OPTIONS = (
     "--create",
     "--file=-",
@@ -74,9 +76,26 @@ def enter_share(path: str) -> None:
         sys.exit("the shared storage is only partly restored")
 
 
-def write_archive(scratch: str) -> list[str]:
+def notebook_dir_arguments(folder: str) -> tuple[list[str], list[str]]:
+    """tar's options and members that store the host's folder in place of the link to it, so that a backup restores in every mode."""
+    if not os.path.isdir(folder):
+        return [], []
+    parent, name = os.path.split(folder)
+    if mount_id(folder) == mount_id(parent):
+        sys.exit("the notebook folder is not mounted")
+    if os.path.isdir("notebooks") and not os.path.islink("notebooks") and os.listdir("notebooks"):
+        sys.exit("/shared/notebooks is no longer a link to the notebook folder: `./regent up` repairs it")
+    # The flag S spares the targets of symbolic links.
+    return ["--exclude=./notebooks", f"--transform=s,^{name},./notebooks,S"], ["--directory", parent, name]
+
+
+def write_archive(scratch: str, notebook_dir: str = NOTEBOOK_DIR) -> list[str]:
     """Writes the working directory and SCRATCH/.regent to standard output. Returns warnings, or exits if anything is unreadable."""
-    command = ["tar", *TAR_OPTIONS, *(f"--exclude={pattern}" for pattern in EXCLUDED), ".", "--directory", scratch, ".regent"]
+    options, members = notebook_dir_arguments(notebook_dir)
+    excluded = (f"--exclude={pattern}" for pattern in EXCLUDED)
+    command = ["tar", *TAR_OPTIONS, *options, *excluded, ".", *members, "--directory", scratch, ".regent"]
+    # tar reports the names from before their transformation.
+    own_name = re.compile(rf"^(tar: )?{re.escape(os.path.basename(notebook_dir))}(?=[/:])")
     warnings: list[str] = []
     error = ""
     latest = ""
@@ -84,7 +103,7 @@ def write_archive(scratch: str) -> list[str]:
     packages = PackageCheck()
     environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8"}
     with subprocess.Popen(command, stderr=subprocess.PIPE, env=environment, encoding="utf-8", errors="replace") as tar:
-        for line in (each.rstrip("\n") for each in tar.stderr or ()):
+        for line in (own_name.sub(r"\1./notebooks", each.rstrip("\n")) for each in tar.stderr or ()):
             if not line.startswith("tar: "):
                 latest = line
                 packages.note_archived(line)

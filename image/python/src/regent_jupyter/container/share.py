@@ -5,6 +5,8 @@ import os
 import time
 
 HOME = "/shared/home"
+# With `notebook-dir`, a folder of the host is mounted here, and /shared/notebooks links to it. Otherwise it does not exist.
+NOTEBOOK_DIR = "/mnt/regent/notebook-dir"
 OUTAGES = {errno.ENOTCONN, errno.ECONNABORTED, errno.EIO, errno.ESTALE}
 RETRY_S = 0.25
 

@@ -1,10 +1,12 @@
 """
 Atomic file replacement. New content is written in a staging folder on the share and renamed over its target, so a reader sees the old or
-the new content, and a killed writer leaves nothing among the user's files.
+the new content, and a killed writer leaves nothing among the user's files. A target on another file system is staged in its own folder,
+which the next server sweeps.
 """
 
 import errno
 import os
+import re
 import secrets
 import shutil
 import stat
@@ -12,6 +14,7 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, Any
@@ -26,6 +29,9 @@ UPLOAD_EXPIRY_S = 24 * 3600
 # The first sweep leaves the share to the requests that waited for a failover.
 FIRST_SWEEP_S, SWEEP_INTERVAL_S = 1, 3600
 _OWN_PREFIX = f".~save-{secrets.token_hex(6)}-"
+# A link in STAGING to a folder in which the server with that prefix stages files.
+_FOLDER_RECORD = re.compile(r"(\.~save-[0-9a-f]{12}-)folder-[0-9a-f]+")
+_recorded_folders: set[str] = set()
 RETAIN_S = 2
 # Links to replaced files, each with the monotonic time at which it is removed.
 _retained: SimpleQueue[tuple[float, str]] = SimpleQueue()
@@ -38,7 +44,7 @@ Check = Callable[[], None]
 
 
 def staging_folder(target: str, device: int | None = None) -> str:
-    """A folder from which a rename reaches `target`: STAGING, or the target's own folder if that is on another file system."""
+    """STAGING, or the target's own folder if that is writable and on another file system, which no rename from STAGING reaches."""
     parent = os.path.dirname(target)
     device = os.stat(parent).st_dev if device is None else device
     with suppress(OSError):
@@ -48,7 +54,7 @@ def staging_folder(target: str, device: int | None = None) -> str:
             os.makedirs(STAGING, mode=0o700)
             staging = os.stat(STAGING)
         is_writable = (staging.st_uid == os.geteuid() and staging.st_mode & stat.S_IWUSR) or os.access(STAGING, os.W_OK)
-        if is_writable and staging.st_dev == device:
+        if is_writable and (staging.st_dev == device or not os.access(parent, os.W_OK)):
             return STAGING
     return parent
 
@@ -56,12 +62,22 @@ def staging_folder(target: str, device: int | None = None) -> str:
 @contextmanager
 def staged_path(target: str, device: int | None = None) -> Generator[str]:
     """Yields an unused path at which to build `target`. Removes what is there if the block fails. Its `device` saves a lookup."""
-    path = os.path.join(staging_folder(target, device), _OWN_PREFIX + secrets.token_hex(6))
+    if (folder := staging_folder(target, device)) != STAGING:
+        _record_folder(folder)
+    path = os.path.join(folder, _OWN_PREFIX + secrets.token_hex(6))
     try:
         yield path
     except BaseException:
         _remove(path)
         raise
+
+
+def _record_folder(folder: str) -> None:
+    """Once per folder and server, because creating a file on the share takes longer than a whole save elsewhere."""
+    if folder not in _recorded_folders:
+        with suppress(OSError):
+            os.symlink(os.path.abspath(folder), os.path.join(STAGING, f"{_OWN_PREFIX}folder-{secrets.token_hex(6)}"))
+            _recorded_folders.add(folder)
 
 
 @contextmanager
@@ -78,8 +94,13 @@ def replacement_file(
     path: str, encoding: str | None = None, mode: int | None = None, keep: KeepPrevious | None = None, check: Check | None = None
 ) -> Generator[IO[Any]]:
     """Like `replacing`, but yields the open file, which saves opening it again. It is binary without an encoding."""
-    target, device = _writable_target(path)
-    with staged_path(target, device) as staged, open(staged, "x" if encoding else "xb", encoding=encoding) as file:
+    target, status = _writable_target(path)
+    # Beside its target, other users could read the staged content of a private file.
+    private = (mode if mode is not None else status.st_mode if status else 0o666) & 0o666 | 0o600
+    with (
+        staged_path(target, status.st_dev if status else None) as staged,
+        open(staged, "x" if encoding else "xb", encoding=encoding, opener=partial(os.open, mode=private)) as file,
+    ):
         yield file
         file.flush()
         _commit_open(file.fileno(), staged, target, mode, keep, check)
@@ -90,8 +111,8 @@ def writable_target(path: str) -> str:
     return _writable_target(path)[0]
 
 
-def _writable_target(path: str) -> tuple[str, int | None]:
-    """Also returns the device of a regular file."""
+def _writable_target(path: str) -> tuple[str, os.stat_result | None]:
+    """Also returns the status of a regular file."""
     target, status = _follow_links(path)
     mode = status.st_mode if status else 0
     if stat.S_ISDIR(mode):
@@ -100,7 +121,7 @@ def _writable_target(path: str) -> tuple[str, int | None]:
     if not os.access(checked, os.W_OK):
         code = errno.EACCES if os.path.exists(checked) else errno.ENOENT
         raise OSError(code, os.strerror(code), path)
-    return target, status.st_dev if status and stat.S_ISREG(mode) else None
+    return target, status if stat.S_ISREG(mode) else None
 
 
 def _follow_links(path: str) -> tuple[str, os.stat_result | None]:
@@ -155,17 +176,20 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
         check()
     try:
         os.replace(staged, target)
-    except PermissionError:
+    except OSError as error:
+        is_denied = isinstance(error, PermissionError) or (error.errno == errno.EXDEV and not os.access(os.path.dirname(target), os.W_OK))
+        if not is_denied:
+            raise
         # The file is writable but its folder is not, so an atomic replacement is impossible.
         if status and keep:
             keep(target, status, True)
         _overwrite(staged, target)
-        _sync(target)
+        sync_path(target)
     else:
         # GlusterFS ignores fsync on a folder. On a brick's journaling file system, fsync on the file also commits its rename.
         os.fsync(descriptor)
         if not _is_glusterfs(written.st_dev):
-            _sync(os.path.dirname(target))
+            sync_path(os.path.dirname(target))
 
 
 def _is_glusterfs(device: int) -> bool:
@@ -219,7 +243,17 @@ def _sweep() -> None:
         for entry in entries:
             is_resumable = entry.name.startswith(UPLOAD_PREFIX) and time.time() - entry.stat().st_mtime < UPLOAD_EXPIRY_S
             if not is_resumable and not entry.name.startswith(_OWN_PREFIX) and not _records_unfinished_upload(entry):
+                if record := _FOLDER_RECORD.fullmatch(entry.name):
+                    _sweep_folder(entry.path, prefix=record[1])
                 _remove(entry.path)
+
+
+def _sweep_folder(folder: str, prefix: str) -> None:
+    """The folder is the user's, so only names with the random prefix of that server are removed."""
+    with suppress(OSError):
+        for name in os.listdir(folder):
+            if name.startswith(prefix):
+                _remove(os.path.join(folder, name))
 
 
 def _records_unfinished_upload(entry: os.DirEntry[str]) -> bool:
@@ -235,7 +269,7 @@ def _overwrite(staged: str, target: str) -> None:
     os.unlink(staged)
 
 
-def _sync(path: str) -> None:
+def sync_path(path: str) -> None:
     # A path without read permission cannot be opened for fsync.
     with suppress(PermissionError):
         descriptor = os.open(path, os.O_RDONLY)

@@ -195,7 +195,10 @@ class AtomicContentsManager(AsyncFileContentsManager):
                     size = await asyncio.to_thread(upload.add, chunk, content)
                     if chunk != LAST:
                         return _pending_model(path, size)
-                    upload.finish(self._keep_previous(os_path))
+                    if upload.needs_copy():
+                        await asyncio.to_thread(upload.finish, self._keep_previous(os_path))
+                    else:
+                        upload.finish(self._keep_previous(os_path))
         except OutOfOrderError as error:
             raise HTTPError(409, f"Cannot upload {path}: {error}. Start again with chunk 1.") from error
         except OSError as error:

@@ -70,6 +70,10 @@ class Upload:
                 shutil.copyfile(self._data, staged)
             os.unlink(self._data)
 
+    def needs_copy(self) -> bool:
+        """Whether `finish` must copy the whole file, because the target is on another file system."""
+        return staging_folder(self._target) != STAGING
+
     def received_bytes(self) -> int:
         return os.stat(self._data).st_size if self._is_staged() else 0
 

@@ -15,7 +15,7 @@ MODULES = __file__.rsplit("/", 3)[0]
 PROGRAMS = f"{os.path.dirname(MODULES)}/bin"
 
 HOME = f"{ROOT}/shared/home"
-SHARE_PATHS = (f"{ROOT}/shared/", f"{ROOT}/mnt/regent/share/")
+SHARE_PATHS = (f"{ROOT}/shared/", f"{ROOT}/mnt/regent/share/", f"{ROOT}/mnt/regent/notebook-dir/")
 STORE = f"{HOME}/.packages"
 MANIFEST = f"{STORE}/manifest.json"
 # The environment of releases up to 0.3.0. Its packages are only read, so that a rollback finds them.

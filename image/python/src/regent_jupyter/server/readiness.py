@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import tempfile
 from http import HTTPStatus
 from pathlib import Path
 from typing import ClassVar, override
@@ -10,7 +11,7 @@ from jupyter_server.auth.decorator import allow_unauthenticated
 from jupyter_server.serverapp import ServerApp
 from tornado.web import RequestHandler
 
-from regent_jupyter.contents.atomic import staged_path, writable_target
+from regent_jupyter.contents.atomic import staged_path, staging_folder, writable_target
 
 # Below the gateway's timeout, so that a hanging share is not reported as a frozen Jupyter.
 TIMEOUT_S = 2
@@ -19,7 +20,13 @@ TIMEOUT_S = 2
 def can_save(folder: str) -> bool:
     """Takes the steps of a save except for the final rename, so nothing appears among the user's files."""
     try:
-        with staged_path(writable_target(os.path.join(folder, ".readiness"))) as staged:
+        target = writable_target(os.path.join(folder, ".readiness"))
+        if staging_folder(target) == os.path.dirname(target):
+            # A file without a name does not disturb git or a program that watches the folder.
+            with tempfile.TemporaryFile(dir=os.path.dirname(target)) as file:
+                file.write(b"probe")
+            return True
+        with staged_path(target) as staged:
             Path(staged).write_bytes(b"probe")
             os.unlink(staged)
     except OSError:

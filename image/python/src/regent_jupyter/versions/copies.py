@@ -14,6 +14,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import suppress
 from io import FileIO
+from pathlib import Path
 from typing import IO, NamedTuple
 
 from .files import BLOCK_BYTES, is_full
@@ -30,15 +31,24 @@ class Copy(NamedTuple):
     checkpoint_id: int
 
 
+class _Fingerprint(NamedTuple):
+    modified_s: float
+    size: int
+    crc: int
+
+
 class Copies:
     def __init__(self, folder: str) -> None:
         self.folder = folder
         self._lock = threading.Lock()
         self._log: FileIO | None = None
         self._is_empty = True
+        # The latest copy of each path, for as long as the store has it.
+        self._latest: dict[str, _Fingerprint] = {}
 
     def add(self, copy: Copy, content: bytes) -> None:
-        header = json.dumps({**copy._asdict(), "size": len(content), "crc": zlib.crc32(content)}).encode()
+        crc = zlib.crc32(content)
+        header = json.dumps({**copy._asdict(), "size": len(content), "crc": crc}).encode()
         header += b" " * (-(len(header) + 1 + len(content)) % BLOCK_BYTES) + b"\n"
         with self._lock:
             try:
@@ -48,6 +58,17 @@ class Copies:
                 if is_full(error):
                     raise
                 self._append(header, content)
+            self._latest[copy.path] = _Fingerprint(copy.modified_s, len(content), crc)
+
+    def is_latest(self, path: str, file: str, status: os.stat_result) -> bool:
+        """Whether the file still has the content of the latest copy of `path`. Reads the file."""
+        latest = self._latest.get(path)
+        if latest is None or latest.size != status.st_size or abs(latest.modified_s - status.st_mtime) > 1e-5:
+            return False
+        return zlib.crc32(Path(file).read_bytes()) == latest.crc
+
+    def forget_latest(self) -> None:
+        self._latest.clear()
 
     def close_logs(self) -> list[str]:
         """Returns the logs to which nothing more is added."""
@@ -68,6 +89,7 @@ class Copies:
         """For a store that was removed, together with the open log."""
         with self._lock:
             self._close()
+            self.forget_latest()
 
     def _append(self, header: bytes, content: bytes) -> None:
         log = self._log or self._open()

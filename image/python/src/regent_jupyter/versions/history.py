@@ -11,7 +11,7 @@ from pathlib import Path
 
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.container.share import is_outage
-from regent_jupyter.contents.atomic import KeepPrevious
+from regent_jupyter.contents.atomic import KeepPrevious, staged_path, sync_path
 
 from . import incoming, legacy, outside, retention, trash, upkeep
 from .batch import Batch, is_repeated
@@ -21,6 +21,7 @@ from .index import Index
 from .interim import InterimFiles
 from .objects import DamagedError, name_of_file
 from .store import SLACK_BYTES, Store, log, renamed, spare_bytes, undelete
+from .tree_copy import Tree
 from .version import Version, is_within, now_ms
 
 
@@ -48,6 +49,9 @@ class History:
             if not is_kept(status.st_size) or self.interim.includes(path, status):
                 return False
             try:
+                # A second copy would cost more than the save. The first one becomes a version when the next save is recorded.
+                if status.st_dev in self.store.incoming.foreign_devices and self.store.copies.is_latest(path, file, status):
+                    return True
                 if not is_in_place:
                     entry = self._in_store(lambda: self.store.incoming.add(self.store.ids.new(), path, file))
                 elif entry:
@@ -182,37 +186,69 @@ class History:
                     index.record(versions)
 
     def delete(self, path: str) -> bool:
-        """Moves a file or folder to the trash. False if it cannot be kept, so that the caller must remove it."""
+        """Moves a file or folder to the trash. False if it was copied there or cannot be kept, so that the caller must remove it."""
         source = os.path.join(self._root, path)
         status = os.lstat(source)
         try:
-            with self.store.open() as index:
-                deletion = _deletion(self.store.ids.new(), now_ms(), path, status)
-                versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
-                versions = [each._replace(deletion=deletion.id) for each in versions]
-                # On a full share, users delete in order to free space.
-                if not is_kept(deletion.size) or spare_bytes() < 0:
-                    index.record(versions)
-                    return False
-                os.makedirs(self.store.trash.folder, mode=0o700, exist_ok=True)
-                index.change([*versions, deletion])
-                try:
-                    os.rename(source, self.store.trash.location(deletion.id))
-                except OSError as error:
-                    # After an outage, the rename may still have taken effect.
-                    if not is_outage(error):
-                        undelete(index, deletion.id, path, path)
-                    raise
+            return self._move_to_trash(path, source, status)
         except OSError as error:
             if is_outage(error):
                 raise
-            log.warning("Cannot keep the deleted %r: %s", path, error)
-            return False
+            if error.errno != errno.EXDEV:
+                log.warning("Cannot keep the deleted %r: %s", path, error)
+                return False
+        self._copy_to_trash(path, source, status)
+        return False
+
+    def _move_to_trash(self, path: str, source: str, status: os.stat_result, omitted: int = 0) -> bool:
+        with self.store.open() as index:
+            deletion = _deletion(self.store.ids.new(), now_ms(), path, status)._replace(omitted=omitted)
+            versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
+            versions = [each._replace(deletion=deletion.id) for each in versions]
+            # On a full share, users delete in order to free space.
+            if not is_kept(deletion.size) or spare_bytes() < 0:
+                index.record(versions)
+                return False
+            os.makedirs(self.store.trash.folder, mode=0o700, exist_ok=True)
+            index.change([*versions, deletion])
+            try:
+                os.rename(source, self.store.trash.location(deletion.id))
+            except OSError as error:
+                # After an outage, the rename may still have taken effect.
+                if not is_outage(error):
+                    undelete(index, deletion.id, path, path)
+                raise
         self._measure(deletion)
         return True
 
+    def _copy_to_trash(self, path: str, source: str, status: os.stat_result) -> None:
+        """For another file system. The copy can take minutes, so it is made without the lock. If it fails, nothing may be deleted."""
+        tree, limit = Tree(source), versions_bytes()
+        tree.limit(retention.max_file_bytes(limit), min(retention.max_folder_bytes(limit), spare_bytes() - SLACK_BYTES))
+        if tree.is_empty():
+            return
+        with staged_path(self.store.trash.location(0)) as staged:
+            tree.copy_to(staged)
+            if not self._move_to_trash(path, staged, status, tree.omitted):
+                trash.remove(staged)
+
     def move_back(self, version: Version, target: str) -> bool:
         """Restores a deletion by renaming it. False for a file that must be copied instead."""
+        try:
+            return self._rename_back(version, target)
+        except OSError as error:
+            if error.errno != errno.EXDEV:
+                raise
+        source = self._file_of(version)
+        with staged_path(os.path.join(self._root, target)) as staged:
+            Tree(source).copy_to(staged)
+            if not self._rename_back(version, target, staged):
+                trash.remove(staged)
+                return False
+        return True
+
+    def _rename_back(self, version: Version, target: str, copy: str | None = None) -> bool:
+        """`copy` is renamed instead of the original in the trash, which is then removed."""
         destination = os.path.join(self._root, target)
         with self.store.open() as index:
             source = self._locate(index, version)
@@ -221,8 +257,12 @@ class History:
                 return False
             if exists:
                 raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), target)
-            os.rename(source, destination)
+            os.rename(copy or source, destination)
+            if copy:
+                sync_path(os.path.dirname(destination))
             undelete(index, version.id, version.path, target)
+        if copy:
+            trash.remove(source)
         if deletion.path != version.path:
             self._measure(deletion)
         return True

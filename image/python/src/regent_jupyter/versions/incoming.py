@@ -5,6 +5,7 @@ it after a crash. A path that is too long for a name is the target of the symbol
 ID+PATH is a copy of a notebook that release 0.4.0 saved. It becomes the notebook's checkpoint, unless the index has one.
 """
 
+import errno
 import os
 import re
 import shutil
@@ -22,6 +23,8 @@ NAME = re.compile(r"([0-9]+)[-+]")
 class Incoming:
     def __init__(self, folder: str) -> None:
         self.folder = folder
+        # The file systems from which a link has failed, so that each entry is a copy.
+        self.foreign_devices: set[int] = set()
 
     def add(self, version_id: int, path: str, file: str) -> str:
         """Returns the entry's location."""
@@ -31,11 +34,13 @@ class Incoming:
         if len(os.fsencode(os.path.basename(entry))) > NAME_MAX:
             entry = short_entry
             os.symlink(path, f"{prefix}.path")
-        # The file may belong to another user or file system.
-        with suppress(OSError):
+        try:
             os.link(file, entry)
-            return entry
-        copy_to(entry, file)
+        except OSError as error:
+            # The file may belong to another user or file system.
+            if error.errno == errno.EXDEV:
+                self.foreign_devices.add(os.stat(file).st_dev)
+            copy_to(entry, file)
         return entry
 
     def entries(self) -> list[tuple[int, str]]:

@@ -88,6 +88,8 @@ class Store:
         needed = {version.blob for version in index.versions.values() if version.id not in ids}
         # The content goes first, because the index cannot grow on a full share.
         self._release(ids)
+        if any(version.is_last_save for version in versions):
+            self.copies.forget_latest()
         for blob in {version.blob for version in versions if version.blob} - needed:
             self.objects.remove(blob)
         index.record(drop=sorted(ids))
@@ -95,6 +97,7 @@ class Store:
 
     def drop_incoming(self, top: str) -> bool:
         """Removes what the index could not take on a full share. The caller holds the index. Returns whether there was an entry."""
+        self.copies.forget_latest()
         logs = [each for each in self.copies.close_logs() if any(is_within(copy.path, top) for copy, _ in copies.read(each))]
         for each in logs:
             copies.remove(each)

@@ -6,6 +6,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import ClassVar
 
+from regent_jupyter.container.share import NOTEBOOK_DIR
+
 REPORTS = "/run/regent/jupyter/events.jsonl"
 ROOT = "/mnt/regent/share/notebooks/"
 # For cgroups 2 and 1. Version 1 does not count a kill in the parent of the cgroup that the script `limit` creates.
@@ -30,7 +32,7 @@ class KillReport:
     _explained: ClassVar[int] = 0
 
     def __init__(self, notebook: str) -> None:
-        self._notebook = notebook.removeprefix(ROOT)
+        self._notebook = notebook.removeprefix(ROOT).removeprefix(f"{NOTEBOOK_DIR}/")
         self._kills_before = _oom_kills()
         self._is_wanted = False
 
