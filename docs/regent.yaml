@@ -37,6 +37,10 @@ notebook: full
 # (package names, such as graphviz,g++)
 #debian-packages: NAME[,NAME]
 
+# a folder of this machine to use as Jupyter's root (default: one on the share)
+# (a path)
+#notebook-dir: DIR
+
 # write the output of cells to the notebook, even if no page is open (default: on)
 # (on or off)
 #keep-outputs: KIND

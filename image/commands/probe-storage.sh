@@ -5,8 +5,16 @@
 stale=keep
 if [ "${1-}" = --sweep ]; then stale=delete && shift; fi
 exec "$@" chpst -u regent:regent sh -s $stale <<'PROBE'
+folder=/shared/notebooks
+# Nothing is written to a folder of the host, or swept there.
+if [ -d /mnt/regent/notebook-dir ]; then
+  [ -e /usr/share/regent/supports-notebook-dir ] || { echo 'the node image is too old for notebook-dir' >&2; exit 1; }
+  [ -w /mnt/regent/notebook-dir ] && [ "$(stat -c %h /mnt/regent/notebook-dir)" != 0 ] ||
+    { echo 'the notebook folder is deleted, unmounted or read-only' >&2; exit 1; }
+  folder=/shared/.jupyter
+fi
 # `ls` reports the reason, which `cd` omits.
-cd /shared/notebooks || { ls /shared/notebooks/. >/dev/null; exit 1; }
+cd $folder || { ls $folder/. >/dev/null; exit 1; }
 [ "$1" = keep ] || find . -maxdepth 1 -name '.probe-*' -mmin +1 -delete
 read -r id < /proc/sys/kernel/hostname
 file=.probe-$id-$$

@@ -61,6 +61,7 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     baseUrl: settings.baseUrl,
     standby: settings.standby,
     checkpoints: settings.checkpoints,
+    hasNotebookDir: settings.notebookDir !== undefined,
     keepOutputs: settings.keepOutputs,
     versionsSizeMib: settings.versionsSize,
     timezone: settings.timezone,

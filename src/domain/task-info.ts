@@ -46,6 +46,9 @@ const maxMesosShmMib = 2_047;
 
 /** The mount point of the folder that holds the share. The image's `/shared` links into it. */
 const storageMountPoint = '/mnt/regent';
+/** With `notebook-dir`, that folder also holds the user's own under this name. */
+export const notebookDirName = 'notebook-dir';
+export const notebookDirMountPoint = `${storageMountPoint}/${notebookDirName}`;
 
 /** Matches exactly one public key: type, base64 and comment on one line. A private key or a second key would need more lines. */
 const publicKeyLine = /^[a-z][a-z0-9@.-]* [A-Za-z0-9+/]+=*( [^\n\r]*)?$/;

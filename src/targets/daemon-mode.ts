@@ -3,6 +3,7 @@ import type { Feature } from '../daemon/context.ts';
 import { egress } from '../daemon/features/egress.ts';
 import { statusReport } from '../daemon/features/status-report.ts';
 import type { GivenSettings } from '../daemon/settings.ts';
+import { refuseNotebookDir } from '../domain/settings/topics/notebooks.ts';
 import { configPath } from './local/access/cluster-files.ts';
 import { isDaemonConfig } from './servers/access/selection.ts';
 
@@ -14,6 +15,7 @@ export interface DaemonMode {
 /** Loads only the mode's own code. On servers, it also waits until the infra etcd listens. */
 export async function prepareDaemon(settings: GivenSettings, config: unknown, isEgressGiven: boolean): Promise<DaemonMode> {
   if (config === configPath(settings.name)) return localMode(settings);
+  refuseNotebookDir(settings);
   return isDaemonConfig(settings.name, config) ? serversMode(settings) : externalMode(settings, isEgressGiven);
 }
 

@@ -96,8 +96,8 @@ export interface ChaosRequest {
 export interface StopRequest {
   readonly purge: boolean;
   readonly force: boolean;
-  /** Called before data is deleted. It rejects to cancel. */
-  readonly confirmPurge: (name: string) => Promise<void>;
+  /** Called before data is deleted, with the user's folder that a purge spares. It rejects to cancel. */
+  readonly confirmPurge: (name: string, keptFolder?: string) => Promise<void>;
 }
 
 export interface Stopped {

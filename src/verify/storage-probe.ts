@@ -1,6 +1,8 @@
 /** C6: every container reads what any other wrote or overwrote, and every brick is online. */
 import { randomUUID } from 'node:crypto';
+import { dirname } from 'node:path';
 import { describeOffline } from '../domain/part-state.ts';
+import { notebookDirMountPoint } from '../domain/task-info.ts';
 import type { Probes } from './probes.ts';
 import { shortId, execIn, exitReason, type Snapshot, type ClusterView } from './cluster-view.ts';
 
@@ -21,17 +23,30 @@ export async function probeStorage(cluster: ClusterView, { containers }: Snapsho
   const ids = containers.map(({ id }) => id);
   const [first] = ids;
   if (first === undefined) return;
-  // The probe runs as the notebook user in that user's folder, because root can write where users cannot.
-  const prefix = `/shared/notebooks/.verify-${randomUUID()}`;
+  const probeShareBesideFolder = async (): Promise<void> => {
+    const { stdout } = await execIn(cluster, first, 'readlink /shared/notebooks', { timeoutMs });
+    if (stdout.trim() === notebookDirMountPoint) await probeFolder(cluster, ids, '/shared/.jupyter', probes);
+  };
+  await Promise.all([
+    probeFolder(cluster, ids, '/shared/notebooks', probes),
+    probeShareBesideFolder(),
+    probeMounts(cluster, ids, probes),
+    probeBricks(cluster, probes),
+  ]);
+}
+
+/** Runs as the notebook user, because root can write where users cannot. */
+async function probeFolder(cluster: ClusterView, ids: readonly string[], folder: string, probes: Probes): Promise<void> {
+  const prefix = `${folder}/.verify-${randomUUID()}`;
   const writeAndRead = async (verb: string): Promise<boolean> => {
     const written = (await Promise.all(ids.map((id) => write(cluster, id, `${prefix}-${shortId(id)}`, probes)))).flat();
     await Promise.all(ids.map((id) => readBack(cluster, id, written, verb, probes)));
     return written.length === ids.length;
   };
-  const [isWritable] = await Promise.all([writeAndRead('wrote'), probeMounts(cluster, ids, probes), probeBricks(cluster, probes)]);
+  const isWritable = await writeAndRead('wrote');
   // Every reader has the files cached now. The overwrite keeps their size, because a size change alone invalidates the cache.
   if (isWritable) await writeAndRead('overwrote');
-  await execIn(cluster, first, `rm -f ${prefix}-*`);
+  await execIn(cluster, ids[0] ?? '', `rm -f ${prefix}-*`);
 }
 
 async function write(cluster: ClusterView, id: string, file: string, probes: Probes): Promise<readonly Written[]> {
@@ -39,7 +54,7 @@ async function write(cluster: ClusterView, id: string, file: string, probes: Pro
   const { exitCode, stdout, stderr } = await execIn(cluster, id, script, { timeoutMs });
   const checksum = stdout.trim();
   const isWritten = exitCode === 0 && checksum !== '';
-  probes.check(isWritten, `${shortId(id)} cannot write to /shared/notebooks: ${exitReason(exitCode, stderr)}`);
+  probes.check(isWritten, `${shortId(id)} cannot write to ${dirname(file)}: ${exitReason(exitCode, stderr)}`);
   return isWritten ? [{ writer: id, file, checksum }] : [];
 }
 

@@ -8,6 +8,7 @@ import { failsafeTests } from './operations/failsafe.ts';
 import { kernelTests } from './operations/kernels.ts';
 import { modelPathTests } from './operations/model-paths.ts';
 import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
+import { notebookDirOptions, notebookDirTests } from './operations/notebook-dir.ts';
 import { statusBarTests } from './operations/status-bar.ts';
 import { switchoverTests } from './operations/switchover.ts';
 import { removeCluster, topic } from './test-cluster.ts';
@@ -26,4 +27,5 @@ describe('operations', () => {
   topic('kernels', options, kernelTests);
   topic('apply', options, applyTests);
   topic('backup', options, backupTests);
+  topic('notebook folder', notebookDirOptions(), notebookDirTests);
 });

@@ -54,7 +54,11 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   // Of the parallel files, only `routes` changes the host's network.
   [
     'rig',
-    { ...withClusters, folders: ['rig'], parallel: /\/(brick-crash|felix|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/ },
+    {
+      ...withClusters,
+      folders: ['rig'],
+      parallel: /\/(brick-crash|felix|notebook-dir|packet-rules|routes|server-forwarding|(share|name)-cache)\.test/,
+    },
   ],
   ['attacks', { ...withClusters, folders: ['attacks'] }],
   ['hosts', { ...withClusters, folders: ['hosts'] }],

@@ -15,6 +15,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 
 const run = promisify(execFile);
 const ownFolder = '.regent';
+export const notebooksMember = './notebooks';
 /** The staging folder of a restore. backup/archive.py refuses to back up the share while it exists. */
 const stagingOf = (share: string): string => join(share, ownFolder, 'restore');
 
@@ -32,12 +33,14 @@ export function requireEmptyShare(share: string, backupId: string): void {
  * Call `finishShareRestore` once the rest of the cluster is restored too.
  *
  * @param bricks local folders that store the share: syncing a GlusterFS mount does not flush them
+ * @param hasNotebooks false if they are restored elsewhere
  */
 export async function restoreShare(
   share: string,
   backupId: string,
   archive: () => AsyncIterable<Buffer>,
   bricks: readonly string[] = [],
+  hasNotebooks = true,
 ): Promise<void> {
   requireEmptyShare(share, backupId);
   const verified = join(stagingOf(share), backupId);
@@ -45,7 +48,7 @@ export async function restoreShare(
     const incoming = join(stagingOf(share), 'incoming');
     await remove(incoming);
     mkdirSync(incoming, { recursive: true, mode: 0o700 });
-    await extract(archive(), incoming);
+    await extract(archive(), incoming, { members: hasNotebooks ? [] : ['--anchored', `--exclude=${notebooksMember}`] });
     await run('sync', ['--file-system', incoming, ...bricks]);
     renameSync(incoming, verified);
   }
@@ -61,15 +64,26 @@ export async function restoreShare(
 
 export const finishShareRestore = (share: string): Promise<void> => remove(stagingOf(share));
 
-async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<void> {
+interface Extraction {
+  /** tar's arguments that select members. */
+  readonly members: readonly string[];
+  /** Default: tar runs as the caller, and restores the owners. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
+  /** For the error message. */
+  readonly destination?: string;
+}
+
+export async function extract(archive: AsyncIterable<Buffer>, folder: string, extraction: Extraction): Promise<void> {
+  const { members, owner, destination = 'the share' } = extraction;
   // With --ignore-zeros, tar reads its input to the end, where the checksum is verified.
   const options = ['--extract', '--file=-', '--numeric-owner', '--same-permissions', '--ignore-zeros', '--warning=none'];
   // Each write to the share is a round trip, and tar's default size is 10 KiB.
   const largeWrites = ['--record-size=1M', '--read-full-records'];
-  const tar = spawn('tar', [...options, ...largeWrites], {
+  const tar = spawn('tar', [...options, ...largeWrites, ...members], {
     cwd: folder,
     stdio: ['pipe', 'ignore', 'pipe'],
     env: { PATH: process.env['PATH'] },
+    ...(owner && { uid: owner.uid, gid: owner.gid }),
   });
   const [failure, stderr] = await Promise.all([
     pipeline(archive, tar.stdin).catch((error: unknown) => error),
@@ -78,14 +92,18 @@ async function extract(archive: AsyncIterable<Buffer>, folder: string): Promise<
   ]);
   if (failure instanceof RegentError) throw failure;
   if (failure !== undefined || tar.exitCode !== 0)
-    throw new RegentError('REGENT_RESTORE_FAILED', `cannot write the files to the share: ${stderr.split('\n', 1).join().slice(-300)}`, {
-      cause: failure,
-      next: 'Check its free space, and repeat the command.',
-    });
+    throw new RegentError(
+      'REGENT_RESTORE_FAILED',
+      `cannot write the files to ${destination}: ${stderr.split('\n', 1).join().slice(-300)}`,
+      {
+        cause: failure,
+        next: 'Check its free space, and repeat the command.',
+      },
+    );
 }
 
-function moveEntries(from: string, to: string): void {
-  for (const name of entriesOf(from)) {
+export function moveEntries(from: string, to: string, except = ownFolder): void {
+  for (const name of entriesOf(from, except)) {
     const target = inside(to, name);
     requireVacant(target);
     if (existsSync(target)) rmdirSync(target);
@@ -94,7 +112,8 @@ function moveEntries(from: string, to: string): void {
 }
 
 /** Returns buffers, because file names need not be UTF-8. */
-const entriesOf = (folder: string): readonly Buffer[] => readdirSync(folder, 'buffer').filter((name) => name.toString() !== ownFolder);
+const entriesOf = (folder: string, except = ownFolder): readonly Buffer[] =>
+  readdirSync(folder, 'buffer').filter((name) => name.toString() !== except);
 const inside = (folder: string, name: Buffer): Buffer => Buffer.concat([Buffer.from(`${folder}/`), name]);
 
 function requireVacant(path: Buffer): void {

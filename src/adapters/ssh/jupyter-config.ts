@@ -1,5 +1,6 @@
 /** The files that configure Jupyter in a container. */
 import { jupyterPort } from '../../domain/jupyter-route.ts';
+import { notebookDirMountPoint } from '../../domain/task-info.ts';
 import type { Node } from '../../ports/node-shell.ts';
 import type { NodeFile } from './credentials.ts';
 
@@ -16,6 +17,8 @@ export interface JupyterOptions {
   readonly baseUrl?: string;
   /** Which kernels save their variables. Default: those that load the extension. */
   readonly checkpoints?: 'opt-in' | 'all';
+  /** Whether Jupyter's root is a folder of the host. Default: it is on the share. */
+  readonly hasNotebookDir?: boolean;
   /** For these three settings, container/settings.py has the defaults. */
   readonly keepOutputs?: 'on' | 'off' | undefined;
   readonly versionsSizeMib?: number | undefined;
@@ -42,7 +45,8 @@ export function jupyterConfigFiles(node: Node, options: JupyterOptions): readonl
   ];
 }
 
-function jupyterConfig(address: string, { jupyterToken: token, allowedOrigins = [], baseUrl = '/' }: JupyterOptions): string {
+function jupyterConfig(address: string, options: JupyterOptions): string {
+  const { jupyterToken: token, allowedOrigins = [], baseUrl = '/', hasNotebookDir = false } = options;
   return JSON.stringify({
     ServerApp: {
       ip: address,
@@ -50,7 +54,7 @@ function jupyterConfig(address: string, { jupyterToken: token, allowedOrigins = 
       port_retries: 0,
       ...(baseUrl !== '/' && { base_url: baseUrl }),
       // Its real path, not /shared: Jupyter refuses to serve a file whose path resolves to outside of its root.
-      root_dir: '/mnt/regent/share/notebooks',
+      root_dir: hasNotebookDir ? notebookDirMountPoint : '/mnt/regent/share/notebooks',
       allow_remote_access: true,
       cookie_secret_file: jupyterFiles.cookieSecret,
       // The origin of the gateway's address is always allowed.

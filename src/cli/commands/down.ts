@@ -13,7 +13,7 @@ export async function down(options: DownOptions, output: Output): Promise<number
 }
 
 export async function stopTarget(target: Target, { purge = false, force = false, yes }: DownOptions, output: Output): Promise<number> {
-  const request = { purge, force, confirmPurge: async (name: string) => (yes === true ? undefined : confirmPurge(name)) };
+  const request = { purge, force, confirmPurge: yes === true ? () => Promise.resolve() : confirmPurge };
   const { name, removed, kept, snapshot, notes } = await target.stop(request, output);
   const lines = [
     removed ? `The cluster ${name} is down.` : `The cluster ${name} was not running.`,
@@ -26,9 +26,10 @@ export async function stopTarget(target: Target, { purge = false, force = false,
   return 0;
 }
 
-async function confirmPurge(name: string): Promise<void> {
+async function confirmPurge(name: string, keptFolder?: string): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return;
-  if (await confirm(`Delete the cluster ${name} with all its files, etcd keys and tokens?`)) return;
+  const kept = keptFolder === undefined ? '' : ` The folder "${keptFolder}" stays.`;
+  if (await confirm(`Delete the cluster ${name} with all its files, etcd keys and tokens?${kept}`)) return;
   throw new RegentError('REGENT_CANCELLED', 'cancelled: nothing was stopped or deleted', {
     next: `To stop the cluster and keep its data, run ${hint('down', name)}.`,
   });

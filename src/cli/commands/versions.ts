@@ -44,7 +44,7 @@ async function findLeader(options: Options): Promise<Login> {
 }
 
 function notebookPath(given: string): string {
-  const path = posix.normalize(given.replace(/^\/(shared|mnt\/regent\/share)\/notebooks(\/|$)/, './'));
+  const path = posix.normalize(given.replace(/^\/((shared|mnt\/regent\/share)\/notebooks|mnt\/regent\/notebook-dir)(\/|$)/, './'));
   if (given === '' || /^(\/|\.\.(\/|$))/.test(path)) throw new UsageError(`"${given}" is not a path in /shared/notebooks`, usage);
   return path.replace(/\/$/, '');
 }

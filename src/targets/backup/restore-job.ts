@@ -8,7 +8,7 @@ import type { BackupRepository } from '../../adapters/backup/repository.ts';
 import { restoreShare } from '../../adapters/backup/restore-share.ts';
 import type { Backup } from '../../domain/backups.ts';
 import { replaceFile } from '../../util/files.ts';
-import { Progress, type Output } from '../../util/output.ts';
+import { Progress, warn, type Output } from '../../util/output.ts';
 import { describeBackup, formatSize } from './format.ts';
 
 export interface RestoreJob {
@@ -36,6 +36,8 @@ export function relocateSettings(
   output: Output,
 ): RestoredSettings {
   const values = { ...manifest.settings };
+  // The folder may hold newer work, or be somebody else's on this machine.
+  delete values['notebook-dir'];
   const contents = new Map(Object.entries(manifest.settingFiles).map(([flag, base64]) => [flag, Buffer.from(base64, 'base64')]));
   if (values['backup-repository'] === manifest.repository) {
     values['backup-repository'] = access.location;
@@ -70,10 +72,26 @@ export function announceRestore({ backup }: RestoreJob, output: Output): void {
 }
 
 export function restoreFiles(
-  { repository, backup, manifest }: RestoreJob,
+  job: RestoreJob,
   share: string,
   output: Output,
   bricks?: readonly string[],
+  hasNotebooks = true,
+): Promise<void> {
+  const folder = job.manifest.settings['notebook-dir'];
+  if (folder !== undefined && hasNotebooks)
+    warn(output, `the notebooks from "${folder}" go to the share, because no empty folder is named with --notebook-dir`);
+  return withArchive(job, 'files and etcd snapshot', output, (archive) =>
+    restoreShare(share, job.backup.id, archive, bricks, hasNotebooks),
+  );
+}
+
+/** Runs a phase that reads the backup's archive, and shows its progress. */
+export function withArchive(
+  { repository, backup, manifest }: RestoreJob,
+  title: string,
+  output: Output,
+  work: (archive: () => AsyncIterable<Buffer>) => Promise<void>,
 ): Promise<void> {
   const progress = new Progress(output);
   async function* archive(): AsyncGenerator<Buffer> {
@@ -87,5 +105,5 @@ export function restoreFiles(
       yield chunk;
     }
   }
-  return progress.phase('files and etcd snapshot', () => restoreShare(share, backup.id, archive, bricks));
+  return progress.phase(title, () => work(archive));
 }

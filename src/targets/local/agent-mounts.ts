@@ -12,6 +12,7 @@ import { command } from '../../util/process.ts';
 import type { LocalAgent, LocalCluster } from './description.ts';
 import type { Journal } from './journal.ts';
 import { isMountPoint } from './mounts.ts';
+import { createNotebookMountPoint } from './notebook-dir/mount.ts';
 
 export interface AgentFolders {
   readonly glusterState: string;
@@ -131,6 +132,7 @@ export async function createAgentFolders(cluster: LocalCluster, journal: Journal
       );
     }
 
+    createNotebookMountPoint(cluster, agent);
     // Containers bind this folder. It needs shared propagation, so that they see the share again after a remount.
     if (!isMountPoint(agent.storageDir)) {
       journal.note({ kind: 'mount', path: agent.storageDir });

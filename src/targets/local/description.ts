@@ -21,6 +21,21 @@ export interface LocalAgent {
   readonly cniConfigDir: string;
 }
 
+/** A folder of the host that is Jupyter's root, as it was when the cluster started. */
+export interface NotebookDir {
+  /** The value of the setting. */
+  readonly given: string;
+  /** Without symbolic links. */
+  readonly path: string;
+  /** The owner and group of the files that containers create. */
+  readonly uid: number;
+  readonly gid: number;
+  /** Where its file system is mounted. */
+  readonly mountPoint: string;
+  /** `DEVICE:INODE`, which holds until a reboot. */
+  readonly identity: string;
+}
+
 export interface LocalCluster {
   /** Version of the state folder, as stored. Use `formatOf`, since earlier releases did not write it. */
   readonly format?: number;
@@ -51,6 +66,7 @@ export interface LocalCluster {
   readonly image: string;
   readonly calicoBinDir: string;
   readonly agents: readonly LocalAgent[];
+  readonly notebookDir?: NotebookDir;
   /** Whether all agents use one caching GlusterFS client. Absent if not, as in earlier releases. */
   readonly shareCache?: boolean;
   /** Whether that client caches for less than a second, and holds writes back: `share-cache: 1s`. */

@@ -15,6 +15,7 @@ import { journalOf, type Journal } from './journal.ts';
 import { machineLock, withLock } from '../../util/lock.ts';
 import { missingSharedFolders, prepareMachine } from './machine.ts';
 import { createNetwork, missingInNetwork } from './network.ts';
+import { mountNotebookDir } from './notebook-dir/mount.ts';
 import { restartUnmountedClients } from './storage.ts';
 
 const checkIntervalMs = 4_000;
@@ -73,6 +74,7 @@ export async function repairHostResources(
       const opened = missing.length > 0 ? await createNetwork(cluster, journal, false) : await ensureFirewallOpen(cluster, journal, false);
       if (missing.length > 0) await createAgentFolders(cluster, journal);
       const remounted = await restartUnmountedClients(cluster, servicesFolder(cluster), suspects);
+      missing.push(...(await mountNotebookDir(cluster)).map((path) => `the mount ${path}`));
       return [
         ...missing.map((resource) => createEvent('host.resource_restored', { resource })),
         ...opened.map((chain) => createEvent('host.firewall_reopened', { chain })),

@@ -8,7 +8,7 @@ import { isClusterName } from '../../domain/settings.ts';
 import type { ShareCache } from '../../provision/storage.ts';
 import { isEmbeddedCalico } from '../../provision/calico.ts';
 import { chooseNet, formatNet, parseNet, parseRoutes, type TakenNet } from './addresses.ts';
-import { readFormerDescription, readDescription, clusterPaths, type LocalCluster } from './description.ts';
+import { readFormerDescription, readDescription, clusterPaths, type LocalCluster, type NotebookDir } from './description.ts';
 import { accessOf } from '../../adapters/calico/datastore.ts';
 import { infraEtcdOf } from './infra-etcd.ts';
 import { savedSettingsFile } from './saved-settings.ts';
@@ -36,6 +36,8 @@ export interface LocalSettings {
   readonly masters?: 1 | 3;
   /** Default: on for a new cluster; any other keeps what it had. */
   readonly shareCache?: ShareCache | undefined;
+  /** A cluster that is up keeps the one that it has. */
+  readonly notebookDir?: NotebookDir | undefined;
   /** The number of standby daemons. Default: 0. */
   readonly standbys?: number;
   /** Resources that each agent offers. */
@@ -46,7 +48,7 @@ export interface LocalSettings {
 /** The settings that determine a cluster's names, folders and addresses. */
 export type ClusterLayout = Pick<
   LocalSettings,
-  'name' | 'agents' | 'pool' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters' | 'shareCache'
+  'name' | 'agents' | 'pool' | 'calicoBinDir' | 'imageTag' | 'isVersioned' | 'mesos' | 'masters' | 'shareCache' | 'notebookDir'
 >;
 
 /** The service names of the cluster's daemons. Any of them may be the active one. */
@@ -96,12 +98,14 @@ export function planCluster(
   const hostAddress = formatAddress(base + 1);
   const masters = masterPorts(settings).map((port) => `http://${hostAddress}:${port}`);
   const zookeeper = settings.mesos === 'embedded' && masters.length > 1 ? zooKeeperServers(hostAddress) : [];
+  const { notebookDir } = standing ?? settings;
   const previous = standing ?? former;
   const shareCache = settings.shareCache ?? (previous === null && !hasData ? 'on' : shareCacheOf(previous));
   return {
     ...((standing ?? settings).isVersioned === true && { isVersioned: true }),
     ...(shareCache !== 'off' && { shareCache: true }),
     ...(shareCache === '1s' && { hasWriteBehind: true }),
+    ...(notebookDir !== undefined && { notebookDir }),
     name: settings.name,
     runDir: run,
     stateDir: state,
@@ -230,7 +234,7 @@ function takenNets(name: string): readonly TakenNet[] {
   return [...addresses, ...routes, ...rigs];
 }
 
-function otherClusters(name: string): readonly LocalCluster[] {
+export function otherClusters(name: string): readonly LocalCluster[] {
   const folders = ['/run/regent', '/var/lib/regent'].filter((folder) => existsSync(folder));
   const names = new Set(folders.flatMap((folder) => readdirSync(folder)).filter((other) => other !== name && isClusterName(other)));
   return [...names].flatMap((other) => readDescription(other) ?? readFormerDescription(other) ?? []);

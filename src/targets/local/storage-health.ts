@@ -3,6 +3,7 @@ import { hint } from '../../domain/hint.ts';
 import { tryRead } from '../../util/files.ts';
 import { brickStates, maxReplica } from './bricks.ts';
 import { servicesFolder, type LocalCluster } from './description.ts';
+import { notebookDirWarnings } from './notebook-dir/mount.ts';
 import { servicePid } from './services.ts';
 import { shareClients } from './share-clients.ts';
 import { describeOffline } from '../../domain/part-state.ts';
@@ -19,7 +20,7 @@ export function storageWarnings(cluster: LocalCluster): readonly string[] {
   const outdated =
     'shared storage: mounted by an earlier release, so reads can be stale. ' +
     `Run ${hint('down', cluster.name)}, then ${hint('up', cluster.name)}`;
-  return [...redundancyWarnings(cluster.agents.length), ...(hasOutdatedMount(cluster) ? [outdated] : [])];
+  return [...redundancyWarnings(cluster.agents.length), ...(hasOutdatedMount(cluster) ? [outdated] : []), ...notebookDirWarnings(cluster)];
 }
 
 export function redundancyWarnings(agents: number): readonly string[] {

@@ -1,5 +1,5 @@
 /** The share: a GlusterFS volume with a brick on each of up to three agents, mounted on every agent for its containers. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MachineError, UsageError } from '../../domain/errors.ts';
 import { hint } from '../../domain/hint.ts';
@@ -155,7 +155,9 @@ export async function createStorage(cluster: LocalCluster, services: string): Pr
 /** Bricks that have lost their content while another still holds files. An interrupted `disown` leaves content in `.former`. */
 function emptiedBricks(cluster: LocalCluster): readonly string[] {
   const bricks = bricksOf(cluster).map((agent) => brickOf(cluster, agent));
-  const has = (brick: string, entry: string): boolean => [brick, `${brick}.former`].some((folder) => existsSync(join(folder, entry)));
+  // With `notebook-dir`, `notebooks` is a link that leads nowhere on the host.
+  const has = (brick: string, entry: string): boolean =>
+    [brick, `${brick}.former`].some((folder) => lstatSync(join(folder, entry), { throwIfNoEntry: false }) !== undefined);
   return bricks.some((brick) => has(brick, 'notebooks')) ? bricks.filter((brick) => !has(brick, '.glusterfs')) : [];
 }
 

@@ -24,6 +24,9 @@ import { prepareMachine } from './machine.ts';
 import { mesosCgroup, mesosGroup, prepareForMesos } from './mesos.ts';
 import { createNetwork } from './network.ts';
 import { createTmpfsFolder } from './mounts.ts';
+import { refuseClaimed } from './notebook-dir/choose.ts';
+import { arrangeNotebooks } from './notebook-dir/link.ts';
+import { mountNotebookDir } from './notebook-dir/mount.ts';
 import { runQuietly, type Phase } from '../../util/phase.ts';
 import { bridgePortChecks, checkExecutable, checkKernel, checkMachine } from './host-checks.ts';
 import { unblockReplication } from './replication-block.ts';
@@ -66,6 +69,7 @@ async function createCluster(settings: LocalSettings, phase: Phase, warn: (sente
     if (nothingRan) await migrateContainerdRoot(claimed, warn);
     await createNetwork(claimed, journal);
     await createAgentFolders(claimed, journal);
+    await mountNotebookDir(claimed);
     if (claimed.mesos === 'external') {
       for (const agent of claimed.agents) createLimitableCgroup(mesosCgroup(claimed, agent));
       prepareForMesos(claimed, { ...settings, imagePath });
@@ -90,6 +94,7 @@ async function createCluster(settings: LocalSettings, phase: Phase, warn: (sente
       await deleteStaleRecords(cluster);
     }),
   ]);
+  for (const note of arrangeNotebooks(cluster)) warn(note);
   return cluster;
 }
 
@@ -132,6 +137,7 @@ async function prepare(settings: LocalSettings): Promise<void> {
 export async function allocateCluster(settings: ClusterLayout): Promise<{ cluster: LocalCluster; journal: Journal }> {
   prepareMachine();
   const cluster = planCluster(settings);
+  if (cluster.notebookDir !== undefined) refuseClaimed(cluster.name, cluster.notebookDir);
   const journal = journalOf(cluster.name);
   journal.note({ kind: 'folder', path: cluster.stateDir, keep: true });
   for (const path of [cluster.runDir, cluster.logDir]) journal.note({ kind: 'folder', path });

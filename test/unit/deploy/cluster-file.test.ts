@@ -29,6 +29,10 @@ test('a host may have a user, a port and another address', () => {
   assert.deepEqual(entry, { ssh: 'me@a.example:2222', user: 'me', hostname: 'a.example', port: 2222, address: '192.0.2.1' });
 });
 
+test('servers refuse notebook-dir', () => {
+  assert.throws(() => read(`${minimal}notebook-dir: /srv/notebooks\n`), /notebook-dir.*does not apply to a deployment/);
+});
+
 test("servers accept share-cache as off, or as 1s for Regent's own storage", () => {
   assert.equal(read(`${minimal}share-cache: 1s\n`).settings.shareCache, '1s');
   assert.throws(() => read(`${minimal}share-cache: 1s\nstorage: /srv\n`), /share-cache.*storage/);

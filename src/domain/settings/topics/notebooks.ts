@@ -1,5 +1,6 @@
+import { UsageError } from '../../errors.ts';
 import { setting, topic, type ValueKind } from '../spec.ts';
-import { matching, mebibytes, offAliases, oneOf, withAliases } from '../values.ts';
+import { matching, mebibytes, offAliases, oneOf, path, withAliases } from '../values.ts';
 
 const commands = ['up', 'run'] as const;
 
@@ -21,6 +22,10 @@ const timeZone: ValueKind<string> = {
 
 /** container/settings.py has the defaults. A fallback would be written to the daemon's configuration, which 0.3.0 would then refuse. */
 export const notebookSettings = topic('Notebooks:', [
+  setting('notebookDir', path('DIR'), {
+    help: "a folder of this machine to use as Jupyter's root (default: one on the share)",
+    commands: ['up', 'rig'],
+  }),
   setting('keepOutputs', withAliases(oneOf('on', 'off'), { ...offAliases, true: 'on', yes: 'on' }), {
     help: 'write the output of cells to the notebook, even if no page is open (default: on)',
     commands,
@@ -31,3 +36,11 @@ export const notebookSettings = topic('Notebooks:', [
   }),
   setting('timezone', timeZone, { help: 'time zone of kernels, terminals and logins (default: UTC)', commands }),
 ]);
+
+/** @throws {UsageError} if the setting is given, for the modes whose containers run on other machines */
+export function refuseNotebookDir({ notebookDir }: { readonly notebookDir: string | undefined }): undefined {
+  if (notebookDir !== undefined)
+    throw new UsageError('notebook-dir applies only to a local cluster, because containers on other machines cannot reach the folder', {
+      next: 'Remove the setting and keep the notebooks on the share, or use `./regent up`.',
+    });
+}

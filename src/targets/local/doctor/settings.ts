@@ -3,11 +3,14 @@ import { existsSync } from 'node:fs';
 import { readSettings, requireSafeAddresses, type Settings } from '../../../domain/settings.ts';
 import { clusterPids } from '../cgroups.ts';
 import { bridgePortChecks, hostChecks, isRoot, needsRoot } from '../host-checks.ts';
+import { readDescription } from '../description.ts';
+import { chooseNotebookDir } from '../notebook-dir/choose.ts';
+import { nestedMountWarnings, notebookDirWarnings } from '../notebook-dir/mount.ts';
 import { checkPool, masterPorts } from '../settings.ts';
 import { configPath } from '../access/cluster-files.ts';
 import type { Output } from '../../../util/output.ts';
 import { planStart } from '../lifecycle/start-plan.ts';
-import { error, failure, ok, runChecks, warning, type Checks, type Finding } from '../../../provision/checks/result.ts';
+import { error, failure, ok, runChecks, warning, type Checks, type Finding, type Result } from '../../../provision/checks/result.ts';
 import { addressChecks, sharedChecks } from '../../../provision/checks/settings.ts';
 import { hostCgroupVersion } from '../../../provision/apache-mesos.ts';
 import { examineAgents } from '../../../provision/checks/agents.ts';
@@ -30,17 +33,24 @@ export async function examineLocalCluster(given: Settings, options: Options, out
 function localClusterChecks(given: Settings, options: Options, output: Output): { readonly settings: Settings; readonly checks: Checks } {
   let settings = given;
   let isListenFixed = given.listen !== readSettings([]).listen;
+  let isFolderNamed = true;
   let result = ok(isRoot ? 'valid' : 'valid; only root can read the saved settings');
   try {
     if (isRoot) {
       const plan = planStart(options, { ...output, quiet: true });
       settings = plan.settings;
       isListenFixed = 'listen' in plan.explicit;
+      isFolderNamed = !('notebook-dir' in plan.inherited);
     } else requireSafeAddresses(given);
   } catch (cause) {
     result = failure(cause);
   }
-  const checks = { settings: () => result, ...hostChecks(settings), ...sharedChecks(settings) };
+  const checks = {
+    settings: () => result,
+    ...hostChecks(settings),
+    ...sharedChecks(settings),
+    'notebook-dir': () => checkFolder(settings, isFolderNamed),
+  };
   if (isStarted(settings.name))
     return { settings, checks: { ...checks, cluster: () => ok('running; `./regent status` shows its health') } };
   const beforeStart: Checks = {
@@ -54,4 +64,15 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
     },
   };
   return { settings, checks: { ...checks, ...beforeStart } };
+}
+
+async function checkFolder(settings: Settings, isNamed: boolean): Promise<Result | null> {
+  if (settings.notebookDir === undefined) return null;
+  if (!isRoot) return needsRoot;
+  const running = isStarted(settings.name) ? readDescription(settings.name) : null;
+  const folder = running?.notebookDir ?? (await chooseNotebookDir(settings, isNamed));
+  if (folder === undefined) return null;
+  const problems = running === null ? nestedMountWarnings(folder.path) : notebookDirWarnings(running);
+  if (problems.length > 0) return warning(problems.join('; '), 'See docs/notebook-dir.md.');
+  return ok(`"${folder.path}"; new files belong to ${folder.uid}:${folder.gid}`);
 }

@@ -77,9 +77,10 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
 
 /** Saves the settings. Call it only once they have proved usable, so that a refused `up` leaves the saved ones unchanged. */
 export function savePlan({ settings, explicit, addresses, imageInputs }: StartPlan): void {
-  // The number of agents may come from an interrupted `up`, and the shared storage depends on it.
+  // The number of agents and the notebook folder may come from an interrupted `up`, and the shared storage depends on them.
   const agents = settings.agents === readSettings([]).agents ? {} : { agents: String(settings.agents) };
-  writeSavedSettings(clusterPaths(settings.name), { settings: { ...explicit, ...agents }, addresses, imageInputs });
+  const folder = settings.notebookDir === undefined ? {} : { 'notebook-dir': settings.notebookDir };
+  writeSavedSettings(clusterPaths(settings.name), { settings: { ...explicit, ...agents, ...folder }, addresses, imageInputs });
 }
 
 function readSaved(name: string, cluster: LocalCluster | null, isReset: boolean): SavedSettings {
@@ -101,6 +102,7 @@ export function valuesInEffect(cluster: LocalCluster | null, config: SettingValu
     agents: String(cluster.agents.length),
     pool: cluster.pool,
     'calico-bin': cluster.calicoBinDir,
+    'notebook-dir': cluster.notebookDir?.given,
     'share-cache': shareCacheOf(cluster),
   };
 }

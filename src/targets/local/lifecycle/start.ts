@@ -21,6 +21,7 @@ import { addService, isRunning, startService } from '../services.ts';
 import { infraEtcdOf } from '../infra-etcd.ts';
 import { mesosCredentials } from '../mesos-credentials.ts';
 import { shareCacheOf } from '../settings.ts';
+import { notebookDirToStart } from '../notebook-dir/start.ts';
 import { measureStalls } from '../stalls.ts';
 import { storageProblems } from '../storage-health.ts';
 import { provisionCluster } from '../up.ts';
@@ -73,6 +74,7 @@ export async function startCluster(
   if (beforeDaemon === undefined) concludeRestore(name);
   checkBackupSettings(plan);
   await checkStart(settings);
+  const notebookDir = await notebookDirToStart(plan, warn);
   const existing = readDescription(name);
   const gatewayRuns = existing !== null && (await isRunning(servicesFolder(existing), 'gateway'));
   const isListenFixed = 'listen' in plan.explicit || plan.runningImage !== null;
@@ -86,7 +88,7 @@ export async function startCluster(
     settings.electionMs === 'auto' && settings.stallMs === undefined
       ? measureStalls(clusterPaths(name).state, settings.etcdFsync === 'always')
       : null;
-  const wanted = await localSettings(plan, phases, warn);
+  const wanted = { ...(await localSettings(plan, phases, warn)), notebookDir };
   const cluster = await provisionCluster(wanted, phases, warn);
   await beforeDaemon?.(cluster);
   const { mesos } = settings;
@@ -118,6 +120,7 @@ export async function startCluster(
     calicoBinDir: cluster.calicoBinDir,
     // An earlier release refuses to take over a cluster with a setting that it does not know. It must do so only if the cache is on.
     shareCache: cluster.shareCache === true ? shareCacheOf(cluster) : undefined,
+    notebookDir: cluster.notebookDir?.given,
     storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };

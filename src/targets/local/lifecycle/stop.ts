@@ -5,7 +5,14 @@ import { hint } from '../../../domain/hint.ts';
 import type { Snapshot } from '../../../domain/snapshots.ts';
 import { settlePendingChange } from '../apply/pending-change.ts';
 import { alignBootService, uninstallBootService, isBootServiceInstalled } from '../boot-service.ts';
-import { readDescription, requireKnownState, servicesFolder, clusterPaths, type LocalCluster } from '../description.ts';
+import {
+  readDescription,
+  readFormerDescription,
+  requireKnownState,
+  servicesFolder,
+  clusterPaths,
+  type LocalCluster,
+} from '../description.ts';
 import { removeClusterLocked, type Removal } from '../down.ts';
 import { markFrameworkRemoved } from '../stale-records.ts';
 import { requestInfraEtcdCheck } from '../infra-etcd-snapshot.ts';
@@ -104,11 +111,13 @@ async function stopFramework(cluster: LocalCluster, force: boolean): Promise<voi
 export async function stopOnRequest(name: string, { purge, force, confirmPurge }: StopRequest, output: Output): Promise<Stopped> {
   requireRoot();
   requireKnownState(name);
-  if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name);
+  const folder = readFormerDescription(name)?.notebookDir?.path;
+  if (purge && existsSync(clusterPaths(name).state)) await confirmPurge(name, folder);
   exitOnInterrupt(output.err, `Run ${hint(purge ? 'down --purge' : 'down', name)} to finish.`);
   const { removed, kept, snapshot } = await stopCluster(name, { purge, force }, output);
   const notes = [
-    ...(purge && removed ? ['Its files, etcd keys and settings are deleted.'] : []),
+    ...(purge && removed ? [`Its ${folder === undefined ? 'files' : 'share'}, etcd keys and settings are deleted.`] : []),
+    ...(folder === undefined ? [] : [`Your files in "${folder}" stay as they are.`]),
     ...(isBootServiceInstalled(name) ? [`It starts again at the next boot, unless you run ${hint('service uninstall', name)}.`] : []),
   ];
   return { name, removed, kept, snapshot, notes };

@@ -7,6 +7,8 @@ export interface RestoreRecord {
   readonly backupId: string;
   /** The first step that has not finished. */
   readonly step: 'data' | 'cleanup' | 'start';
+  /** The folder that gets the notebooks, as the user gave it. Absent if the share does. */
+  readonly notebookDir?: string | undefined;
 }
 
 export const restoreRecordPath = (name: string): string => join(clusterPaths(name).state, 'restore.json');

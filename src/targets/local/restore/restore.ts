@@ -1,14 +1,18 @@
 /** Restores a backup as a local cluster. No daemon starts until the files, the etcd snapshot and the secrets are in place. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
 import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
 import { RegentError } from '../../../domain/errors.ts';
 import { hint, nameHints } from '../../../domain/hint.ts';
-import { parseInspect } from '../../../domain/settings.ts';
+import { parseInspect, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
+import { linkNotebooks, removeLink } from '../notebook-dir/link.ts';
+import { notebookMountOf } from '../notebook-dir/mount.ts';
+import { checkNotebookDir } from '../notebook-dir/start.ts';
 import { withLock } from '../../../util/lock.ts';
 import { isPortFree } from '../../../util/ports.ts';
 import { savedSpecs, writeSavedSettings, type SettingValues } from '../saved-settings.ts';
@@ -18,7 +22,14 @@ import { withClusterName, warn, printResult, type Output } from '../../../util/o
 import { sourcesOf } from '../../../config/sources.ts';
 import { startCluster } from '../lifecycle/start.ts';
 import { describeBackup } from '../../backup/format.ts';
-import { announceRestore, relocateSettings, restoreFiles, writePrivateFile, type RestoreJob } from '../../backup/restore-job.ts';
+import {
+  announceRestore,
+  relocateSettings,
+  restoreFiles,
+  withArchive,
+  writePrivateFile,
+  type RestoreJob,
+} from '../../backup/restore-job.ts';
 import { readRestoreRecord, restoreRecordPath, type RestoreRecord } from './record.ts';
 import { unfinishedRestore } from './start-checks.ts';
 import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
@@ -51,6 +62,7 @@ async function restoreJob(job: RestoreJob, options: Options, output: Output): Pr
 async function restoreAndStart(job: RestoreJob, options: Options, output: Output): Promise<void> {
   const { name, backup } = job;
   const step = nextStep(job);
+  requireSameDestination(job, options);
   if (step === 'data') await writeStateFolder(job, options, output);
   else output.err('regent: an earlier attempt has restored the data; starting the cluster\n');
   announceRestore(job, output);
@@ -75,6 +87,16 @@ function nextStep({ name, backup }: RestoreJob): RestoreRecord['step'] {
   });
 }
 
+/** The parts that an earlier attempt has restored lack the notebooks, or include them. */
+function requireSameDestination({ name, backup }: RestoreJob, options: Options): void {
+  const record = readRestoreRecord(name);
+  if (record?.backupId !== backup.id || record.notebookDir === readSettings(sourcesOf(options, process.env)).notebookDir) return;
+  const began = record.notebookDir === undefined ? 'without --notebook-dir' : `with --notebook-dir "${record.notebookDir}"`;
+  throw new RegentError('REGENT_RESTORE_UNFINISHED', `the restore of ${name} began ${began}`, {
+    next: `Repeat that command, or discard the cluster with ${hint('down --purge', name)}.`,
+  });
+}
+
 /** Whether the folder contains any file but `ignored`. Empty folders do not count: a purge leaves those on which disks are mounted. */
 function hasFiles(folder: string, ignored: string): boolean {
   return readdirSync(folder, { withFileTypes: true }).some((entry) => {
@@ -83,8 +105,8 @@ function hasFiles(folder: string, ignored: string): boolean {
   });
 }
 
-function recordStep({ name, backup }: RestoreJob, step: RestoreRecord['step']): void {
-  writePrivateFile(restoreRecordPath(name), JSON.stringify({ backupId: backup.id, step } satisfies RestoreRecord));
+function recordStep({ name, backup }: RestoreJob, step: RestoreRecord['step'], notebookDir: string | undefined): void {
+  writePrivateFile(restoreRecordPath(name), JSON.stringify({ backupId: backup.id, step, notebookDir } satisfies RestoreRecord));
 }
 
 async function writeStateFolder(job: RestoreJob, options: Options, output: Output): Promise<void> {
@@ -93,11 +115,12 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const { values, files } = relocateSettings(job, join(paths.state, 'restored'), output);
   const settings = await usableHere(values, job, output);
   // Rejects invalid options while nothing is written yet.
-  mergeSettings(sourcesOf(options, process.env), options, { saved: settings, running: {} });
+  const folder = await checkNotebookDir(mergeSettings(sourcesOf(options, process.env), options, { saved: settings, running: {} }));
+  if (folder !== undefined) requireEmptyFolder(folder.path, job.backup.id);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));
   for (const [file, base64] of Object.entries(manifest.tlsFiles)) files.set(join(paths.state, 'tls', file), Buffer.from(base64, 'base64'));
   mkdirSync(dirname(paths.state), { recursive: true });
-  recordStep(job, 'data');
+  recordStep(job, 'data', folder?.given);
   for (const [path, content] of files) writePrivateFile(path, content);
   const { requirements } = manifest.settingFiles;
   const imageInputs = requirements === undefined ? {} : { requirements: Buffer.from(requirements, 'base64').toString() };
@@ -122,12 +145,19 @@ async function restoreData(job: RestoreJob, cluster: LocalCluster, step: Restore
   const [agent] = cluster.agents;
   if (step === 'start' || agent === undefined) return;
   const { share } = agentFolders(cluster, agent);
+  const { notebookDir: folder } = cluster;
   if (step === 'data') {
     await importSecrets({ servers: cluster.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
     const bricks = bricksOf(cluster).map((each) => brickOf(cluster, each));
-    await restoreFiles(job, share, output, bricks);
-    recordStep(job, 'cleanup');
+    removeLink(share);
+    await restoreFiles(job, share, output, bricks, folder === undefined);
+    if (folder !== undefined) {
+      await withArchive(job, 'notebook folder', output, (archive) => restoreFolder(folder, notebookMountOf(agent), job.backup.id, archive));
+      linkNotebooks(share);
+    }
+    recordStep(job, 'cleanup', folder?.given);
   }
+  if (folder !== undefined) await finishFolderRestore(folder, job.backup.id);
   await finishShareRestore(share);
-  recordStep(job, 'start');
+  recordStep(job, 'start', folder?.given);
 }

@@ -7,6 +7,7 @@ import { isBootServiceInstalled, writeBootService } from '../boot-service.ts';
 import { readDescription, type LocalCluster } from '../description.ts';
 import { pruneImages } from '../images.ts';
 import { checkKernel } from '../host-checks.ts';
+import { checkNotebookDir } from '../notebook-dir/start.ts';
 import { restartMarker } from './record.ts';
 import { runningVersion } from '../versions/running.ts';
 import { commandVersion } from '../../../provision/versions/manifest.ts';
@@ -53,6 +54,7 @@ async function checkRestart({ name, mesos, image }: LocalCluster, output: Output
     if (plan.settings.image === undefined && !image.startsWith('regent-node:'))
       throw new UsageError(`the archive of the image ${image} is unknown`, { next: 'Pass it with --image FILE.' });
     await checkStart(plan.settings);
+    await checkNotebookDir(plan);
     return plan;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

@@ -25,6 +25,7 @@ export const inapplicable: Readonly<Record<string, string>> = {
   listen: 'Use floating-address and https-port.',
   'api-listen': 'Use api-port.',
   'calico-bin': 'Use calico-package.',
+  'notebook-dir': 'Remove it: a folder of one machine would be lost with it. Servers keep the notebooks on the share.',
   agents: 'Remove it: every host runs an agent.',
   masters: 'Remove it: every control host runs a master.',
   standbys: 'Remove it: every control host runs a daemon.',

@@ -1,0 +1,19 @@
+/** The notebook folder of a cluster that `up` starts or completes. */
+import { clusterPids } from '../cgroups.ts';
+import { readDescription, readFormerDescription, type NotebookDir } from '../description.ts';
+import type { MergedSettings } from '../lifecycle/merge-settings.ts';
+import { chooseNotebookDir } from './choose.ts';
+
+export const checkNotebookDir = ({ settings, inherited }: MergedSettings): Promise<NotebookDir | undefined> =>
+  chooseNotebookDir(settings, !('notebook-dir' in inherited));
+
+/** A running cluster keeps the folder that it has mounted. Otherwise this throws as `chooseNotebookDir` does, and reports a change. */
+export async function notebookDirToStart(plan: MergedSettings, warn: (message: string) => void): Promise<NotebookDir | undefined> {
+  const { name } = plan.settings;
+  const running = clusterPids(name).length === 0 ? null : readDescription(name);
+  if (running !== null) return running.notebookDir;
+  const [former, chosen] = [readFormerDescription(name)?.notebookDir, await checkNotebookDir(plan)];
+  if (former !== undefined && former.path !== chosen?.path)
+    warn(`Jupyter now shows ${chosen === undefined ? 'the share' : `"${chosen.path}"`}. Your files in "${former.path}" stay there`);
+  return chosen;
+}
