@@ -1,6 +1,7 @@
 /**
  * Saving, git, pip and listings on a local cluster, against plain JupyterLab and release 0.3.0. One system runs at a time, and each
- * cluster is new, with default settings, on its own test host.
+ * cluster is new, with default settings, on its own test host. REGENT_BENCH_PARTS selects among that part, `release`, and
+ * `notebook-dir`.
  */
 import assert from 'node:assert/strict';
 import { cacheSeconds } from '../src/provision/storage.ts';
@@ -9,6 +10,7 @@ import { JupyterClient } from '../test/hosts/site/jupyter-client.ts';
 import { prepareCheckout } from '../test/hosts/site/prepare-checkout.ts';
 import { TestHost, thisCheckout } from '../test/hosts/test-host.ts';
 import { slowdown, timeJobs, type Samples } from './everyday/jobs.ts';
+import { measureNotebookDir } from './everyday/notebook-dir.ts';
 import { timePlainJupyter } from './everyday/plain.ts';
 import { previousRelease, tableOf } from './everyday/table.ts';
 import type { Row } from './run.ts';
@@ -16,7 +18,22 @@ import type { Row } from './run.ts';
 /** The other rows use files that were accessed within the cache's timeout. */
 const idleMs = process.env['REGENT_BENCH_IDLE'] === '0' ? undefined : (cacheSeconds + 10) * 1000;
 
+const parts = new Map([
+  ['release', measureRelease],
+  ['notebook-dir', measureNotebookDir],
+]);
+
 export default async function measure(): Promise<readonly Row[]> {
+  const known = [...parts.keys()];
+  const selected = (process.env['REGENT_BENCH_PARTS']?.split(',') ?? known).map(
+    (name) => parts.get(name) ?? assert.fail(`REGENT_BENCH_PARTS takes ${known.join(',')}`),
+  );
+  const rows: Row[] = [];
+  for (const part of selected) rows.push(...(await part()));
+  return rows;
+}
+
+async function measureRelease(): Promise<readonly Row[]> {
   await prepareCheckout();
   const release = await prepareRelease(previousRelease);
   const plain = await timePlainJupyter();

@@ -6,8 +6,8 @@
 interface Limits {
   /** A unit that starts with × makes the figure a ratio to the baseline that it names. */
   readonly unit: string;
-  /** The figure that release 0.4.0 recorded. */
-  readonly released: number;
+  /** The figure that release 0.4.0 recorded; `null` if it lacked the feature. */
+  readonly released: number | null;
   readonly goal: number;
   /** The goal, or if that leaves the released figure no room for noise, that figure plus the noise. */
   readonly guard: number;
@@ -48,6 +48,12 @@ export const limits = {
   'everyday-servers.killedLeader': { unit: '× release 0.4.0', released: 1, goal: 1 / 1.3, guard: 1.3 },
   'everyday-servers.powerCut': { unit: '× release 0.4.0', released: 1, goal: 1, guard: 1.3 },
   'small-writes.local': { unit: '× on', released: 1, goal: 1 / 3, guard: 1.3 },
+  'notebook-dir.save': { unit: '× the share', released: null, goal: 1, guard: 1 },
+  'notebook-dir.status': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
+  'notebook-dir.commit': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
+  'notebook-dir.unpack': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
+  'notebook-dir.pieces': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
+  'notebook-dir.sqlite': { unit: '× plain', released: null, goal: 1.5, guard: 1.5 },
   // 0.4.0 published no table of this benchmark. The import is that of `everyday`, and the listing is from before the release.
   'environment.import': { unit: '× a plain venv', released: 1.09, goal: 1.2, guard: 1.3 },
   'environment.list': { unit: "× Jupyter's own", released: 0.41, goal: 1 / 10, guard: 0.6 },
@@ -83,5 +89,5 @@ export function describeGoal([name, value]: Figure): string {
 
 export function describeGuard(figure: Figure): string {
   const { guard, released } = limits[figure[0]];
-  return `≤ ${rounded(guard)} (0.4.0: ${released}): ${passesGuard(figure) ? 'passed' : 'FAILED'}`;
+  return `≤ ${rounded(guard)}${released === null ? '' : ` (0.4.0: ${released})`}: ${passesGuard(figure) ? 'passed' : 'FAILED'}`;
 }

@@ -2,11 +2,13 @@
 
 import io
 import os
+import sqlite3
 import subprocess
 import sys
 import tarfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -53,6 +55,18 @@ def write_in_pieces(megabytes: int) -> Times:
     elapsed = shell_ms(f"dd if=/dev/zero of=pieces bs=8k count={megabytes * 128} conv=fsync status=none")
     os.unlink("pieces")
     return {"pieces": elapsed}
+
+
+def commit_rows(rows: int) -> Times:
+    start = time.perf_counter()
+    with closing(sqlite3.connect("rows.db", isolation_level=None)) as database:
+        database.execute("CREATE TABLE numbers (n)")
+        for number in range(rows):
+            database.execute("INSERT INTO numbers VALUES (?)", (number,))
+        assert database.execute("SELECT count(*) FROM numbers").fetchone() == (rows,)
+    elapsed = (time.perf_counter() - start) * 1000
+    os.unlink("rows.db")
+    return {"sqlite": elapsed}
 
 
 def status() -> Times:

@@ -8,7 +8,9 @@ import { closeInput, Namespace } from '../../test/hosts/site/namespace.ts';
 import { until } from '../../test/deadline.ts';
 import { slowdown, timeJobs, type Samples } from './jobs.ts';
 
-export async function timePlainJupyter(): Promise<Samples> {
+export const timePlainJupyter = (): Promise<Samples> => withPlainJupyter(timeJobs);
+
+export async function withPlainJupyter<T>(use: (client: JupyterClient) => Promise<T>): Promise<T> {
   await using cleanup = new AsyncDisposableStack();
   // /tmp may be a tmpfs.
   const work = cleanup.use(mkdtempDisposableSync('/var/tmp/regent-plain-'));
@@ -18,5 +20,5 @@ export async function timePlainJupyter(): Promise<Samples> {
   cleanup.adopt(namespace.spawn(['sh', join(import.meta.dirname, 'plain.sh'), image, work.path, token]), closeInput);
   const client = cleanup.use(await JupyterClient.open(namespace.pid, `http://127.0.0.1:8888/?token=${token}`, { slowdown }));
   await until('plain JupyterLab responds', () => client.request('GET', '/api/me').catch(() => null), 120_000, 200);
-  return await timeJobs(client);
+  return await use(client);
 }

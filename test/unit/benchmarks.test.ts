@@ -62,7 +62,7 @@ test('the everyday table compares each job with its own baseline', () => {
 });
 
 test('every guard passes the released figure with room for noise, and none is stricter than its goal', () => {
-  for (const [name, { released, goal, guard }] of Object.entries(limits)) assert.ok(guard >= released * 1.05 && guard >= goal, name);
+  for (const [name, { released, goal, guard }] of Object.entries(limits)) assert.ok(guard >= (released ?? 0) * 1.05 && guard >= goal, name);
 });
 
 test('a missed goal is reported, and only a failed guard or requirement fails the benchmark', () => {
