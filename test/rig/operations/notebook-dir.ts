@@ -61,6 +61,35 @@ export function notebookDirTests(): void {
     await command('sh', ['-ec', `cd "$0"; ${script}; chown -hR ${uid}:${gid} .`, folder, join(parent, 'outside.txt')]);
   });
 
+  test('Jupyter works in the folder as its owner, through a failover', async () => {
+    await using jupyter = await openJupyter();
+    assert.equal(await jupyter.read('notes.txt'), 'host');
+    await jupyter.save('notes.txt', 'first');
+    await jupyter.save('notes.txt', 'second');
+    await jupyter.request('DELETE', '/api/contents/data');
+    assert.equal(existsSync(join(folder, 'data')), false);
+    const git = 'git init -q; git add notes.txt; git -c user.name=a -c user.email=a@example.org commit -qm notes';
+    assert.equal(await inContainer(`${git}; test ! -e out; test ! -e ../outside.txt; cat notes.txt`, 1), 'second');
+    assert.match(await inContainer('grep " /mnt/regent/notebook-dir " /proc/self/mountinfo'), /nosuid,nodev/);
+
+    const status = await healthy();
+    const leader = status.containers.find(({ taskId }) => taskId === status.leader)?.containerId ?? assert.fail('no leader');
+    await command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, 'kill', leader]);
+    await healthy([leader]);
+    const { id } = JSON.parse(String(await jupyter.request('POST', '/api/kernels', { path: '' })));
+    assert.equal(await jupyter.runInKernel(id, 'import shutil; print(shutil.copy("notes.txt", "copy.txt"))'), 'copy.txt\n');
+    await regent('versions', 'restore', 'data');
+    const { versions } = JSON.parse(await regent('versions', 'list', 'notes.txt', '--json'));
+    assert.deepEqual(versions.map(({ bytes }: { bytes: number }) => bytes).toSorted(), ['host'.length, 'first'.length]);
+    await regent('verify');
+
+    const expected = { 'notes.txt': 'second', 'copy.txt': 'second', 'data/a.csv': '1\n', '.probe-mine': '' };
+    for (const [file, content] of Object.entries(expected))
+      assert.deepEqual([readFileSync(join(folder, file), 'utf8'), ...ownerOf(join(folder, file))], [content, uid, gid], file);
+    assert.deepEqual(ownerOf(join(folder, '.git/HEAD')), [uid, gid]);
+    assert.deepEqual(readdirSync(folder).toSorted(), ['.git', '.probe-mine', 'copy.txt', 'data', 'notes.txt', 'out']);
+  });
+
   slowTest('the folder outlasts a remount of the share, and its own mount is repaired', async () => {
     const { cluster } = readClusterFiles(name);
     await using jupyter = await openJupyter();
@@ -84,7 +113,7 @@ export function notebookDirTests(): void {
     const mounts = cluster.agents.map(notebookMountOf);
     await command('umount', ['-l', ...mounts]);
     await until('the folder is mounted again', () => mounts.every(isMountPoint), 60_000, 250);
-    assert.equal(await inContainer('cat notes.txt', 1), 'host');
+    assert.equal(await inContainer('cat notes.txt', 1), 'second');
   });
 
   slowTest('a running cluster refuses another folder, and reports that its own was replaced', async () => {
@@ -102,7 +131,7 @@ export function notebookDirTests(): void {
     assert.equal(await inContainer('test ! -e notes.txt; echo shared > on-share.txt; pwd -P'), '/mnt/regent/share/notebooks');
     await regent('down');
     assert.match((await tryRegent('up', '--notebook-dir', folder)).stderr, /kept in \/shared\/notebooks-on-share/);
-    assert.equal(await inContainer('cat /shared/notebooks-on-share/on-share.txt notes.txt'), 'shared\nhost');
+    assert.equal(await inContainer('cat /shared/notebooks-on-share/on-share.txt notes.txt'), 'shared\nsecond');
     assert.equal(await listing(folder), files);
   });
 
@@ -118,37 +147,10 @@ export function notebookDirTests(): void {
     renameSync(folder, `${folder}.old`);
     await regent('restore', ...repository, '--notebook-dir', createFolder(folder));
     assert.equal(await listing(folder), files);
-    assert.equal(await inContainer('cat /shared/home/kept.txt notes.txt'), 'home\nhost');
+    assert.equal(await inContainer('cat /shared/home/kept.txt notes.txt'), 'home\nsecond');
   });
 
-  test('Jupyter works in the folder as its owner, through a failover, and a purge leaves it unchanged', async () => {
-    await using jupyter = await openJupyter();
-    assert.equal(await jupyter.read('notes.txt'), 'host');
-    await jupyter.save('notes.txt', 'first');
-    await jupyter.save('notes.txt', 'second');
-    await jupyter.request('DELETE', '/api/contents/data');
-    assert.equal(existsSync(join(folder, 'data')), false);
-    const git = 'git init -q; git add notes.txt; git -c user.name=a -c user.email=a@example.org commit -qm notes';
-    assert.equal(await inContainer(`${git}; test ! -e out; test ! -e ../outside.txt; cat notes.txt`, 1), 'second');
-    assert.match(await inContainer('grep " /mnt/regent/notebook-dir " /proc/self/mountinfo'), /nosuid,nodev/);
-
-    const status = await healthy();
-    const leader = status.containers.find(({ taskId }) => taskId === status.leader)?.containerId ?? assert.fail('no leader');
-    await command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, 'kill', leader]);
-    await healthy([leader]);
-    const { id } = JSON.parse(String(await jupyter.request('POST', '/api/kernels', { path: '' })));
-    assert.equal(await jupyter.runInKernel(id, 'import shutil; print(shutil.copy("notes.txt", "copy.txt"))'), 'copy.txt\n');
-    await regent('versions', 'restore', 'data');
-    const { versions } = JSON.parse(await regent('versions', 'list', 'notes.txt', '--json'));
-    assert.deepEqual(versions.map(({ size }: { size: number }) => size).toSorted(), ['host'.length, 'first'.length]);
-    await regent('verify');
-
-    const expected = { 'notes.txt': 'second', 'copy.txt': 'second', 'data/a.csv': '1\n', '.probe-mine': '' };
-    for (const [file, content] of Object.entries(expected))
-      assert.deepEqual([readFileSync(join(folder, file), 'utf8'), ...ownerOf(join(folder, file))], [content, uid, gid], file);
-    assert.deepEqual(ownerOf(join(folder, '.git/HEAD')), [uid, gid]);
-    const entries = readdirSync(folder).filter((entry) => entry !== 'open.txt');
-    assert.deepEqual(entries.toSorted(), ['.git', '.probe-mine', 'copy.txt', 'data', 'notes.txt', 'out']);
+  test('a purge leaves the folder unchanged', async () => {
     const files = await listing(folder);
     assert.match(await regent('down', '--purge'), /stay as they are/);
     assert.equal(await listing(folder), files);
