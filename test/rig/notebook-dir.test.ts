@@ -5,12 +5,12 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkS
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, test } from 'node:test';
-import { finishFolderRestore, restoreFolder } from '../../src/adapters/backup/restore-folder.ts';
+import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../src/adapters/backup/restore-folder.ts';
 import { restoreShare } from '../../src/adapters/backup/restore-share.ts';
 import { readSettings } from '../../src/domain/settings.ts';
 import { clusterPaths, writeDescription, type LocalCluster } from '../../src/targets/local/description.ts';
 import { removeFolder, unmountUnder } from '../../src/targets/local/mounts.ts';
-import { chooseNotebookDir } from '../../src/targets/local/notebook-dir/choose.ts';
+import { chooseNotebookDir, refuseNamedFiles } from '../../src/targets/local/notebook-dir/choose.ts';
 import { linkNotebooks, unlinkNotebooks } from '../../src/targets/local/notebook-dir/link.ts';
 import { mountNotebookDir, notebookDirWarnings } from '../../src/targets/local/notebook-dir/mount.ts';
 import { clusterName } from '../cluster-name.ts';
@@ -79,8 +79,9 @@ test('unsuitable folders are refused with the reason', async () => {
   };
   for (const [folder, reason] of Object.entries(reasons)) await assert.rejects(choose(join(work, folder)), reason);
   await assert.rejects(choose(userFolder('ramfs/a')), /is on ramfs/);
-  for (const flag of ['backup-repository', 'backup-password-file', 'tls-key'])
+  for (const flag of ['backup-repository', 'backup-password-file', 'tls-key', 'requirements', 'image'])
     await assert.rejects(choose(userFolder('a'), { more: { [flag]: join(work, 'a/x') } }), new RegExp(`contains the ${flag}`));
+  assert.throws(() => refuseNamedFiles(join(work, 'a'), readSettings([]), join(work, 'a/regent.yaml')), /contains the config file/);
 });
 
 test("a folder that overlaps a stopped cluster's folder or state is refused, also through a link or a bind mount", async () => {
@@ -191,7 +192,7 @@ test('a backup of the folder restores into an empty folder of another owner, or 
 
   const folder = { path: userFolder('b', 42000, 42000), uid: 42000, gid: 42000 };
   await mounted(folder.path);
-  const restore = (source = read) => restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source);
+  const restore = (source: () => AsyncIterable<Buffer> = read) => restoreFolder(folder, join(work, 'storage/notebook-dir'), 'id', source);
   sh('echo mine > b/y');
   await assert.rejects(restore(), /is not empty: it has "y"/);
   assert.equal(readFileSync(join(folder.path, 'y'), 'utf8'), 'mine\n');
@@ -200,8 +201,10 @@ test('a backup of the folder restores into an empty folder of another owner, or 
     restore(() => Readable.from([bytes.subarray(0, 2_000)])),
     /cannot write the files/,
   );
+  sh('ln whole/notebooks/y whole/home/linked');
+  await restore(() => archiveNotebooks(join(work, 'whole')));
   await restore();
-  await restore();
+  assert.throws(() => requireEmptyFolder(folder.path), /is not empty/);
   await finishFolderRestore(folder, 'id');
   assert.equal(listing('b'), listing('a'));
   assert.equal(sh('find b ! -uid 42000'), '');

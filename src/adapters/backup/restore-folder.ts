@@ -4,11 +4,12 @@
  * The owner can replace any path in the folder meanwhile. So files are written and removed with the owner's rights. Only the final renames
  * need root's, and they go through a mount of the folder, which a rename cannot leave.
  */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RegentError } from '../../domain/errors.ts';
+import { exitOf } from '../../util/process.ts';
 import { extract, moveEntries, notebooksMember } from './restore-share.ts';
 
 export interface UserFolder {
@@ -20,11 +21,14 @@ export interface UserFolder {
 const verifiedName = (backupId: string): string => `.regent-restore-${backupId}`;
 const incomingName = (backupId: string): string => `${verifiedName(backupId)}.incoming`;
 
-/** @throws {RegentError} `REGENT_CLUSTER_EXISTS` if the folder has files, other than from an unfinished restore of that backup */
-export function requireEmptyFolder(path: string, backupId: string): void {
+/**
+ * @param resumedId the backup of a restore that continues. What an abandoned one has left may be incomplete, and counts as files
+ * @throws {RegentError} `REGENT_CLUSTER_EXISTS` if the folder has files
+ */
+export function requireEmptyFolder(path: string, resumedId?: string): void {
   const entries = readdirSync(path);
-  if (entries.includes(verifiedName(backupId))) return;
-  const found = entries.find((entry) => entry !== 'lost+found' && entry !== incomingName(backupId));
+  if (resumedId !== undefined && entries.includes(verifiedName(resumedId))) return;
+  const found = entries.find((entry) => entry !== 'lost+found' && (resumedId === undefined || entry !== incomingName(resumedId)));
   if (found !== undefined)
     throw new RegentError('REGENT_CLUSTER_EXISTS', `notebook-dir: "${path}" is not empty: it has ${JSON.stringify(found)}`, {
       next: 'A restore overwrites nothing. Give an empty folder.',
@@ -63,6 +67,15 @@ export async function restoreFolder(
   // A backup of a whole disk has that disk's lost+found.
   moveEntries(notebooks, mount, existsSync(join(mount, 'lost+found')) ? 'lost+found' : '');
   await runAsOwner(folder, 'sync --file-system -- "$0"', '.');
+}
+
+/** An archive of the notebooks in a share. Unlike a backup's, it has no hard link to a file elsewhere. */
+export async function* archiveNotebooks(share: string): AsyncGenerator<Buffer> {
+  const tar = spawn('tar', ['--create', '--file=-', '--format=posix', '--record-size=1M', notebooksMember], { cwd: share });
+  const exit = exitOf(tar);
+  yield* tar.stdout as AsyncIterable<Buffer>;
+  const { exitCode, stderr } = await exit;
+  if (exitCode !== 0) throw new RegentError('REGENT_RESTORE_FAILED', `cannot read the restored notebooks: ${stderr.trim().slice(-300)}`);
 }
 
 export const finishFolderRestore = (folder: UserFolder, backupId: string): Promise<void> => removeAsOwner(folder, verifiedName(backupId));

@@ -36,7 +36,7 @@ export function relocateSettings(
   output: Output,
 ): RestoredSettings {
   const values = { ...manifest.settings };
-  // The folder may hold newer work, or be somebody else's on this machine.
+  // The folder may hold newer work, or belong to another user on this machine.
   delete values['notebook-dir'];
   const contents = new Map(Object.entries(manifest.settingFiles).map(([flag, base64]) => [flag, Buffer.from(base64, 'base64')]));
   if (values['backup-repository'] === manifest.repository) {

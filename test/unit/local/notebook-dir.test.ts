@@ -13,7 +13,7 @@ test('system folders, home directories and their settings are refused', () => {
   for (const path of ['/', '/etc', '/usr/local/x', '/var/lib/x', '/run/user/1000', '/lib64']) assert.throws(check(path), /system folder/);
   for (const path of ['/regent-test/people/ann', '/home/unlisted']) assert.throws(check(path), /whole home directory/);
   assert.throws(check('/regent-test/people'), /contains the home directory/);
-  assert.throws(check('/regent-test/people/ann/.ssh'), /settings or keys/);
+  for (const path of ['.ssh', '.local/bin']) assert.throws(check(`/regent-test/people/ann/${path}`), /settings or keys/);
 });
 
 test('other folders are accepted', () => {

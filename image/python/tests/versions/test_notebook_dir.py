@@ -65,6 +65,13 @@ async def test_a_file_in_a_read_only_folder_is_saved_in_place(manager):
     assert (sh("cat d/a"), await manager.contents("d/a")) == (b"2", [b"host", b"1"])
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create a file of another user")
+async def test_a_save_leaves_a_colleagues_file_its_owner(manager):
+    sh("printf host > a; chown 41234 a; chmod 666 a")
+    await manager.write("a", b"1", b"2")
+    assert (sh("stat -c %u a; cat a; ls -A"), await manager.contents("a")) == (b"41234\n2a\n", [b"host", b"1"])
+
+
 def test_the_staged_content_of_a_private_file_is_private(manager):
     sh("touch a; chmod 600 a")
     with atomic.replacement_file(os.path.abspath("a")) as file:

@@ -20,6 +20,7 @@ import { readClusterFiles } from './cluster-files.ts';
 import type { Options } from '../../../config/options.ts';
 import type { Cluster } from '../../target.ts';
 import { mergeSettings, type MergedSettings } from '../lifecycle/merge-settings.ts';
+import { refuseNamedFiles } from '../notebook-dir/choose.ts';
 import { phasesOf, type Output } from '../../../util/output.ts';
 import { localSettings } from '../lifecycle/start-settings.ts';
 import { imageArchive } from '../../../provision/image/provide.ts';
@@ -42,6 +43,7 @@ export async function localRequest({ name, api }: Cluster, options: Options, out
   const sources = sourcesOf({ ...options, name }, process.env, { imageIsPath: true });
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: Object.fromEntries(fixed) });
   const { settings, explicit, inherited } = merged;
+  if (cluster.notebookDir !== undefined) refuseNamedFiles(cluster.notebookDir.path, settings, options['config']);
   const isNamed = (flag: string): boolean => !(flag in inherited) && (flag in explicit || flag in saved.settings);
 
   // Without any setting, `apply` follows the rollout in progress, or picks up a changed requirements file.

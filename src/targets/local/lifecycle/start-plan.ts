@@ -17,6 +17,7 @@ import {
 import { isCommandInCopy } from '../../../provision/versions/manifest.ts';
 import { readRequirements } from '../../../provision/image/requirements-file.ts';
 import { readConfig } from '../access/cluster-files.ts';
+import { refuseNamedFiles } from '../notebook-dir/choose.ts';
 import { restoreRecordPath } from '../restore/record.ts';
 import { shareCacheOf } from '../settings.ts';
 import { howToChange, mergeSettings, type MergedSettings } from './merge-settings.ts';
@@ -51,6 +52,7 @@ export function planStart(options: Readonly<Record<string, unknown>>, output: Ou
   const config = running === null ? null : readConfig(name);
   const saved = readSaved(name, cluster, options['reset'] === true);
   const merged = mergeSettings(sources, options, { saved: saved.settings, running: valuesInEffect(running, config) });
+  if (merged.settings.notebookDir !== undefined) refuseNamedFiles(merged.settings.notebookDir, merged.settings, options['config']);
   const warn = (message: string): void => output.err(`regent: ${message}\n`);
   const runningImage = config?.['image'] ?? null;
   const previousRequirements = saved.imageInputs['requirements'];

@@ -1,6 +1,7 @@
 /** Decides whether a folder of the host may become Jupyter's root. Changes nothing. */
 import { readdirSync, statSync, type BigIntStats } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { expandHome } from '../../../config/paths.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { hint } from '../../../domain/hint.ts';
 import type { Settings } from '../../../domain/settings.ts';
@@ -20,8 +21,10 @@ const fileSystems = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|jfs|tmpfs|overlay)$/
 /** Removable disks are mounted in /run/media. */
 const systemFolder =
   /^\/(bin|boot|dev|etc|lib(32|64|x32)?|proc|run(?!\/media\/)|sbin|sys|usr|var\/(backups|cache|lib|log|mail|spool))(\/|$)/;
-/** Settings that name secrets, backups or programs that root runs. */
+/** Settings that name secrets, backups, or what root runs or builds. */
 const privateSettings = {
+  requirements: 'requirements',
+  image: 'image',
   'tls-key': 'tlsKey',
   'mesos-secret-file': 'mesosSecretFile',
   'calico-bin': 'calicoBinDir',
@@ -136,7 +139,7 @@ export function refuseLocation(place: Place, accounts: readonly Account[]): void
       `${contains(home, place) ? 'is a whole home directory' : `contains the home directory "${home.path}"`}, with its keys`,
       useSubfolder,
     );
-  if (basename(path).startsWith('.') && homes.some((each) => each.path === dirname(path)))
+  if (homes.some((each) => each.path !== '/' && path.startsWith(`${each.path}/.`)))
     refuse(path, 'holds the settings or keys of an account', useSubfolder);
 }
 
@@ -151,8 +154,15 @@ function refuseRegentsFiles(place: Place, settings: Settings): void {
   if (purged !== undefined) refuse(place.path, `overlaps ${purged}, where \`./regent down --purge\` deletes data`, 'Give another folder.');
   const code = [installationRoot, cacheDirectory()].find((folder) => overlaps(place, placeOf(folder)));
   if (code !== undefined) refuse(place.path, `overlaps "${code}", whose programs Regent runs as root`, 'Keep the two apart.');
-  for (const [flag, key] of Object.entries(privateSettings)) {
-    const path = settings[key];
+  refuseNamedFiles(place.path, settings);
+}
+
+/** @param config the option --config, whose file could name any of the others */
+export function refuseNamedFiles(folder: string, settings: Settings, config?: unknown): void {
+  const place = placeOf(folder);
+  const named = Object.entries(privateSettings).map(([flag, key]) => [flag, settings[key]] as const);
+  const file = typeof config === 'string' ? resolve(expandHome(config, process.env['HOME']) ?? config) : undefined;
+  for (const [flag, path] of [...named, ['config file', file] as const]) {
     if (path?.startsWith('/') === true && [path, dirname(path)].some((each) => contains(place, placeOf(each))))
       refuse(place.path, `contains the ${flag} "${path}", which notebooks could then read or change`, 'Move that out of the folder.');
   }

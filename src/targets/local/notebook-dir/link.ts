@@ -31,17 +31,11 @@ function freeAsidePath(share: string, number = 1): string {
   return statusOf(path) === undefined ? path : freeAsidePath(share, number + 1);
 }
 
-/** @returns whether the link was there */
-export function removeLink(share: string): boolean {
-  const notebooks = join(share, 'notebooks');
-  if (!isOwnLink(notebooks)) return false;
-  unlinkSync(notebooks);
-  return true;
-}
-
 export function unlinkNotebooks(share: string): void {
-  if (!removeLink(share)) return;
-  if (statusOf(join(share, asideName))?.isDirectory() === true) renameSync(join(share, asideName), join(share, 'notebooks'));
+  const notebooks = join(share, 'notebooks');
+  if (!isOwnLink(notebooks)) return;
+  unlinkSync(notebooks);
+  if (statusOf(join(share, asideName))?.isDirectory() === true) renameSync(join(share, asideName), notebooks);
   chownShare(share);
 }
 

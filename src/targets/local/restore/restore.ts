@@ -1,7 +1,7 @@
 /** Restores a backup as a local cluster. No daemon starts until the files, the etcd snapshot and the secrets are in place. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
+import { archiveNotebooks, finishFolderRestore, requireEmptyFolder, restoreFolder } from '../../../adapters/backup/restore-folder.ts';
 import { finishShareRestore } from '../../../adapters/backup/restore-share.ts';
 import { importSecrets } from '../../../adapters/backup/stored-secrets.ts';
 import { RegentError } from '../../../domain/errors.ts';
@@ -10,7 +10,7 @@ import { parseInspect, readSettings } from '../../../domain/settings.ts';
 import { agentFolders } from '../agent-mounts.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
 import { readDescription, clusterPaths, type LocalCluster } from '../description.ts';
-import { linkNotebooks, removeLink } from '../notebook-dir/link.ts';
+import { arrangeNotebooks, unlinkNotebooks } from '../notebook-dir/link.ts';
 import { notebookMountOf } from '../notebook-dir/mount.ts';
 import { checkNotebookDir } from '../notebook-dir/start.ts';
 import { withLock } from '../../../util/lock.ts';
@@ -116,7 +116,7 @@ async function writeStateFolder(job: RestoreJob, options: Options, output: Outpu
   const settings = await usableHere(values, job, output);
   // Rejects invalid options while nothing is written yet.
   const folder = await checkNotebookDir(mergeSettings(sourcesOf(options, process.env), options, { saved: settings, running: {} }));
-  if (folder !== undefined) requireEmptyFolder(folder.path, job.backup.id);
+  if (folder !== undefined) requireEmptyFolder(folder.path, readRestoreRecord(name)?.backupId);
   files.set(keyPath(name), Buffer.from(manifest.keyFile, 'base64'));
   for (const [file, base64] of Object.entries(manifest.tlsFiles)) files.set(join(paths.state, 'tls', file), Buffer.from(base64, 'base64'));
   mkdirSync(dirname(paths.state), { recursive: true });
@@ -149,12 +149,15 @@ async function restoreData(job: RestoreJob, cluster: LocalCluster, step: Restore
   if (step === 'data') {
     await importSecrets({ servers: cluster.infraEtcd, clusterName: job.name, keyFile: keyPath(job.name) }, job.manifest.secrets);
     const bricks = bricksOf(cluster).map((each) => brickOf(cluster, each));
-    removeLink(share);
-    await restoreFiles(job, share, output, bricks, folder === undefined);
-    if (folder !== undefined) {
-      await withArchive(job, 'notebook folder', output, (archive) => restoreFolder(folder, notebookMountOf(agent), job.backup.id, archive));
-      linkNotebooks(share);
-    }
+    // In the backup of a share, hard links may cross the border of the notebooks, so it can only be extracted whole.
+    const isSplit = folder !== undefined && 'notebook-dir' in job.manifest.settings;
+    unlinkNotebooks(share);
+    await restoreFiles(job, share, output, bricks, !isSplit);
+    if (folder !== undefined)
+      await withArchive(job, 'notebook folder', output, (archive) =>
+        restoreFolder(folder, notebookMountOf(agent), job.backup.id, isSplit ? archive : () => archiveNotebooks(share)),
+      );
+    for (const note of arrangeNotebooks(cluster)) warn(output, note);
     recordStep(job, 'cleanup', folder?.given);
   }
   if (folder !== undefined) await finishFolderRestore(folder, job.backup.id);

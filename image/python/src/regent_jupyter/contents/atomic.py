@@ -169,6 +169,11 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
     if mode is not None and stat.S_IMODE(mode) != stat.S_IMODE(written.st_mode):
         os.fchmod(descriptor, stat.S_IMODE(mode))
     os.fsync(descriptor)
+    if status and os.path.dirname(staged) == os.path.dirname(target) != STAGING and _changes_access(status, written):
+        if check:
+            check()
+        _write_in_place(staged, target, status, keep)
+        return
     if status and not (keep and keep(target, status, False)):
         _retain(target)
     if check:
@@ -190,6 +195,20 @@ def _commit_open(descriptor: int, staged: str, target: str, mode: int | None, ke
         os.fsync(descriptor)
         if not _is_glusterfs(written.st_dev):
             sync_path(os.path.dirname(target))
+
+
+def _changes_access(current: os.stat_result, written: os.stat_result) -> bool:
+    """Whether a rename would give a file of the host to another owner, or its group's rights to another group."""
+    has_group_rights = (current.st_mode >> 3 ^ current.st_mode) & 0o7 != 0
+    return written.st_uid != current.st_uid or (written.st_gid != current.st_gid and has_group_rights)
+
+
+def _write_in_place(staged: str, target: str, status: os.stat_result, keep: KeepPrevious | None) -> None:
+    if keep:
+        keep(target, status, False)
+        keep(target, status, True)
+    _overwrite(staged, target)
+    sync_path(target)
 
 
 def _is_glusterfs(device: int) -> bool:
