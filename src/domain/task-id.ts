@@ -9,6 +9,11 @@ export function slotOf(taskId: string): number | null {
   return slot === undefined ? null : Number(slot);
 }
 
+/** Returns the incarnation in a task id, starting at 1; 0 if there is no task id. */
+export function incarnationOf(taskId: string | null): number {
+  return Number(/-s\d+-g\d+-i(\d+)$/.exec(taskId ?? '')?.[1] ?? 0);
+}
+
 /**
  * A container's own hostname is its task id. Any other form proves nothing: a containerizer may have replaced the hostname, and `verify`
  * names a container by its address.

@@ -84,7 +84,7 @@ export const clusterMachine = chart.createMachine({
     serving: {
       tags: 'serving',
       type: 'parallel',
-      entry: 'spawnContainers',
+      entry: ['reportResizedNames', 'spawnContainers'],
       exit: Array.from({ length: sizes.most }, (_, slot) => stopChild(containerId(slot))),
       // After a scale-down, reload the stored state so that every child actor restarts with the new size. The containers keep running.
       always: [

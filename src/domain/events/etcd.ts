@@ -10,6 +10,7 @@ export const etcdEvents = {
     {},
     () => 'all etcd members died: creating a new cluster from the latest snapshot. Files in /shared are kept',
   ),
+  'etcd.complete': defineEvent('info', { size: 'number' }, (f) => `etcd has all ${f.size} members again`),
   'member.adding': defineEvent('info', task, (f) => `adding ${f.taskId} to etcd as a learner`),
   'member.starting': defineEvent('info', task, (f) => `starting etcd in ${f.taskId}`),
   'member.start_failed': defineEvent('warning', taskAndReason, (f) => `etcd in ${f.taskId} did not start: ${f.reason}`),

@@ -8,13 +8,17 @@ import { retryState } from '../delays.ts';
 import { reportError, reportTimeout, reportWriteError, reportWriteTimeout } from '../report.ts';
 import { clusterLabels as labels } from '../labels.ts';
 import { chart, leadershipActions } from './chart.ts';
-import { type ClusterContext } from './context.ts';
+import { votersOf, type ClusterContext } from './context.ts';
 import { type Survivors } from './setup.ts';
 
 /** The target is absolute, because several states share this transition. */
 const bootstrapAgain = { guard: 'areAllMembersDead', target: '#cluster.serving.membership.beginningAnew' } as const;
 const rebuild = { guard: 'mustForceNewCluster', target: 'rebuilding' } as const;
 const reportAllMembersLost = { type: 'report', params: createEvent('etcd.all_members_lost', {}) } as const;
+const reportComplete = {
+  type: 'report',
+  params: ({ context }: { context: ClusterContext }) => createEvent('etcd.complete', { size: votersOf(context) }),
+} as const;
 
 const hasOnlyLearners = ({ event }: { event: { output: RecoveryResult } }): boolean => event.output.kind === 'voteless';
 const killStrandedLearners = {
@@ -31,7 +35,11 @@ export const membership = chart.createStateConfig({
   states: {
     forming: { meta: labels.forming, always: [bootstrapAgain, rebuild] },
     whole: { meta: labels.whole, always: [bootstrapAgain, rebuild], on: { 'membership.changing': 'repairing' } },
-    repairing: { meta: labels.repairing, always: [bootstrapAgain, rebuild] },
+    repairing: {
+      meta: labels.repairing,
+      always: [bootstrapAgain, rebuild],
+      on: { 'membership.whole': { target: 'whole', actions: [...leadershipActions, reportComplete] } },
+    },
     rebuilding: {
       meta: labels.rebuilding,
       description: 'Mesos reports most members dead. A new cluster is forced from the most up-to-date survivor, then others join.',

@@ -5,7 +5,7 @@ import type { Kernel } from '../../domain/kernels.ts';
 import type { ReachableNode } from '../../domain/observations.ts';
 import type { PlacementOffer } from '../../domain/placement.ts';
 import type { ContainerSpec } from '../../domain/container-spec.ts';
-import { taskIdOf } from '../../domain/task-id.ts';
+import { incarnationOf, taskIdOf } from '../../domain/task-id.ts';
 import type { LaunchIntent } from '../../ports/cluster-store.ts';
 import { limits } from '../limits.ts';
 import { required } from '../params.ts';
@@ -56,15 +56,17 @@ export interface ContainerContext {
   kernels: readonly Kernel[] | null;
 }
 
-/** The initial context: that of the adopted launch if there is one, or else that of the slot's first incarnation. */
+/** The initial context: that of the adopted launch if there is one, or else that of the slot's next incarnation. */
 export function initialContext(input: ContainerInput): ContainerContext {
   const { adopt } = input;
+  // Counting on from a predecessor that an earlier daemon launched keeps their labels, which omit the generation, apart.
+  const incarnation = adopt?.incarnation ?? incarnationOf(input.replaces) + 1;
   return {
     clusterName: input.clusterName,
     generation: input.generation,
     slot: input.slot,
-    incarnation: adopt?.incarnation ?? 1,
-    taskId: adopt?.taskId ?? taskIdOf(input.clusterName, input.slot, input.generation, 1),
+    incarnation,
+    taskId: adopt?.taskId ?? taskIdOf(input.clusterName, input.slot, input.generation, incarnation),
     replaces: adopt?.replaces ?? input.replaces,
     keepsJupyter: input.keepsJupyter,
     offer: null,
