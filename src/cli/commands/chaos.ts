@@ -3,6 +3,7 @@ import { faultNames, type FaultName } from '../../domain/fault-names.ts';
 import type { RoundSummary } from '../../verify/chaos/round.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
+import { withContainerLabels } from '../../domain/container-labels.ts';
 import { injectMix, type ChaosRun } from '../../targets/local/chaos/inject.ts';
 import { findLocalName, findTarget } from '../../targets/find-target.ts';
 import { rehearseOnServers } from '../../targets/operations/misplaced.ts';
@@ -78,7 +79,7 @@ function describeRound(round: RoundSummary): string {
   const { failedBecause = [], unaskedElections = 0 } = round;
   const because = failedBecause.length === 0 ? '' : ` (${failedBecause.join('; ')})`;
   const head =
-    `${did}${reason === null ? '' : ` (${reason})`}: ` +
+    withContainerLabels(`${did}${reason === null ? '' : ` (${reason})`}: `, round.hostnames) +
     `downtime ${serviceGapMs} ms, healthy after ${repairedMs} ms${lastText(heldLast)}${closedText(closedAfterElectionMs)}` +
     `${successorText(successor?.what, successor?.afterMs)}${successor?.seen == null ? '' : `, ${successor.seen}`}` +
     `${unaskedText(unaskedElections)}${failedRequests === undefined ? '' : `, ${failedRequests} failed requests${because}`}`;

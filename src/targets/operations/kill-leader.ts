@@ -1,5 +1,6 @@
 /** `chaos kill-leader` for a cluster that runs on other machines. It needs only the daemon's API, and works with every engine. */
 import { getHistory } from '../../api/routes/failovers.ts';
+import { hostnamesByTask } from '../../domain/container-labels.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { isActive } from '../../domain/rollout.ts';
 import { isOperational, type ClusterStatus } from '../../domain/status.ts';
@@ -53,7 +54,8 @@ async function killLeader(cluster: Cluster): Promise<RoundSummary> {
     code === 'container.lost' && fields.taskId === taskId ? fields.reason : [],
   );
   const did = `SIGKILL to the leader's container ${taskId}`;
-  return { did, reason, serviceGapMs: failover?.downtimeMs ?? repairedMs, repairedMs, ok: failed.length === 0, failed };
+  const hostnames = hostnamesByTask(before.containers);
+  return { did, hostnames, reason, serviceGapMs: failover?.downtimeMs ?? repairedMs, repairedMs, ok: failed.length === 0, failed };
 }
 
 /** In a degraded cluster, the fault could cost etcd its quorum. */

@@ -3,6 +3,7 @@
  * its quorum.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { hostnamesByTask, withContainerLabels } from '../../domain/container-labels.ts';
 import { RegentError, errorMessageOf } from '../../domain/errors.ts';
 import type { FaultName } from '../../domain/fault-names.ts';
 import { canLose } from '../../domain/membership.ts';
@@ -67,6 +68,7 @@ export async function runMix(
       const context = await awaitContext(cluster, random, removesMember);
       if (fault === faults['lose-agent'] && !(await canLoseLeadersAgent(context))) continue;
       containers = [context.leader, ...context.followers];
+      const hostnames = hostnamesByTask((await cluster.parts.daemon())?.containers ?? []);
       const done = await fault.inject({ ...context, isOverlapping: true }).catch((error: unknown) => {
         if (!(error instanceof RegentError)) throw error;
         // REGENT_CHAOS means that the fault does not apply, for example with a single master. Other errors are transient.
@@ -76,7 +78,7 @@ export async function runMix(
       if (done === null) continue;
       if (removesMember) lastMemberFault = done;
       injected.push(done.did);
-      report(done.did);
+      report(withContainerLabels(done.did, hostnames));
       // These promises are awaited only at the end, so turn a rejection into a message now.
       recoveries.push(awaitRecovery(done).catch((error: unknown) => [`${done.did}: ${errorMessageOf(error)}`]));
       await delay(random() * maxPauseMs);

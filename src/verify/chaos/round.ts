@@ -1,4 +1,5 @@
 /** One chaos round: injects a fault, measures the downtime, then checks all conditions and the guarantees that apply during recovery. */
+import type { HostnamesByTask } from '../../domain/container-labels.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { waitUntil, withTimeout } from '../../util/wait.ts';
 import { checkConditions, type ConditionResult } from '../conditions.ts';
@@ -15,6 +16,8 @@ import { hint } from '../../domain/hint.ts';
 
 export interface Round {
   readonly did: string;
+  /** The hostnames before the fault. */
+  readonly hostnames: HostnamesByTask;
   /** The daemon's reason for losing a container, or `null` if none was lost. */
   readonly reason: string | null;
   /**
@@ -42,7 +45,7 @@ export interface Round {
 }
 
 /** The results that need no access to the cluster's machines. Without it, `serviceGapMs` is the downtime that the daemon recorded. */
-export type RoundSummary = Pick<Round, 'did' | 'reason' | 'serviceGapMs' | 'repairedMs' | 'ok' | 'failed'> & Partial<Round>;
+export type RoundSummary = Pick<Round, 'did' | 'hostnames' | 'reason' | 'serviceGapMs' | 'repairedMs' | 'ok' | 'failed'> & Partial<Round>;
 
 /** A round's checks and timeouts, injectable so that tests need no cluster. */
 export interface RoundOptions {
@@ -143,6 +146,7 @@ export async function runRound(
     if (ok) last.conditions = conditions;
     return {
       did,
+      hostnames: Object.fromEntries(Object.entries(before).map(([hostname, taskId]) => [taskId, hostname])),
       reason,
       serviceGapMs: Math.round(gapMs),
       failedRequests: failures.length,
