@@ -8,7 +8,14 @@ import { isCrossing, placeIn, placesOf, wayOf, type Places } from './regions.ts'
 import { textWidth } from './text-width.ts';
 import { partOf } from './tree.ts';
 
-export const fonts = { title: 14, line: 11, label: 11, family: '"Liberation Sans", Arial, Helvetica, sans-serif' } as const;
+/** An outline has larger labels, because it is scaled down to fit the window. */
+export const fonts = {
+  title: 14,
+  line: 11,
+  label: 11,
+  outlineLabel: 14,
+  family: '"Liberation Sans", Arial, Helvetica, sans-serif',
+} as const;
 const lineHeight = 15;
 const titleHeight = 22;
 const paddingX = 12;
@@ -65,6 +72,8 @@ export interface ChartEdge {
   readonly kind: TransitionDefinition['kind'] | 'initial';
   /** Lines of the label. */
   readonly label: readonly string[];
+  /** The font size of the label. Default: `fonts.label`. */
+  readonly fontSize?: number;
 }
 
 export interface ChartGraph {
@@ -297,9 +306,9 @@ function elkEdge({ id, source, target, kind, label }: ChartEdge, isBare: boolean
   };
 }
 
-export function labelSize(label: readonly string[]): { width: number; height: number } {
+export function labelSize(label: readonly string[], fontSize: number = fonts.label): { width: number; height: number } {
   return {
-    width: Math.max(...label.map((line) => textWidth(line, fonts.label))) + 2 * labelPadding,
+    width: Math.max(...label.map((line) => textWidth(line, fontSize))) + 2 * labelPadding,
     height: label.length * lineHeight + labelPadding,
   };
 }
@@ -325,8 +334,8 @@ function placedText(title: string, texts: readonly PlainLine[], perColumn: numbe
 export const titleAt = { x: paddingX, y: 18 } as const;
 
 /** The start of a label line's baseline, relative to the label's top left corner. */
-export function labelBaselineOf(line: number): { x: number; y: number } {
-  return { x: labelPadding, y: 12 + line * lineHeight };
+export function labelBaselineOf(line: number, fontSize: number = fonts.label): { x: number; y: number } {
+  return { x: labelPadding, y: 12 + line * lineHeight + (fontSize - fonts.label) / 2 };
 }
 
 /** Whether a transition is drawn as a text line, because it has no target or targets only its own state. */

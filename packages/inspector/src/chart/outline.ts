@@ -132,6 +132,7 @@ function edgesOf(root: StateDefinition, boxOf: ReadonlyMap<string, string>): Cha
           transitions: [...(before?.transitions ?? []), { source: state.id, event, index }],
           kind: before === undefined || before.kind === kind ? kind : 'event',
           label: [...new Set(lines)].slice(0, maxLabelLines),
+          fontSize: fonts.outlineLabel,
         });
       }
     }

@@ -98,7 +98,7 @@ export function routed(
         const segments = segmentsOf(points);
         const sum = least + pathCost(segments);
         if (sum >= best.total) continue;
-        for (const [rank, labelBox] of labelPlaces(segments, labelSize(edge.label)).entries()) {
+        for (const [rank, labelBox] of labelPlaces(segments, labelSize(edge.label, edge.fontSize)).entries()) {
           const total = sum + rank + labelCost(labelBox);
           if (total < best.total) best = { total, points, labelBox };
         }

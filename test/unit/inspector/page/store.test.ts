@@ -162,11 +162,11 @@ test("a state's entry time is unaffected by transitions in another region", () =
   assert.equal(store.sinceMs('a', isOn, store.last), 20);
 });
 
-test('lastMoved skips ignored events and returns the last one that took a transition', () => {
+test('lastMoved skips events that are ignored or only run actions, and returns the last one that changed the state', () => {
   const store = new Store();
   store.frame(emptyFrame, 0);
   store.add(actorEvent(1, 'a'));
-  const addSnapshot = (seq: number, eventType: string, taken: boolean): void =>
+  const addSnapshot = (seq: number, eventType: string, targets: readonly string[] | null): void =>
     store.add({
       type: '@xstate.snapshot',
       seq,
@@ -174,12 +174,14 @@ test('lastMoved skips ignored events and returns the last one that took a transi
       sessionId: 'a',
       rootId: 'root',
       eventType,
-      changes: [],
-      taken: taken ? [{ source: 'm', event: eventType, index: 0, targets: ['m.b'] }] : [],
+      changes: targets === null ? [] : targets.length > 0 ? [[['value'], 'b']] : [[['context'], seq]],
+      taken: targets === null ? [] : [{ source: 'm', event: eventType, index: 0, targets }],
     });
   assert.equal(store.lastMoved('a', store.last), null);
-  addSnapshot(2, 'go', true);
-  for (let seq = 3; seq < 10; seq += 1) addSnapshot(seq, 'go.again', false);
+  addSnapshot(2, 'go', ['m.b']);
+  for (let seq = 3; seq < 10; seq += 1) addSnapshot(seq, 'go.again', null);
+  for (let seq = 10; seq < 1_000; seq += 1) addSnapshot(seq, 'kernels.listed', []);
+  addSnapshot(1_000, 'go.reenter', ['m.b']);
   assert.equal(store.lastMoved('a', store.last)?.eventType, 'go');
   assert.equal(store.lastMoved('a', store.positionOf(1)), null);
 });

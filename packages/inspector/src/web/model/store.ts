@@ -25,9 +25,6 @@ import { activeStates } from './waiting.ts';
 /** The histories are trimmed once per this many events. */
 const trimEvery = 2_000;
 
-/** How many earlier states are searched for the last transition. */
-const lookBack = 400;
-
 /** The latest event that an actor processed. */
 export type Last = NonNullable<ActorState['last']>;
 
@@ -45,6 +42,8 @@ export interface Stay {
   readonly value: unknown;
   readonly status: string;
   readonly atMs: number;
+  /** The event that the actor had last processed when this period was first seen. */
+  readonly entered: Last | null;
 }
 
 /** The history of one actor. */
@@ -235,14 +234,11 @@ export class Store {
     return track === undefined || track.born > position ? undefined : track.states.at(position);
   }
 
-  /** The last event at or before a position for which the machine took a transition. */
+  /** The last event at or before a position that changed the machine's state. A transition that only runs actions does not count. */
   lastMoved(id: SessionId, position: number): Last | null {
-    let looked = 0;
-    for (const [, { last }] of this.tracks.get(id)?.states.backwards(position) ?? []) {
-      if (last?.taken !== undefined && last.taken.length > 0) return last;
-      if (++looked > lookBack) break;
-    }
-    return null;
+    const last = this.tracks.get(id)?.stays.at(position)?.entered;
+    // After a key frame, the event that led to the state may be unknown.
+    return last == null || last.taken?.every(({ targets }) => targets.length === 0) === true ? null : last;
   }
 
   isAlive(track: Track, position: number): boolean {
@@ -304,7 +300,7 @@ export class Store {
     const { value, status } = state.snapshot;
     const last = track.stays.last;
     if (last === undefined || last.status !== status || !sameValue(last.value, value))
-      track.stays.add(position, { value, status, atMs: state.sinceMs });
+      track.stays.add(position, { value, status, atMs: state.sinceMs, entered: state.last });
     // A stopped actor may start again under React's StrictMode.
     if (status === 'active') track.gone = null;
     else track.gone ??= position;

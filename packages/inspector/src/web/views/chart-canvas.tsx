@@ -17,6 +17,8 @@ const maxScale = 3;
 const margin = 14;
 /** The smallest scale at which all text is legible. */
 const legibleScale = readablePx / fonts.label;
+/** The smallest font size at which a chart opens with its arrows' labels. A chart that does not fit then has to be panned. */
+const arrowLabelPx = 10;
 /** The pan and zoom that the user chose for each chart. A chart without an entry keeps fitting its window. */
 const views = new Map<string, View>();
 
@@ -115,7 +117,9 @@ export function ChartCanvas(props: CanvasProps) {
   /** Fits the whole chart if its text stays legible, and otherwise centres on an active state. */
   const begin = (): void => {
     fit();
-    const least = isOverview ? readablePx / fonts.title : legibleScale;
+    const labelled = chart.edges.find(({ labelBox }) => labelBox !== null);
+    const leastForStates = isOverview ? readablePx / fonts.title : legibleScale;
+    const least = labelled === undefined || isWhole ? leastForStates : arrowLabelPx / (labelled.fontSize ?? fonts.label);
     if (view.current.scale >= least) return;
     const parents = new Set(chart.states.filter(({ id }) => active.has(id)).map(({ parentId }) => parentId));
     const leaves = chart.states.filter(({ id }) => active.has(id) && !parents.has(id));

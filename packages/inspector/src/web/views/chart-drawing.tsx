@@ -139,7 +139,7 @@ export const Drawing = memo(function Drawing({ chart, active, taken, chosen, hov
 });
 
 const Edge = memo(function Edge({
-  edge: { points, kind, label, labelBox },
+  edge: { points, kind, label, labelBox, fontSize },
   isPossible,
   isTaken,
 }: {
@@ -158,24 +158,30 @@ const Edge = memo(function Edge({
       {labelBox !== null && (
         <>
           <rect className="sc-label" x={labelBox.x} y={labelBox.y} width={labelBox.width} height={labelBox.height} rx={3} />
-          <Label lines={label} box={labelBox} />
+          <Label lines={label} box={labelBox} fontSize={fontSize} />
         </>
       )}
     </g>
   );
 });
 
-function Label({ lines, box }: { readonly lines: readonly string[]; readonly box: Box }) {
+interface LabelProps {
+  readonly lines: readonly string[];
+  readonly box: Box;
+  readonly fontSize?: number | undefined;
+}
+
+function Label({ lines, box, fontSize = fonts.label }: LabelProps) {
   return lines.map((line, index) => {
-    const { x, y } = labelBaselineOf(index);
+    const { x, y } = labelBaselineOf(index, fontSize);
     return (
       <text
         key={line}
         fontFamily={fonts.family}
-        fontSize={fonts.label}
+        fontSize={fontSize}
         x={box.x + x}
         y={box.y + y}
-        textLength={textWidth(line, fonts.label)}
+        textLength={textWidth(line, fontSize)}
         lengthAdjust="spacingAndGlyphs"
       >
         {line}

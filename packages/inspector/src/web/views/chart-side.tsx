@@ -11,6 +11,7 @@ import { Hourglass } from '../parts/icons.tsx';
 import { Compared } from '../parts/compared.tsx';
 import { Differences } from '../parts/differences.tsx';
 import { Json } from '../parts/json.tsx';
+import type { Last, Store } from '../model/store.ts';
 import type { Moment } from '../model/moment.ts';
 import { session } from '../session.ts';
 
@@ -30,12 +31,11 @@ export function ChartSide({
 }) {
   const { store, position, atMs } = moment;
   const { snapshot } = actor;
-  // `last` is the transition that the chart highlights. An event that was ignored since then is shown separately.
+  // `moved` is the transition that the chart highlights. A later event, which changed no state, is shown separately.
+  const moved = store.lastMoved(actor.sessionId, position);
+  const later = actor.last !== null && actor.last.seq !== moved?.seq ? actor.last : null;
   const hasThrown = snapshot.status === 'error';
-  const last = (hasThrown ? null : store.lastMoved(actor.sessionId, position)) ?? actor.last;
-  const lastEvent = store.eventOf(last?.seq);
-  const changed = lastEvent === undefined ? null : changedBy(store, store.positionOf(lastEvent.seq));
-  const ignored = actor.last !== null && last !== null && actor.last.seq > last.seq ? actor.last : null;
+  const isIgnored = moved !== null && later?.taken?.length === 0 && !hasThrown;
   const program = store.programs.at(position)?.find(({ id }) => id === actor.programId);
   const { word: condition } = conditionOf(actor, store.programs.at(position) ?? []);
   const isGone = condition !== null;
@@ -81,45 +81,24 @@ export function ChartSide({
         )}
       </div>
       <Compared moment={moment} valueAt={(place) => comparable(store.stateAt(actor.sessionId, place))} />
-      {last !== null && (
+      {actor.last !== null && (
         <div className="side-block">
           <h2>Last transition</h2>
-          <p>
-            {lastEvent === undefined ? (
-              <>
-                <code>{sayEventType(last.eventType, store.definitions)}</code> <span className="quiet">before the retained history</span>
-              </>
-            ) : (
-              <>
-                <button type="button" className="inline link" onClick={() => session.travel(last.seq)} title="Go to this moment">
-                  <code>{sayEventType(last.eventType, store.definitions)}</code>
-                </button>{' '}
-                <span className="quiet">at {sayTime(lastEvent.atMs)}</span>
-              </>
-            )}
-          </p>
-          {last.taken !== undefined &&
-            (last.taken.length === 0 ? (
-              <p className="quiet">{sayNothingTaken(last.eventType, hasThrown)}</p>
-            ) : (
-              <ul className="detail-list">
-                {last.taken.slice(0, 8).map(({ source, event, index, guard, targets }, place) => (
-                  <li key={`${source}${event}${index}${place}`}>
-                    {shorten(source)} →{' '}
-                    {targets.length === 0 ? <span className="quiet">no state change</span> : targets.map(shorten).join(', ')}
-                    {guard !== undefined && <span className="quiet"> [{guard}]</span>}
-                  </li>
-                ))}
-              </ul>
-            ))}
-          <GuardsAndEmitted event={lastEvent} />
-          {changed !== null && <Differences {...changed} most={maxChanges} />}
-          {ignored !== null && (
-            <p className="quiet">
-              Ignored since: <code>{sayEventType(ignored.eventType, store.definitions)}</code>.
-            </p>
+          {moved === null ? <p className="quiet">None in the retained history.</p> : <Processed last={moved} store={store} />}
+          {isIgnored && (
+            <>
+              <p className="quiet">
+                Ignored since: <code>{sayEventType(later.eventType, store.definitions)}</code>.
+              </p>
+              <GuardsAndEmitted event={store.eventOf(later.seq)} />
+            </>
           )}
-          {ignored !== null && <GuardsAndEmitted event={store.eventOf(ignored.seq)} />}
+        </div>
+      )}
+      {later !== null && !isIgnored && (
+        <div className="side-block">
+          <h2>Last event</h2>
+          <Processed last={later} store={store} hasThrown={hasThrown} />
         </div>
       )}
       {next.length > 0 && (
@@ -171,6 +150,43 @@ export function ChartSide({
           <Json value={snapshot.error} />
         </div>
       )}
+    </>
+  );
+}
+
+/** An event that the actor processed, with the transitions that it took and the changes that they made. */
+function Processed({ last, store, hasThrown = false }: { readonly last: Last; readonly store: Store; readonly hasThrown?: boolean }) {
+  const event = store.eventOf(last.seq);
+  const changed = event === undefined ? null : changedBy(store, store.positionOf(event.seq));
+  const type = <code>{sayEventType(last.eventType, store.definitions)}</code>;
+  return (
+    <>
+      <p>
+        {event === undefined ? (
+          type
+        ) : (
+          <button type="button" className="inline link" onClick={() => session.travel(last.seq)} title="Go to this moment">
+            {type}
+          </button>
+        )}{' '}
+        <span className="quiet">{event === undefined ? 'before the retained history' : `at ${sayTime(event.atMs)}`}</span>
+      </p>
+      {last.taken !== undefined &&
+        (last.taken.length === 0 ? (
+          <p className="quiet">{sayNothingTaken(last.eventType, hasThrown)}</p>
+        ) : (
+          <ul className="detail-list">
+            {last.taken.slice(0, 8).map(({ source, event: trigger, index, guard, targets }, place) => (
+              <li key={`${source}${trigger}${index}${place}`}>
+                {shorten(source)} →{' '}
+                {targets.length === 0 ? <span className="quiet">no state change</span> : targets.map(shorten).join(', ')}
+                {guard !== undefined && <span className="quiet"> [{guard}]</span>}
+              </li>
+            ))}
+          </ul>
+        ))}
+      <GuardsAndEmitted event={event} />
+      {changed !== null && <Differences {...changed} most={maxChanges} />}
     </>
   );
 }
