@@ -7,6 +7,7 @@ import { nameOf, type NameTable } from '../domain/naming.ts';
 import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { PlacementOffer } from '../domain/placement.ts';
 import type { Clock } from '#inspector/clock.ts';
+import { withDisplayNames } from './display-names.ts';
 import type { AgentFacts, ClusterFacts, ContainerFacts, EtcdFacts, GatewayFacts } from './facts.ts';
 import { wordsIn } from './waits.ts';
 
@@ -23,6 +24,7 @@ export interface ClusterSnapshot {
     readonly leader: Leader | null;
     readonly healthy: readonly string[];
     readonly listed: readonly ListedMember[];
+    readonly published?: Readonly<Record<string, string>>;
     readonly exposed: { readonly epoch: number; readonly container: string | null };
     readonly heldOffers: readonly PlacementOffer[];
     readonly shortage: string;
@@ -47,8 +49,8 @@ export interface ClusterFactsOptions {
 }
 
 /**
- * Returns a function that converts a snapshot to facts. It keeps what a single snapshot lacks: when each container entered its state, and
- * which agents have made offers.
+ * Returns a function that converts a snapshot to facts. It keeps what a single snapshot lacks: when each container entered its state, what
+ * it was last called, and which agents have made offers.
  */
 export function createClusterFacts({
   clock,
@@ -58,6 +60,7 @@ export function createClusterFacts({
 }: ClusterFactsOptions): (snapshot: ClusterSnapshot, events?: readonly unknown[]) => ClusterFacts {
   const since = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   const agents = new Map<string, AgentFacts>();
+  let previous: ClusterFacts | undefined;
 
   const noteAgent = (agentId: string | null, hostname: string | null): void => {
     if (agentId !== null && agentId !== '') agents.set(agentId, { hostname: hostname ?? agents.get(agentId)?.hostname ?? agentId });
@@ -129,7 +132,7 @@ export function createClusterFacts({
           `etcd refuses writes because of its alarm ${alarm}. Remove the cause, then run \`etcdctl alarm disarm\` as root in a container`,
       ),
     ];
-    return {
+    const facts: ClusterFacts = {
       name: context.name,
       size: context.size,
       state: statePath(value),
@@ -161,6 +164,8 @@ export function createClusterFacts({
         ...blockers,
       ],
     };
+    previous = withDisplayNames(facts, previous?.displayNames, context.published);
+    return previous;
   };
 }
 

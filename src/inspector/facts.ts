@@ -1,5 +1,6 @@
 import type { StateWords } from '#inspector/state-words.ts';
 import type { Millis, SessionId } from '#inspector/feed-format.ts';
+import type { HostnamesByTask } from '../domain/container-labels.ts';
 
 /** Casts the untyped facts of a feed that Regent produced. */
 export function clusterIn({ facts }: { readonly facts: object | null }): ClusterFacts | null {
@@ -21,6 +22,8 @@ export interface ClusterFacts {
   readonly frameworkId: string | null;
   /** Element k is the id of the task that has the hostname NAME-k. */
   readonly names: readonly (string | null)[];
+  /** The hostnames by which the page calls the current and recent containers (display-names.ts). Absent in earlier releases. */
+  readonly displayNames?: HostnamesByTask;
   readonly leader: { readonly taskId: string; readonly memberId: string; readonly raftTerm: string } | null;
   readonly exposure: { readonly epoch: number; readonly container: string | null };
   /** By agent id. */
@@ -58,6 +61,8 @@ export interface ContainerFacts {
   /** The session id of the actor that manages this container. */
   readonly sessionId: SessionId | null;
   readonly name: string | null;
+  /** Its display name, slot and incarnation. Absent in earlier releases. */
+  readonly label?: string;
   /** One of `wanted`, `launching`, `provisioning`, `joining`, `member`, `outOfReach`, `condemned` and `lost`. */
   readonly phase: string;
   /** State path of its statechart. */

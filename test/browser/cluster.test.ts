@@ -82,7 +82,7 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
 
     await using inspector = await Visitor.open(browser, inspectorUrl, { reducedMotion: 'reduce' });
     await openLeaderChart(inspector, name);
-    assert.match(await filmFailover(lab, inspector, () => run(next('chaos'))), /downtime \d+ ms.* failed requests/);
+    assert.match(await filmFailover(lab, inspector, () => run(next('chaos'))), /-0 \(s\d-i\d+\).*downtime \d+ ms.* failed requests/);
     const logLines =
       tutorial.match(/^\| .*\*.*/gm)?.map((row) => capture(/\*([^*]+)\*[^*]*$/, row)) ?? assert.fail('no table of log lines');
     await replayFailover(inspector, logLines);

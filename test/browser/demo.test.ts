@@ -93,3 +93,49 @@ test('the page shows no stale state without a daemon, without a connection, or w
     await other.close();
   }
 });
+
+test('at 1280 × 760 after a failover, the cards are in order, and recent events, arrow labels and the last transition are readable', async () => {
+  const demo = await startDemo({ speed: 0, size: 3, seed: 3, port: 0 });
+  try {
+    await demo.world.pass(20_000);
+    demo.world.strike('kill-leader');
+    await demo.world.pass(15_000);
+    await using visitor = await Visitor.open(browser, demo.url, { viewport: { width: 1280, height: 760 } });
+    await visitor.ready();
+    const { page } = visitor;
+    await page.getByText('Healthy', { exact: true }).waitFor();
+    assert.deepEqual(await page.locator('.container h3').allInnerTexts(), ['demo-0 (s1-i1)', 'demo-1 (s0-i2)', 'demo-2 (s2-i1)']);
+    const bottomOf = async (selector: string): Promise<number> => {
+      const { y, height } = (await page.locator(selector).boundingBox()) ?? assert.fail(selector);
+      return y + height;
+    };
+    assert.ok((await bottomOf('.recent-events')) <= (await bottomOf('.view')), 'the panel ends above the timeline');
+    assert.ok((await bottomOf('.recent-events li:nth-child(3)')) <= (await bottomOf('.recent-events')), 'three events are visible');
+
+    await visitor.show('Statechart');
+    for (const name of ['cluster', 'gateway', 'demo-0 (s1-i1)']) {
+      await page.getByRole('searchbox', { name: 'Search actors' }).fill(name === 'gateway' ? name : '');
+      await page.getByRole('navigation', { name: 'Actors' }).getByRole('button', { name }).first().click();
+      await page.getByRole('application', { name: `Statechart of ${name}` }).waitFor();
+      const sizes = await page.evaluate<number[]>(
+        `[...document.querySelectorAll('.sc-edge text')].map((text) => text.getAttribute('font-size') * text.getScreenCTM().a)`,
+      );
+      assert.ok(name === 'gateway' || sizes.length > 10, `${name} has labels`);
+      assert.ok(Math.min(...sizes) >= 9.99, `${name} has labels of ${Math.min(...sizes)} px`);
+    }
+    assert.match(await page.locator('.side-block', { hasText: 'Last transition' }).innerText(), /promoting → hostingJupyter/);
+
+    // A lasting fault adds a row and a lane to the timeline.
+    await visitor.show('Event log');
+    await page.locator('.story-line').last().waitFor();
+    demo.world.strike('lose-agent');
+    await page.locator('.lane-name', { hasText: 'Faults' }).waitFor();
+    await page.waitForFunction(
+      `[...document.querySelectorAll('.story-line')].at(-1).getBoundingClientRect().bottom
+        <= document.querySelector('.view').getBoundingClientRect().bottom + 1`,
+    );
+    visitor.assertClean();
+  } finally {
+    await demo.close();
+  }
+});

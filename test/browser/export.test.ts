@@ -62,7 +62,7 @@ test('an export of the full history has the same event log, and its moments can 
   const victim = inspector.killFollower();
   await inspector.whole();
   await visitor.show('Event log');
-  await visitor.page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
+  await visitor.page.locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` }).waitFor();
   const file = await exported(visitor, /Full history/);
   const original = await visitor.page.locator('.story-line strong').allInnerTexts();
   visitor.assertClean();
@@ -75,12 +75,12 @@ test('an export of the full history has the same event log, and its moments can 
     await page.getByText('Recording', { exact: true }).waitFor();
     await page.getByText('Healthy', { exact: true }).waitFor();
     await reader.show('Event log');
-    await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
+    await page.locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` }).waitFor();
     const again = await page.locator('.story-line strong').allInnerTexts();
     for (const sentence of again) assert.ok(original.includes(sentence), sentence);
     assert.ok(again.length > 5);
     await page
-      .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
+      .locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` })
       .getByTitle('Go to this moment')
       .click();
     await reader.show('Cluster');
@@ -103,7 +103,7 @@ slowTest('a single exported moment can be opened again', async () => {
   await inspector.whole();
   await visitor.show('Event log');
   await visitor.page
-    .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
+    .locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` })
     .getByTitle('Go to this moment')
     .click();
   const file = await exported(visitor, /This moment/);
@@ -131,7 +131,7 @@ for (const release of ['8e28db5', 'ebfde5d', '27ab5502', '48c385b3']) {
       await reader.show('Incidents');
       await page.locator('.view').getByText('SIGKILL to the leader').first().waitFor();
       await reader.show('Event log');
-      await page.locator('.story-line', { hasText: '(s0-i1) is lost' }).getByTitle('Go to this moment').click();
+      await page.locator('.story-line strong', { hasText: '(s0-i1) is lost' }).getByTitle('Go to this moment').click();
       await reader.show('Cluster');
       await page.getByText('2 of 3 containers are members').waitFor();
       await reader.show('Statechart');

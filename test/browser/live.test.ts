@@ -56,7 +56,7 @@ test('every view shows a chosen moment, a link restores it, and one key returns 
 
   await visitor.show('Event log');
   await page
-    .locator('.story-line', { hasText: `${handleOf(victim)} is lost` })
+    .locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` })
     .getByTitle('Go to this moment')
     .click();
   assert.match(page.url(), /at=\d+/);
@@ -153,7 +153,7 @@ test('a page resumes without a gap after its connection was lost', async () => {
   await inspector.whole();
   await page.context().setOffline(false);
   await visitor.show('Event log');
-  await page.locator('.story-line', { hasText: `${handleOf(victim)} is lost` }).waitFor();
+  await page.locator('.story-line strong', { hasText: `${handleOf(victim)} is lost` }).waitFor();
   await visitor.show('Sequence');
   assert.equal(await page.getByText('left out').count(), 0, 'nothing is missing');
 });

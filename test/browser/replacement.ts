@@ -48,7 +48,7 @@ export async function watchReplacement(
   // Only the visible part of the log is in the page.
   await page.locator('.view').getByPlaceholder('Search').fill('is lost');
   await page
-    .locator('.story-line', { hasText: / is lost/ })
+    .locator('.story-line strong', { hasText: / is lost/ })
     .last()
     .getByTitle('Go to this moment')
     .click();

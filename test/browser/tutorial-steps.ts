@@ -78,7 +78,7 @@ export async function replayFailover(
   // Only the visible part of the log is in the page.
   const find = async (text: string): Promise<Locator> => {
     await page.locator('.view').getByPlaceholder('Search').fill(text);
-    const line = page.locator('.story-line', { hasText: text }).last();
+    const line = page.locator('.story-line strong', { hasText: text }).last();
     await line.waitFor();
     return line;
   };

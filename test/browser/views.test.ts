@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import type { Browser } from 'playwright-core';
 import { until } from '../deadline.ts';
 import { pageFolder, SimInspector } from './sim-inspector.ts';
-import { openBrowser, Visitor } from './visitor.ts';
+import { handleOf, openBrowser, Visitor } from './visitor.ts';
 
 let browser: Browser;
 let inspector: SimInspector;
@@ -199,19 +199,23 @@ test('the sequence view shows the messages between actors in order, with idle ti
   visitor.assertClean();
 });
 
-test('the event log links each entry to the event that caused it', async () => {
+test('the event log links a launch to the loss that caused it, and the loss to the report from Mesos', async () => {
   // A new inspector still has its first events, however long the earlier tests took.
   await using inspector = await SimInspector.open();
-  await using visitor = await Visitor.open(browser, inspector.url);
+  const victim = inspector.killFollower();
+  await inspector.whole();
+  await using visitor = await Visitor.open(browser, inspector.url, { viewport: { width: 1440, height: 1600 } });
   await visitor.ready();
   const { page } = visitor;
   await visitor.show('Event log');
-  const line = page.locator('.story-line', { hasText: /leads etcd in term/ });
-  await line.waitFor();
-  await line.getByTitle('Show in the sequence').click();
+  const lineOf = (text: string) => page.locator('.story-line', { has: page.locator('strong', { hasText: text }) });
+  await lineOf('to replace').getByTitle('Show the cause').click();
+  const loss = lineOf(`${handleOf(victim)} is lost`);
+  await loss.and(page.locator('[aria-current="true"]')).waitFor();
+  await loss.getByRole('button', { name: /^Mesos reported on sim-\d \(s\d-i1\): TASK_FAILED/ }).click();
   await page
     .getByRole('complementary', { name: 'The event at this moment' })
-    .getByText('leaderWatch → cluster: leader.settled')
+    .getByText(`${handleOf(victim)}: task.changed`)
     .first()
     .waitFor();
   assert.match(page.url(), /view=sequence.*at=\d+/);

@@ -3,6 +3,7 @@
  * that any moment in the ring can be reconstructed. Readers receive new events, and can fetch missed ones from the ring.
  */
 import type { Clock } from './clock.ts';
+import { displayNamesIn } from './display-names.ts';
 import {
   feedVersion,
   ringSize,
@@ -213,7 +214,8 @@ export function createFeed({
   };
   const append = (newEvent: NewEvent): Seq => {
     const seq = state.seq + 1;
-    take({ ...newEvent, seq, atMs: clock.now() } as FeedEvent);
+    const names = newEvent.type === '@inspector.decision' ? displayNamesIn(newEvent.sentence, state.facts) : undefined;
+    take({ ...newEvent, ...names, seq, atMs: clock.now() } as FeedEvent);
     return seq;
   };
 

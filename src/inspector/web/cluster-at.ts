@@ -1,17 +1,32 @@
 import type { Store } from '#inspector/web/model/store.ts';
+import { withDisplayNames } from '../display-names.ts';
 import { clusterIn, type ClusterFacts } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 
 /** Returns the cluster's facts at a feed position, or `null` if there are none or the feed is a lab's. */
 export function clusterAt(store: Store, position: number): ClusterFacts | null {
+  const facts = recordedAt(store, position);
+  return facts === null || facts.displayNames !== undefined ? facts : (upgraded.get(facts) ?? upgrade(store, position));
+}
+
+function recordedAt(store: Store, position: number): ClusterFacts | null {
   const facts = store.facts.at(position) ?? null;
   return labIn(facts) === null ? clusterIn({ facts }) : null;
 }
 
-/** Yields each version of the cluster's facts up to a feed position, newest first. */
-export function* clustersBefore(store: Store, position: number): Generator<ClusterFacts> {
+const upgraded = new WeakMap<ClusterFacts, ClusterFacts>();
+
+/** Recordings of earlier releases have no display names, so they are derived from the facts up to the position. */
+function upgrade(store: Store, position: number): ClusterFacts | null {
+  const pending: ClusterFacts[] = [];
+  let latest: ClusterFacts | undefined;
   for (const [at] of store.facts.backwards(position)) {
-    const facts = clusterAt(store, at);
-    if (facts !== null) yield facts;
+    const facts = recordedAt(store, at);
+    if (facts === null) continue;
+    latest = upgraded.get(facts);
+    if (latest !== undefined) break;
+    pending.push(facts);
   }
+  for (const facts of pending.reverse()) upgraded.set(facts, (latest = withDisplayNames(facts, latest?.displayNames)));
+  return latest ?? null;
 }

@@ -1,9 +1,10 @@
 /** The Cluster view: agents with their containers, the leader, pending waits and recent events at the selected moment. */
 import { memo, type ReactNode } from 'react';
+import { withContainerLabels } from '../../domain/container-labels.ts';
 import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Json } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
-import { labelOf, sayKernels, standingOf } from './containers.ts';
+import { byHostname, labelOf, sayKernels, standingOf } from './containers.ts';
 import { Explained, Meanings } from './explained.tsx';
 import { headlineOf, isHeard, membersIn, nameIn, refusingIn } from './headline.ts';
 import { sayAgo, sayCount, sayDuration, saySince, sayTime } from '#inspector/web/model/say.ts';
@@ -14,7 +15,6 @@ import { Compared } from '#inspector/web/parts/compared.tsx';
 import type { Moment } from '#inspector/web/model/moment.ts';
 import { session } from '#inspector/web/session.ts';
 import { RecentEvents } from './recent-events.tsx';
-import { labelOfTask } from './names.ts';
 
 export const ClusterView = memo(function ClusterView({ moment }: { readonly moment: Moment }) {
   const facts = clusterAt(moment.store, moment.position);
@@ -48,12 +48,14 @@ export const ClusterView = memo(function ClusterView({ moment }: { readonly mome
   );
 });
 
+const labelled = (text: string, { displayNames = {} }: ClusterFacts): string => withContainerLabels(text, displayNames);
+
 /** Prepares facts for a diff: drops derived text and timestamps, and splits the state path into one field per region. */
 function comparable(facts: ClusterFacts | null): Json | undefined {
   if (facts === null) return undefined;
   const regions = facts.state.split('; ').map((path) => [path.slice(0, path.lastIndexOf('.')), path.slice(path.lastIndexOf('.') + 1)]);
   const text = JSON.stringify({ ...facts, state: Object.fromEntries(regions) as Json }, (key, value: unknown) =>
-    ['words', 'waits', 'waitingFor', 'blockers', 'sinceMs'].includes(key) ? undefined : value,
+    ['words', 'waits', 'waitingFor', 'blockers', 'sinceMs', 'label', 'displayNames'].includes(key) ? undefined : value,
   );
   return JSON.parse(text) as Json;
 }
@@ -94,7 +96,7 @@ function Headline({ facts, isLed }: { readonly facts: ClusterFacts; readonly isL
         <p className="headline-title">
           <Mark tone={tone} size={18} /> {title}
         </p>
-        <p className="headline-why">{why}</p>
+        <p className="headline-why">{labelled(why, facts)}</p>
       </div>
       <dl className="figures">
         <Figure
@@ -134,8 +136,12 @@ function Figure({ term, note, children }: { readonly term: string; readonly note
 const maxSpaciousAgents = 6;
 
 function Agents({ facts, moment }: { readonly facts: ClusterFacts; readonly moment: Moment }) {
-  const containers = Object.values(facts.containers).toSorted((a, b) => a.slot - b.slot);
-  const agents = Object.entries(facts.agents).toSorted(([, a], [, b]) => a.hostname.localeCompare(b.hostname, 'en', { numeric: true }));
+  const containers = byHostname(facts);
+  // Agents follow the order of their containers, and empty ones come last.
+  const rankOf = (agentId: string): number => [...containers.map((container) => container.agentId), agentId].indexOf(agentId);
+  const agents = Object.entries(facts.agents).toSorted(
+    ([aId, a], [bId, b]) => rankOf(aId) - rankOf(bId) || a.hostname.localeCompare(b.hostname, 'en', { numeric: true }),
+  );
   const unscheduled = containers.filter(({ agentId }) => agentId === null || facts.agents[agentId] === undefined);
   return (
     <section className={agents.length > maxSpaciousAgents ? 'agents many' : 'agents'} aria-label="Agents and their containers">
@@ -144,9 +150,9 @@ function Agents({ facts, moment }: { readonly facts: ClusterFacts; readonly mome
         return (
           <Frame
             key={agentId}
-            title={hostname}
+            title={labelled(hostname, facts)}
             note={here.length === 0 ? 'no container' : sayCount(here.length, 'container')}
-            trouble={distrusted}
+            trouble={distrusted && labelled(distrusted, facts)}
           >
             {here.map((container) => (
               <Container key={container.slot} container={container} facts={facts} moment={moment} />
@@ -268,7 +274,7 @@ function Container({
         {container.replaces !== null && container.phase !== 'member' && (
           <div>
             <dt>Replaces</dt>
-            <dd>{labelOfTask(moment.store, container.replaces, moment.position)}</dd>
+            <dd>{labelled(container.replaces, facts)}</dd>
           </div>
         )}
       </dl>
@@ -293,11 +299,14 @@ function Container({
           <Mark tone="bad" size={12} />
           <span>
             <strong>{failure.word}</strong> {sayAgo(moment.atMs - failure.atMs)}
-            {failure.why === '' ? '' : `: ${failure.why}`}
+            {failure.why === '' ? '' : `: ${labelled(failure.why, facts)}`}
           </span>
         </p>
       )}
-      {tone === 'bad' && container.why !== '' && <p className="why">{container.why}</p>}
+      {tone === 'bad' && container.why !== '' && <p className="why">{labelled(container.why, facts)}</p>}
+      {container.name !== null && container.name !== facts.displayNames?.[container.taskId] && (
+        <p className="why">It becomes {container.name} if it responds again. Otherwise its replacement does.</p>
+      )}
       {isFirst && !leads && facts.leader !== null && <p className="why">Still holds the first hostname, which moves to the leader.</p>}
     </article>
   );
@@ -333,7 +342,7 @@ function whyOf(context: unknown): string {
 }
 
 function sayEtcd({ etcd }: ContainerFacts, { leader }: ClusterFacts): string {
-  if (etcd.role === 'none') return 'not a member yet';
+  if (etcd.role === 'none') return 'not a member';
   // `follower` would be misleading while there is no leader, so show `member`.
   const parts: string[] = [etcd.role === 'follower' && leader === null ? 'member' : etcd.role];
   if (etcd.raftTerm !== null) parts.push(`term ${etcd.raftTerm}`);
@@ -356,14 +365,14 @@ function ControlPlane({ facts, moment }: { readonly facts: ClusterFacts; readonl
         actor="mesosSession"
         moment={moment}
         state={!isLed ? 'no active daemon' : isSubscribed ? 'subscribed' : splitCamelCase(facts.masters.state.split('.').at(-1) ?? '')}
-        notes={mastersOf(facts)}
+        notes={mastersOf(facts).map((note) => labelled(note, facts))}
       />
       {!isLed && facts.daemons.length === 0 && <Part tone="bad" title="Daemon" moment={moment} state="not running" notes={[]} />}
       {facts.daemons.map((daemon) => (
         <Part
           key={daemon.id}
           tone={daemon.leads ? 'good' : 'idle'}
-          title={`Daemon ${daemon.id}`}
+          title={`Daemon ${labelled(daemon.id, facts).replace(/^daemon-/, '')}`}
           moment={moment}
           state={daemon.leads ? 'active' : 'standby'}
           notes={daemon.pid === null ? [] : [`process ${daemon.pid}`]}

@@ -1,7 +1,9 @@
 /** Status labels and colours for containers. */
 import type { StateWords } from '#inspector/state-words.ts';
 import { standingIn, type Standing } from '#inspector/web/model/waiting.ts';
-import type { ContainerFacts } from '../facts.ts';
+import { containerLabel } from '../../domain/container-labels.ts';
+import { holderOf } from '../../domain/naming.ts';
+import type { ClusterFacts, ContainerFacts } from '../facts.ts';
 
 export type Tone = StateWords['tone'];
 
@@ -23,16 +25,19 @@ function wordsOfPhase(phase: string, hostsJupyter: boolean): StateWords {
   return { name, tone: phaseTones[phase] ?? 'busy' };
 }
 
-/** Matches task ids, and captures the slot and the incarnation. */
-export const taskIds = /\b[a-z][a-z0-9-]*-s(\d+)-g\w+-i(\d+)\b/g;
+/** A container's label throughout the page, such as `demo-0 (s2-i1)`. */
+export function labelOf({ label, name, taskId }: Pick<ContainerFacts, 'label' | 'name' | 'taskId'>): string {
+  return label ?? containerLabel(taskId, name);
+}
 
-/**
- * A container's label throughout the page, such as `demo-0 (s2-i1)`. Hostnames move between containers when the leader changes, so the
- * label adds the slot and incarnation from the task id.
- */
-export function labelOf({ name, taskId }: Pick<ContainerFacts, 'name' | 'taskId'>): string {
-  const handle = taskId.replaceAll(taskIds, 's$1-i$2');
-  return handle === taskId ? (name ?? taskId) : `${name ?? 'unnamed'} (${handle})`;
+/** Returns the containers in the order of their hostnames. A replacement without one sorts where it will be once it has one. */
+export function byHostname({ containers, names, displayNames = {} }: ClusterFacts): readonly ContainerFacts[] {
+  const assigned = ({ slot }: ContainerFacts): number => {
+    const holder = holderOf(names, slot);
+    return holder === null ? names.length + slot : names.indexOf(holder);
+  };
+  const shown = (container: ContainerFacts): number => Number(displayNames[container.taskId]?.split('-').at(-1) ?? assigned(container));
+  return Object.values(containers).toSorted((a, b) => shown(a) - shown(b) || assigned(a) - assigned(b));
 }
 
 export function sayKernels(kernels: NonNullable<ContainerFacts['kernels']>): string {

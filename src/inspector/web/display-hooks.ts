@@ -3,6 +3,7 @@ import { sayRoots } from '#inspector/web/model/lanes.ts';
 import type { DisplayHooks } from '#inspector/web/model/display-hooks.ts';
 import { routeIn } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
+import { causeInCluster } from './causes.ts';
 import { clusterAt } from './cluster-at.ts';
 import { headlineOf, nameIn } from './headline.ts';
 import { lanesOf } from './lanes.ts';
@@ -13,6 +14,7 @@ import { outlineOf } from './outlines.ts';
 export const displayHooks: DisplayHooks = {
   sayActor: sayActorAt,
   saySentence: sayNamed,
+  cause: (store, line, processed) => (clusterAt(store, store.last) === null ? processed : causeInCluster(store, line)),
   sayFacts: (store, position) => {
     const facts = clusterAt(store, position);
     const lab = labIn(store.facts.at(position));

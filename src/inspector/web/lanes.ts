@@ -92,16 +92,23 @@ function spansOf(store: Store, describe: (position: number) => (Pick<Span, 'word
 }
 
 /**
- * The state spans of a slot's successive containers, across daemon restarts. If a container's label during a span differed from the lane's
- * `label`, the span's text starts with it.
+ * The state spans of a slot's successive containers, across daemon restarts. A span is split where its container was renamed. If the
+ * container's label differed from the lane's `label`, the span's text starts with it.
  */
 function slotSpans(store: Store, slot: number, label: string): Span[] {
+  const labels = spansOf(store, (position) => {
+    const container = clusterAt(store, position)?.containers[slot];
+    return container === undefined ? null : { key: labelOf(container), word: labelOf(container), tone: 'accent' };
+  });
+  const labelAt = (atMs: number): string => (labels.findLast(({ startMs }) => startMs <= atMs) ?? labels[0])?.word ?? label;
   return [...store.tracks.values()]
     .filter((track) => track.name === `container-${slot}`)
     .flatMap((track) => lifeOf(store, track))
-    .map(({ position, word, ...span }) => {
-      const container = clusterAt(store, position)?.containers[slot];
-      const then = container === undefined ? label : labelOf(container);
-      return { ...span, word: then === label ? word : `${then}: ${word}` };
+    .flatMap(({ startMs, endMs, tone, word }) => {
+      const renamed = labels.slice(1).flatMap((each) => (each.startMs > startMs && each.startMs < (endMs ?? Infinity) ? each.startMs : []));
+      return [startMs, ...renamed].map((fromMs, k) => {
+        const then = labelAt(fromMs);
+        return { startMs: fromMs, endMs: renamed[k] ?? endMs, tone, word: then === label ? word : `${then}: ${word}` };
+      });
     });
 }

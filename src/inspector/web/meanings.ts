@@ -17,6 +17,7 @@ export function partsOf(text: string): readonly string[] {
 /** Returns a tooltip for a container label or for the glossary terms in a text; `undefined` if there is nothing to explain. */
 export function explain(text: string): string | undefined {
   if (/\(s\d+-i\d+\)$/.test(text)) return 'Hostname, then slot and incarnation. The hostname that ends in -0 moves to the leader.';
+  if (/^s\d+-i\d+$/.test(text)) return 'Slot and incarnation of a container that has no hostname yet.';
   return (
     partsOf(text)
       .flatMap((part) => meanings[part.toLowerCase()] ?? [])

@@ -1,8 +1,11 @@
-/** Replaces actor names and task ids with container labels (`labelOf`). */
-import type { Seq } from '#inspector/feed-format.ts';
+/** Replaces actor names and task ids with the labels that their containers had at the time. */
+import type { DecisionEvent } from '#inspector/feed-format.ts';
 import type { Store } from '#inspector/web/model/store.ts';
-import { clusterAt, clustersBefore } from './cluster-at.ts';
-import { labelOf, taskIds } from './containers.ts';
+import { withContainerLabels } from '../../domain/container-labels.ts';
+import { clusterAt } from './cluster-at.ts';
+import { labelOf } from './containers.ts';
+
+type Line = Pick<DecisionEvent, 'seq' | 'sentence' | 'displayNames'>;
 
 /** Names a slot's actor after the container that it manages at that position. Other actors keep their names. */
 export function sayActorAt(store: Store, name: string, position: number): string {
@@ -11,38 +14,17 @@ export function sayActorAt(store: Store, name: string, position: number): string
   return container === undefined ? name : labelOf(container);
 }
 
-/** A sentence with the labels that its containers had when it was logged. */
-export function sayNamed(store: Store, line: { readonly seq: Seq; readonly sentence: string }): string {
+/** A sentence with the labels that its containers had when it was logged. Later facts are never used, because hostnames move. */
+export function sayNamed(store: Store, line: Line): string {
   let said = sentences.get(line);
   if (said === undefined) {
-    const position = store.positionOf(line.seq);
-    said = line.sentence
-      .replaceAll(taskIds, (taskId) => labelOfTask(store, taskId, position))
-      .replaceAll(/(?<![\w-])container-\d+\b/g, (actor) => sayActorAt(store, actor, position));
+    const position = line.seq < (store.entries.at(store.entries.first)?.seq ?? 0) ? -1 : store.positionOf(line.seq);
+    const hostnames = line.displayNames ?? clusterAt(store, position)?.displayNames ?? {};
+    said = withContainerLabels(line.sentence, hostnames).replaceAll(slotActors, (actor) => sayActorAt(store, actor, position));
     sentences.set(line, said);
   }
   return said;
 }
 
 const sentences = new WeakMap<object, string>();
-/** The most versions of the facts that are searched for a task's hostname. */
-const lookBack = 400;
-
-/**
- * Labels a task with its hostname at a feed position. A failed task keeps the hostname that it last had as a healthy member, even if the
- * new leader has since taken that hostname.
- */
-export function labelOfTask(store: Store, taskId: string, position: number): string {
-  let looked = 0;
-  let exists = false;
-  let name: string | null = null;
-  for (const facts of clustersBefore(store, position)) {
-    const container = Object.values(facts.containers).find((candidate) => candidate.taskId === taskId);
-    if (container?.phase === 'member' && container.etcd.healthy) return labelOf(container);
-    if (container === undefined && exists) break;
-    exists = container !== undefined;
-    name ??= container?.name ?? null;
-    if (++looked > lookBack) break;
-  }
-  return labelOf({ taskId, name });
-}
+const slotActors = /(?<![\w-])container-\d+\b/g;

@@ -9,7 +9,10 @@ import { decisionsUntil } from '#inspector/web/model/story-lines.ts';
 const shown = 12;
 
 export function RecentEvents({ moment }: { readonly moment: Moment }) {
-  const lines = decisionsUntil(moment, shown);
+  // A deferred membership change is routine once something else has happened, and would push the incident out of the panel.
+  const lines = decisionsUntil(moment, 2 * shown)
+    .filter((line, index) => index === 0 || !('code' in line) || line.code !== 'member.change_deferred')
+    .slice(0, shown);
   return (
     <section className="recent-events panel" aria-label="Recent events">
       <h2>Recent events</h2>
@@ -22,7 +25,7 @@ export function RecentEvents({ moment }: { readonly moment: Moment }) {
               type="button"
               className="inline"
               onClick={() => session.travel(line.seq)}
-              title={`${sayTime(line.atMs)}: ${line.sentence} – go to this moment`}
+              title={`${sayTime(line.atMs)}: ${sayNamed(moment.store, line)} – go to this moment`}
             >
               {sayNamed(moment.store, line)}
             </button>

@@ -123,6 +123,8 @@ export interface DecisionEvent extends Stamp {
   readonly code?: string;
   readonly severity?: string;
   readonly fields?: Json;
+  /** What the ids in the sentence were called at the time, copied from the field of this name in the program's facts. */
+  readonly displayNames?: { readonly [id: string]: string };
   /** True if the entry describes a fault that was injected into a simulation, and not a decision of the program. */
   readonly isFault?: boolean;
   /** The fault's duration, in simulated milliseconds. */

@@ -1,6 +1,7 @@
 /** Display hooks that a plug-in can override. The defaults show names and sentences unchanged. */
 import type { Outline } from '../../chart/outline.ts';
-import type { MachineDefinition, Seq } from '../../feed-format.ts';
+import type { DecisionEvent, MachineDefinition } from '../../feed-format.ts';
+import type { Cause } from './cause.ts';
 import { rootLanes, sayRoots, type Lane } from './lanes.ts';
 import type { Store } from './store.ts';
 
@@ -8,7 +9,9 @@ export interface DisplayHooks {
   /** The display name of an actor at a position in the store. */
   readonly sayActor: (store: Store, name: string, position: number) => string;
   /** A log entry's text, with the display names that applied when it was logged. */
-  readonly saySentence: (store: Store, line: { readonly seq: Seq; readonly sentence: string }) => string;
+  readonly saySentence: (store: Store, line: Pick<DecisionEvent, 'seq' | 'sentence' | 'displayNames'>) => string;
+  /** The cause of a log entry. `processed` is the default: the event that its actor was processing. */
+  readonly cause: (store: Store, line: DecisionEvent, processed: Cause | undefined) => Cause | undefined;
   /** A summary of the facts at a position, as short phrases. */
   readonly sayFacts: (store: Store, position: number) => readonly string[];
   /** A tooltip that explains the terms in a text. */
@@ -22,6 +25,7 @@ export interface DisplayHooks {
 export const displayHooks: DisplayHooks = {
   sayActor: (_store, name) => name,
   saySentence: (_store, { sentence }) => sentence,
+  cause: (_store, _line, processed) => processed,
   sayFacts: sayRoots,
   explain: () => undefined,
   lanes: rootLanes,

@@ -21,6 +21,7 @@ export function useSight(count: number, rowHeight: number, headHeight: number, s
   const [element, setElement] = useState<HTMLDivElement | null>(null);
   const [view, setView] = useState({ top: 0, left: 0, height: 800, width: 1_000 });
   const isAtEnd = useRef(true);
+  const sticks = useRef(sticksToEnd);
   useLayoutEffect(() => {
     if (element === null) return undefined;
     const measure = (): void => {
@@ -34,7 +35,11 @@ export function useSight(count: number, rowHeight: number, headHeight: number, s
     };
     if (sticksToEnd) element.scrollTop = element.scrollHeight;
     measure();
-    const observer = new ResizeObserver(measure);
+    const observer = new ResizeObserver(() => {
+      // A timeline that grows must not cover the newest rows.
+      if (sticks.current && isAtEnd.current) element.scrollTop = element.scrollHeight;
+      measure();
+    });
     observer.observe(element);
     element.addEventListener('scroll', measure, { passive: true });
     return () => {
@@ -44,6 +49,7 @@ export function useSight(count: number, rowHeight: number, headHeight: number, s
     // eslint-disable-next-line react/exhaustive-deps -- only the initial value of `sticksToEnd` matters here
   }, [element, rowHeight]);
   useLayoutEffect(() => {
+    sticks.current = sticksToEnd;
     if (element !== null && sticksToEnd && isAtEnd.current) element.scrollTop = element.scrollHeight;
   }, [element, count, sticksToEnd]);
   useLayoutEffect(() => {

@@ -1,5 +1,6 @@
-/** The Event log view: the program's log entries, each with the event that caused it. */
+/** The Event log view: the program's log entries, each with its cause. */
 import { memo, useMemo, useState } from 'react';
+import type { Cause } from '../model/cause.ts';
 import type { Place } from '../model/place.ts';
 import { displayHooks } from '../model/display-hooks.ts';
 import { sayCount, sayTime } from '../model/say.ts';
@@ -69,6 +70,12 @@ export const StoryView = memo(function StoryView({ moment, place }: { readonly m
   );
 });
 
+function causeOf(store: Store, line: StoryLine): Cause | undefined {
+  if (line.type !== '@inspector.decision') return undefined;
+  const event = store.eventOf(line.causeSeq);
+  return displayHooks.cause(store, line, event && { seq: event.seq, view: 'sequence', text: sayEntry(event, store) });
+}
+
 function Line({
   line,
   store,
@@ -82,11 +89,13 @@ function Line({
   readonly isCurrent: boolean;
   readonly isLater: boolean;
 }) {
-  const causing = store.eventOf('causeSeq' in line ? line.causeSeq : undefined);
+  const cause = causeOf(store, line);
+  const sentence = displayHooks.saySentence(store, line);
   const isBad = store.isFailure(line);
   const { sessionId } = line;
-  const actor =
-    sessionId === undefined ? null : displayHooks.sayActor(store, store.tracks.get(sessionId)?.name ?? '', store.positionOf(line.seq));
+  // The actor of a line from before the ring is omitted, because its name at the time is unknown.
+  const track = sessionId === undefined || store.eventOf(line.seq) === undefined ? undefined : store.tracks.get(sessionId);
+  const actor = track === undefined ? null : displayHooks.sayActor(store, track.name, store.positionOf(line.seq));
   return (
     <li>
       <div className={`story-line${isLater ? ' later' : ''}`} style={{ top }} aria-current={isCurrent}>
@@ -94,13 +103,8 @@ function Line({
         <Mark tone={line.type === '@inspector.control' ? 'accent' : isBad ? 'bad' : 'plain'} size={12} />
         <div className="story-words">
           <strong className={isBad ? 'bad-words' : ''}>
-            <button
-              type="button"
-              className="inline"
-              title={`${line.sentence} – go to this moment`}
-              onClick={() => session.travel(line.seq)}
-            >
-              {displayHooks.saySentence(store, line)}
+            <button type="button" className="inline" title={`${sentence} – go to this moment`} onClick={() => session.travel(line.seq)}>
+              {sentence}
             </button>
           </strong>
           <span className="because">
@@ -113,11 +117,11 @@ function Line({
                 {actor}
               </button>
             )}
-            {causing !== undefined && (
+            {cause !== undefined && (
               <>
-                {actor === null ? 'Because of ' : ', because of '}
-                <button type="button" onClick={() => session.go({ view: 'sequence', moment: causing.seq })} title="Show in the sequence">
-                  {sayEntry(causing, store)}
+                {actor === null ? 'Cause: ' : ' · cause: '}
+                <button type="button" onClick={() => session.go({ view: cause.view, moment: cause.seq })} title="Show the cause">
+                  {cause.text}
                 </button>
               </>
             )}
