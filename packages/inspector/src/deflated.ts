@@ -8,6 +8,7 @@ const level = 1;
 /** Each text is JSON without newlines, so a newline can separate them. */
 export function deflated(texts: readonly string[]): Texts {
   if (texts.length === 0) return () => [];
-  const packed = deflateRawSync(texts.join('\n'), { level });
+  // The copy releases zlib's output buffer, which is much larger than a short result.
+  const packed = new Uint8Array(deflateRawSync(texts.join('\n'), { level }));
   return () => inflateRawSync(packed).toString('utf8').split('\n');
 }

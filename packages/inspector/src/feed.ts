@@ -8,19 +8,23 @@ import {
   feedVersion,
   ringSize,
   type FeedEvent,
+  type JsonObject,
   type KeyFrame,
   type MachineDefinition,
   type RecordingHeader,
   type Seq,
-  type SessionId,
 } from './feed-format.ts';
 import { applyEvent, copyState, emptyState, frameOf, stateOf, type FeedState } from './feed-state.ts';
-import { isLarge, largeActors, routineActors, withLessOf } from './routine.ts';
+import { isLarge, largeActors, routineActors, summaryOf, withLessOf } from './routine.ts';
 
 /** The most events in one segment. */
 const segmentSize = 1_000;
 /** How many of the newest complete segments keep all events of routine actors. */
 const uncompactedSegments = 5;
+/** The longest quiet period that one summary covers. */
+const summarySpanMs = 30 * 60_000;
+/** A summary counts as at least this many events, which take as much memory as its copy of the state. */
+const summaryWeight = 150;
 /** The ring's size limit, in characters. A limit on the count is not enough, because a foreign program's events may be large. */
 const ringCharacters = 48 * 1024 * 1024;
 /** Two fractions of `ringCharacters`: the size of one segment, and the size of the ring's newest part, which keeps all large snapshots. */
@@ -80,6 +84,8 @@ interface Segment {
   large: number;
   /** Whether compaction has removed events. */
   isThinned: boolean;
+  /** Whether `FeedOptions.isQuiet` held throughout. A quiet segment that is thinned is a summary. */
+  isQuiet: boolean;
 }
 
 export interface FeedOptions {
@@ -94,6 +100,8 @@ export interface FeedOptions {
   readonly most?: number;
   /** Names of repetitive actors. Their events and their descendants' are complete only among the newest 5,000 events. */
   readonly routine?: readonly string[];
+  /** Whether nothing of interest happens while these facts hold. Of such a period, only log entries and a summary are retained for long. */
+  readonly isQuiet?: (facts: JsonObject | null) => boolean;
   /** Compresses a completed segment. Default: no compression. */
   readonly pack?: (texts: readonly string[]) => Texts;
   /** The initial state. Default: empty. */
@@ -109,6 +117,7 @@ export function createFeed({
   keep = ringSize,
   most = ringCharacters,
   routine = [],
+  isQuiet = () => false,
   pack = (texts) => () => texts,
   from,
 }: FeedOptions): Feed {
@@ -121,7 +130,8 @@ export function createFeed({
   let newest: string[] = [];
   const begin = (): Segment => {
     const texts: readonly string[] = (newest = []);
-    return { before: copyState(state), texts: () => texts, seqs: [], characters: 0, large: 0, isThinned: false };
+    const before = copyState(state);
+    return { before, texts: () => texts, seqs: [], characters: 0, large: 0, isThinned: false, isQuiet: isQuiet(state.facts) };
   };
   let segment = begin();
   const segments: Segment[] = [segment];
@@ -130,45 +140,57 @@ export function createFeed({
 
   const evictOldest = (): void => {
     for (let oldest = segments[0]; oldest !== undefined && segments.length > 1; oldest = segments[0]) {
-      if (count - oldest.seqs.length < keep && (characters <= most || keep === Infinity)) return;
+      if (count - weightOf(oldest) < keep && (characters <= most || keep === Infinity)) return;
       segments.shift();
-      count -= oldest.seqs.length;
+      count -= weightOf(oldest);
       characters -= oldest.characters;
     }
   };
 
   const routineNames = new Set(routine);
   const eventsOf = (texts: readonly string[]): FeedEvent[] => texts.map((text) => JSON.parse(text) as FeedEvent);
-  /** Builds a segment in which the events of `actors` are compacted; `null` if there are no such actors. */
+  /** Builds a segment of what `compact` keeps of the events in `parts`; `null` if it returns them unchanged. */
   const compacted = (
+    parts: readonly Segment[],
     before: FeedState,
-    old: readonly string[],
-    actors: ReadonlySet<SessionId>,
-    events: readonly FeedEvent[],
-    after: FeedState,
+    compact: (events: readonly FeedEvent[], texts: readonly string[]) => readonly FeedEvent[],
   ): Segment | null => {
-    const kept = withLessOf(actors, events, before, after);
+    const old = parts.flatMap((part) => part.texts());
+    const events = eventsOf(old);
+    const kept = compact(events, old);
     if (kept === events) return null;
     const textOf = new Map(events.map((event, index) => [event, old[index] ?? '']));
     const texts = kept.map((event) => textOf.get(event) ?? JSON.stringify(event));
     const sizes = texts.map(({ length }) => length);
     const characters = sumOf(sizes);
     const large = sumOf(sizes.filter((size, index) => kept[index]?.type === '@xstate.snapshot' && isLarge(size)));
-    return { before, texts: pack(texts), seqs: kept.map(({ seq }) => seq), characters, large, isThinned: true };
+    return { before, texts: pack(texts), seqs: kept.map(({ seq }) => seq), characters, large, isThinned: true, isQuiet: false };
   };
   /** Segments are replaced instead of mutated, because a reader may still be iterating over the old ones. */
   const replace = (at: number, old: readonly Segment[], next: Segment): void => {
     segments.splice(at, old.length, next);
-    count += next.seqs.length - sumOf(old.map(({ seqs }) => seqs.length));
+    count += weightOf(next) - sumOf(old.map(weightOf));
     characters += next.characters - sumOf(old.map((part) => part.characters));
   };
   const compactRoutine = (index: number): void => {
     const [old, next] = [segments[index], segments[index + 1]];
     if (old === undefined || next === undefined) return;
-    const texts = old.texts();
-    const events = eventsOf(texts);
-    const less = compacted(old.before, texts, routineActors(events, old.before, routineNames), events, next.before);
+    // The segment before a disturbance keeps its details, because they may show the cause.
+    if (old.isQuiet && next.isQuiet) return summarize(index, old, next.before);
+    if (routineNames.size === 0) return;
+    const { before } = old;
+    const less = compacted([old], before, (events) => withLessOf(routineActors(events, before, routineNames), events, before, next.before));
     if (less !== null) replace(index, [old], less);
+  };
+
+  /** Replaces a quiet segment with a summary, which absorbs the preceding one unless that is full. */
+  const summarize = (index: number, old: Segment, after: FeedState): void => {
+    const previous = segments[index - 1];
+    const hasRoom = (part: Segment): boolean => after.atMs - part.before.atMs <= summarySpanMs && part.seqs.length < segmentSize;
+    const parts = previous !== undefined && isSummary(previous) && hasRoom(previous) ? [previous, old] : [old];
+    const { before } = parts[0] ?? old;
+    const summary = compacted(parts, before, (events) => summaryOf(events, before, after));
+    if (summary !== null) replace(index + 1 - parts.length, parts, { ...summary, isQuiet: true });
   };
 
   /**
@@ -187,9 +209,10 @@ export function createFeed({
     }
     const [first, second, next] = best.at < 0 ? [] : segments.slice(best.at, best.at + 3);
     if (first === undefined || second === undefined || next === undefined) return;
-    const texts = [...first.texts(), ...second.texts()];
-    const events = eventsOf(texts);
-    const joined = compacted(first.before, texts, largeActors(events, texts), events, next.before);
+    const { before } = first;
+    const joined = compacted([first, second], before, (events, texts) =>
+      withLessOf(largeActors(events, texts), events, before, next.before),
+    );
     if (joined !== null) replace(best.at, [first, second], joined);
   };
 
@@ -199,7 +222,7 @@ export function createFeed({
       segment.texts = pack(newest);
       segment = begin();
       segments.push(segment);
-      if (routineNames.size > 0) compactRoutine(segments.length - 2 - uncompactedSegments);
+      compactRoutine(segments.length - 2 - uncompactedSegments);
       for (let joins = 0; joins < maxMergesPerSegment && characters > most && keep !== Infinity; joins += 1) mergeLargeSegments();
       evictOldest();
     }
@@ -210,6 +233,7 @@ export function createFeed({
     count += 1;
     characters += text.length;
     applyEvent(state, event);
+    if (event.type === '@inspector.facts') segment.isQuiet &&= isQuiet(state.facts);
     for (const { reader } of readers) reader(event, text);
   };
   const append = (newEvent: NewEvent): Seq => {
@@ -279,6 +303,11 @@ export function createFeed({
     },
   };
 }
+
+const isSummary = ({ isQuiet, isThinned }: Segment): boolean => isQuiet && isThinned;
+
+/** How much of the ring's capacity a segment takes, in events. */
+const weightOf = (segment: Segment): number => Math.max(segment.seqs.length, isSummary(segment) ? summaryWeight : 0);
 
 function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, number) => sum + number, 0);

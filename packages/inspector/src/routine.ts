@@ -55,6 +55,16 @@ export function withLessOf(
   return kept.reverse();
 }
 
+/** Compacts the events of all actors, and the changes of the facts. Log entries and their causes remain. */
+export function summaryOf(events: readonly FeedEvent[], before: FeedState, after: FeedState): readonly FeedEvent[] {
+  const actors = new Set(events.flatMap((event) => ('rootId' in event ? event.sessionId : [])));
+  const lastFacts = events.findLast(({ type }) => type === '@inspector.facts');
+  return withLessOf(actors, events, before, after).flatMap((event) => {
+    if (event.type !== '@inspector.facts') return event;
+    return event === lastFacts ? { ...event, changes: changesBetween(before.facts, after.facts, asItIs) } : [];
+  });
+}
+
 function keptOf(event: FeedEvent, before: FeedState, after: FeedState, closed: Set<SessionId>, causes: ReadonlySet<Seq>): FeedEvent | null {
   switch (event.type) {
     case '@xstate.actor':

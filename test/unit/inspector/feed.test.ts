@@ -366,6 +366,38 @@ const owner = setup({
   on: { news: { actions: assign({ news: ({ event }) => event.rounds }) }, work: {} },
 });
 
+test('a quiet day is summarized, and its log entries, its disturbance and its final state are retained', async () => {
+  const clock = manualClock();
+  const watched = watch(clock, { routine: ['poller'], isQuiet: (facts) => facts?.['isWell'] === true });
+  const { feed, events } = watched;
+  const actor = run(owner, watched, clock);
+  const rounds = 6_000;
+  let disturbedSeq = 0;
+  for (let round = 0; round < rounds; round += 1) {
+    await new Promise(setImmediate);
+    clock.advance(86_400_000 / rounds);
+    actor.send({ type: 'work' });
+    feed.append({ type: '@inspector.facts', changes: [[[], { isWell: round !== 1_000, round }]] });
+    if (round === 1_000) disturbedSeq = feed.state.seq;
+    if (round === 2_000) feed.append({ type: '@inspector.decision', sentence: 'a quiet remark' });
+  }
+  assert.equal(feed.oldestSeq(), 0);
+  const kept = [...(feed.textsAfter(0) ?? [])].map((text) => JSON.parse(text) as FeedEvent);
+  assert.ok(events.length > 40_000 && kept.length < 9_000, `${kept.length} of ${events.length}`);
+  assert.ok(kept.some((event) => event.type === '@inspector.decision' && event.sentence === 'a quiet remark'));
+  const isBefore = ({ seq }: FeedEvent): boolean => seq < disturbedSeq && seq > disturbedSeq - 1_000;
+  const workNear = (all: readonly FeedEvent[]): number =>
+    all.filter((event) => event.type === '@xstate.event' && event.event.type === 'work' && isBefore(event)).length;
+  assert.equal(workNear(kept), workNear(events), 'the events before the disturbance');
+  const state = stateOf(feed.frameAt(0) ?? assert.fail());
+  for (const event of kept) applyEvent(state, event);
+  const comparable = ({ facts, actors }: typeof state): unknown => [
+    facts,
+    [...actors.values()].map(({ snapshot, timers }) => [snapshot, timers]),
+  ];
+  assert.deepEqual(comparable(state), comparable(feed.state));
+});
+
 test('compaction drops old routine events, but retains all other events and the state at each segment boundary', async () => {
   const clock = manualClock();
   const watched = watch(clock, { keep: 8_000, routine: ['poller'] });

@@ -39,7 +39,7 @@ export function manualClock(startMs = 1_000_000): ManualClock {
   };
 }
 
-export function makeFeed(clock: Clock, options: Pick<FeedOptions, 'keep' | 'most' | 'routine'> = {}): Feed {
+export function makeFeed(clock: Clock, options: Pick<FeedOptions, 'keep' | 'most' | 'routine' | 'isQuiet'> = {}): Feed {
   return createFeed({ clock, run: 'run-1', title: 'test', source: 'daemon', pack: deflated, ...options });
 }
 
@@ -51,10 +51,7 @@ export interface Watch {
   readonly redactor: Redactor;
 }
 
-export function watch(
-  clock: Clock,
-  { secrets = [], ...options }: { secrets?: string[] } & Pick<FeedOptions, 'keep' | 'most' | 'routine'> = {},
-): Watch {
+export function watch(clock: Clock, { secrets = [], ...options }: { secrets?: string[] } & Parameters<typeof makeFeed>[1] = {}): Watch {
   const feed = makeFeed(clock, options);
   const redactor = createRedactor(secrets);
   const troubles: unknown[] = [];
