@@ -23,6 +23,7 @@ export const limits = {
   'release.cell': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
   'release.print': { unit: '× release 0.4.0', released: 1, goal: 1.1, guard: 1.3 },
   'release.failover': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.3 },
+  'release.idle': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.3 },
   'release.memory': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.1 },
   // The baseline takes only 4 to 9 ms, so this ratio is the noisiest.
   'everyday.save': { unit: '× plain', released: 5, goal: 3, guard: 8 },

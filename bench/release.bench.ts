@@ -1,4 +1,5 @@
 /** Saves, cells, failovers and a standby's memory, against the last release. Both have a local cluster on this machine, and they take turns. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { prepareRelease } from '../test/hosts/releases.ts';
@@ -24,6 +25,7 @@ const subjects = {
   print: `A cell that prints ${printedLines.toLocaleString('en')} lines`,
   failover: 'A killed leader, until a cell runs',
   memory: "A standby Jupyter's private memory",
+  idle: "The idle daemon's CPU time in a second",
 };
 type Subject = keyof typeof subjects;
 
@@ -36,6 +38,7 @@ export default async function measure(): Promise<readonly Row[]> {
   using cleanup = new DisposableStack();
   const previous = await start(cleanup, 'a', await prepareRelease('48c385b3'));
   const current = await start(cleanup, 'b', thisCheckout);
+  for (let round = 0; round < Math.min(3, rounds); round += 1) await Promise.all([previous, current].map(timeIdle));
   for (const time of [timeWork, timeFailover]) {
     for (let round = 0; round < rounds; round += 1) {
       process.stderr.write(`  ${time === timeWork ? 'saves and cells' : 'failovers'}: round ${round + 1} of ${rounds}\n`);
@@ -48,7 +51,8 @@ export default async function measure(): Promise<readonly Row[]> {
   return (Object.keys(subjects) as Subject[]).flatMap((subject): Row[] => {
     const [before, now] = [previous.samples[subject], current.samples[subject]];
     const slowdown = median(now) / median(before);
-    const format = (samples: number[]): string => (subject === 'memory' ? `${median(samples).toFixed(1)} MiB` : spread(samples).text);
+    const format = (samples: number[]): string => 
+      subject === 'memory' || subject === 'idle' ? `${median(samples).toFixed(1)} ${subject === 'idle' ? 'ms' : 'MiB'}` : spread(samples).text;
     return [
       { what: `${subjects[subject]}: 0.4.0`, measured: format(before) },
       { what: 'The same now', measured: format(now), ratio: 1 / slowdown, figure: [`release.${subject}`, slowdown] },
@@ -61,7 +65,19 @@ async function start(cleanup: DisposableStack, suffix: string, checkout: string)
   const regent: Contestant['regent'] = (command, ...args) => launch(join(checkout, 'regent'), [command, '--name', name, ...args]);
   cleanup.use(deferCleanup(() => regent('down', '--purge', '--quiet')));
   const up = JSON.parse(regent('up', '--listen', `127.0.0.1:${await freePort()}`, '--json', '--quiet')) as Omit<OwnCluster, 'name'>;
-  return { name, ...up, regent, samples: { save: [], cell: [], print: [], failover: [], memory: [] } };
+  return { name, ...up, regent, samples: { save: [], cell: [], print: [], failover: [], memory: [], idle: [] } };
+}
+
+/** A sample spans the feed's compaction, which runs about once a minute. */
+async function timeIdle({ regent, samples }: Contestant): Promise<void> {
+  const { pid } = JSON.parse(regent('status', '--json')) as { pid: number };
+  const sampleSeconds = 60;
+  // The first field is the main thread's CPU time in nanoseconds (the kernel's sched-stats.rst).
+  const usedMs = (): number => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'utf8')) / 1e6;
+  await pause(settleMs);
+  const beforeMs = usedMs();
+  await pause(sampleSeconds * 1_000);
+  samples.idle.push((usedMs() - beforeMs) / sampleSeconds);
 }
 
 async function timeWork({ jupyterUrl, samples }: Contestant): Promise<void> {

@@ -4,7 +4,7 @@ import { getTokens, issueCredentials, openInspectorTunnel, openSshTunnel, revoke
 import { createBackup, listBackups } from './routes/backups.ts';
 import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster.ts';
 import { getSettings, listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
-import { getHistory, startSwitchover } from './routes/failovers.ts';
+import { getHistory, getIncidentRecording, startSwitchover } from './routes/failovers.ts';
 import { getHosts } from './routes/hosts.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
@@ -17,6 +17,7 @@ export const routes: readonly AnyRoute[] = [
   tearDown,
   startSwitchover,
   getHistory,
+  getIncidentRecording,
   applyChange,
   abortRollout,
   getTokens,

@@ -7,6 +7,7 @@ import { externalMesosMemoryMib } from '../domain/settings.ts';
 import type { EtcdRestore } from '../domain/snapshots.ts';
 import type { clusterMachine } from '../machines/cluster.machine.ts';
 import type { Adapters } from './adapters.ts';
+import type { Sightings } from './history/sightings.ts';
 import type { DaemonSettings } from './settings.ts';
 
 export type ClusterActor = Actor<typeof clusterMachine>;
@@ -19,6 +20,7 @@ export function onSnapshot(actor: ClusterActor, listener: (snapshot: ClusterSnap
 
 interface Hooks {
   readonly inspect: NonNullable<ActorOptions<typeof clusterMachine>['inspect']>;
+  readonly sightings: Sightings;
   readonly onActive: () => void;
   readonly onEtcdRestored: (restore: EtcdRestore) => void;
 }
@@ -43,7 +45,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         },
       },
       scheduler,
-      etcd,
+      etcd: hooks.sightings.observing(etcd),
       shell,
     },
     {

@@ -35,6 +35,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
   const inspection = createInspection(settings, adapters, log, () => actor);
   const actor: ClusterActor = createClusterActor(settings, adapters, {
     inspect: inspection.inspector.inspect,
+    sightings: inspection.sightings,
     onActive: () => {
       if (settings.standbys > 0) events.emit(createEvent('daemon.active', {}));
       void runOnce(activeHooks);

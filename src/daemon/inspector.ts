@@ -5,6 +5,7 @@ import type { Logger } from 'pino';
 import { attachInspector } from '#inspector/attach.ts';
 import { realClock as clock } from '#inspector/real-clock.ts';
 import { defaultSocketPath } from '../api/socket-path.ts';
+import type { Failover } from '../domain/failovers.ts';
 import { nameHints } from '../domain/hint.ts';
 import { describeMasters } from '../domain/masters.ts';
 import { inspectorPath } from '../domain/settings.ts';
@@ -12,10 +13,12 @@ import { builtPage } from '../inspector/built-page.ts';
 import { createClusterFacts } from '../inspector/cluster-facts.ts';
 import type { ClusterFacts } from '../inspector/facts.ts';
 import { createGateways } from '../inspector/gateways.ts';
+import { isQuiet } from '../inspector/health.ts';
 import { eventSchemas } from '../machines/event-schemas.ts';
 import { TlsFiles } from '../util/tls-files.ts';
 import type { Adapters } from './adapters.ts';
 import type { ClusterActor } from './cluster-logic.ts';
+import { Sightings } from './history/sightings.ts';
 import type { DaemonSettings } from './settings.ts';
 
 export interface Inspection {
@@ -24,6 +27,9 @@ export interface Inspection {
   /** The inspector's certificate; `null` without TLS. */
   readonly tls: TlsFiles | null;
   readonly facts: () => ClusterFacts;
+  readonly sightings: Sightings;
+  /** Adds the latest failover to the facts, so that the page and recordings show the figures of the history. */
+  readonly showFailover: (failover: Failover) => void;
 }
 
 export function createInspection(settings: DaemonSettings, adapters: Adapters, log: Logger, actor: () => ClusterActor): Inspection {
@@ -40,7 +46,12 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     daemon: { id: run, pid: process.pid },
     gateways: gateways.now,
   });
-  const facts = (events?: readonly unknown[]): ClusterFacts => factsOf(actor().getSnapshot(), events);
+  let latest: Pick<ClusterFacts, 'failover'> = {};
+  const facts = (events?: readonly unknown[]): ClusterFacts => ({ ...factsOf(actor().getSnapshot(), events), ...latest });
+  const showFailover = (failover: Failover): void => {
+    latest = { failover };
+    inspector.factsChanged();
+  };
   const inspector = attachInspector({
     clock,
     run,
@@ -55,8 +66,9 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     ...(settings.standbys > 0 && settings.socket !== defaultSocketPath(settings.name) && { path: inspectorPath(settings.socket) }),
     ...(tls !== null && settings.isInspectorTunnelled !== true && { tls: tls.pair }),
     routine: ['leaderWatch'],
+    isQuiet,
     facts,
     onTrouble: (message, error) => log.warn({ err: error }, message),
   });
-  return { inspector, gateways, tls, facts };
+  return { inspector, gateways, tls, facts, sightings: new Sightings(Date.now), showFailover };
 }

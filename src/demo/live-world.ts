@@ -2,9 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '#inspector/clock.ts';
 import { createDaemonsFacts } from '../inspector/daemons-facts.ts';
+import type { ClusterFacts } from '../inspector/facts.ts';
+import { watchFailovers } from '../inspector/failovers/watch.ts';
 import { createFactsTeller } from '#inspector/facts-teller.ts';
 import { createFeed, type Feed } from '#inspector/feed.ts';
 import { createGateways, type Gateways } from '../inspector/gateways.ts';
+import { isQuiet } from '../inspector/health.ts';
 import { createRedactor, type Redactor } from '#inspector/plain.ts';
 import { createXStateSource } from '#inspector/xstate-source.ts';
 import { faultNamed } from '../sim/faults.ts';
@@ -42,6 +45,8 @@ export class LiveWorld {
   readonly #startedMs = Date.now();
   #timer: NodeJS.Timeout | undefined;
   #ended = false;
+  /** When the simulated client last got an answer from every gateway. */
+  #answeredMs: number | undefined;
 
   constructor({ name, seed, size, speed }: LiveWorldOptions) {
     this.speed = speed;
@@ -60,6 +65,7 @@ export class LiveWorld {
       source: 'demo',
       seed: String(seed),
       routine: ['leaderWatch'],
+      isQuiet,
     });
     this.#gateways = createGateways(this.clock, () => facts.heard(null));
     const daemons = createDaemonsFacts({ clock: this.clock, masters: ['a simulated Mesos'], gateways: this.#gateways.now });
@@ -67,8 +73,21 @@ export class LiveWorld {
       feed: this.feed,
       clock: this.clock,
       redactor: this.redactor,
-      facts: (events) => daemons.now(events),
+      facts: (events) => {
+        const now = daemons.now(events);
+        return now === null ? null : { ...now, ...latest };
+      },
     });
+    let latest: Pick<ClusterFacts, 'failover'> = {};
+    const watch: Parameters<typeof watchFailovers>[1] = {
+      now: () => this.clock.now(),
+      refusingSinceMs: () => this.#gateways.now().find(({ answers }) => !answers)?.sinceMs,
+      lastSeen: () => ({ jupyterMs: this.#answeredMs }),
+      onFailover: (failover) => {
+        latest = { failover };
+        facts.heard(null);
+      },
+    };
     this.#world = new SimWorld({
       seed,
       size,
@@ -77,6 +96,8 @@ export class LiveWorld {
       gateways: 1,
       inspect: (place, actor) => {
         daemons.add(place, actor);
+        // The actor does not exist yet.
+        queueMicrotask(() => watchFailovers(actor(), watch));
         return createXStateSource({
           isImmutable: true,
           feed: this.feed,
@@ -122,6 +143,7 @@ export class LiveWorld {
     followAdvice(this.#world);
     const probe = (): void => {
       for (const gateway of this.#world.gateways) this.#gateways.seen(gateway.place, this.#refusalOf(gateway));
+      if (this.#gateways.now().every(({ answers }) => answers)) this.#answeredMs = this.clock.now();
       this.#world.clock.setTimeout(probe, probeIntervalMs);
     };
     probe();

@@ -8,6 +8,13 @@ export interface JupyterHost {
   readonly agent: string | null;
 }
 
+/** What a failover waits for, in the usual order. */
+export const failoverPhases = ['election', 'fencing', 'jupyter', 'route'] as const;
+export type FailoverPhase = (typeof failoverPhases)[number];
+
+/** The parts of a downtime, which add up to it. A phase that occurs several times has their sum. */
+export type Phases = { readonly [Phase in FailoverPhase as `${Phase}Ms`]: number };
+
 export interface Failover {
   /** The start of the downtime, in milliseconds since the epoch. */
   readonly atMs: number;
@@ -22,13 +29,22 @@ export interface Failover {
   readonly downtimeMs: number;
   /** Set if the outage began while no daemon watched: before a takeover, or during a pause. */
   readonly isLowerBound: boolean;
+  /**
+   * An upper bound of the time that the fault went unnoticed: from the last successful probe until `atMs`. It is not part of the downtime.
+   * `null` if this daemon made no such probe. Like `phases`, it is absent from entries of earlier releases.
+   */
+  readonly detectionMs?: number | null;
+  readonly phases?: Phases;
 }
+
+/** Identifies an entry across its versions. */
+export const keyOfFailover = ({ epoch, atMs }: Failover): string => `${epoch} ${atMs}`;
 
 export const historyCapacity = 50;
 
 /** Adds entries to a history, oldest first. An entry replaces an earlier version of itself. */
 export function withFailovers(history: readonly Failover[], added: readonly Failover[]): readonly Failover[] {
-  const entries = new Map([...history, ...added].map((entry) => [`${entry.epoch} ${entry.atMs}`, entry]));
+  const entries = new Map([...history, ...added].map((entry) => [keyOfFailover(entry), entry]));
   return [...entries.values()].slice(-historyCapacity);
 }
 

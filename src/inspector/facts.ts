@@ -1,6 +1,7 @@
 import type { StateWords } from '#inspector/state-words.ts';
 import type { Millis, SessionId } from '#inspector/feed-format.ts';
 import type { HostnamesByTask } from '../domain/container-labels.ts';
+import type { Failover } from '../domain/failovers.ts';
 
 /** Casts the untyped facts of a feed that Regent produced. */
 export function clusterIn({ facts }: { readonly facts: object | null }): ClusterFacts | null {
@@ -9,6 +10,9 @@ export function clusterIn({ facts }: { readonly facts: object | null }): Cluster
 
 /** The gateways' route. Recordings store it under its released field name. */
 export const routeIn = (facts: ClusterFacts): ClusterFacts['exposure'] => facts.exposure;
+
+/** The codes of the log entries that mark a gap in a stored incident. Their `forMs` is its length. */
+export const gapCodes = { takeover: 'recording.takeover', omitted: 'recording.omitted' } as const;
 
 /** The data of the Cluster view. `null` means unknown. */
 export interface ClusterFacts {
@@ -47,6 +51,8 @@ export interface ClusterFacts {
   readonly waitingFor: readonly string[];
   /** `waitingFor` without the unresponsive members. Absent in recordings of earlier releases. */
   readonly blockers?: readonly string[];
+  /** The latest failover that this daemon measured. */
+  readonly failover?: Failover;
 }
 
 export interface AgentFacts {

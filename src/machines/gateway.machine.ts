@@ -34,6 +34,7 @@ export const gatewayMachine = gateway.createMachine({
     },
 
     open: {
+      tags: 'routeOpen',
       meta: labels.open,
       entry: ['notifyRouteOpen', 'settleFailures'],
       initial: 'looking',
@@ -86,6 +87,7 @@ export const gatewayMachine = gateway.createMachine({
     },
 
     closing: {
+      tags: 'writingRoute',
       meta: labels.closing,
       invoke: {
         id: routeActorIds.closeRoute,
@@ -103,6 +105,7 @@ export const gatewayMachine = gateway.createMachine({
     draining,
 
     doubting: {
+      tags: 'writingRoute',
       meta: labels.closing,
       description: 'A failed write may have been applied, so the route is read before the next write.',
       initial: 'pausing',
@@ -131,6 +134,7 @@ export const gatewayMachine = gateway.createMachine({
     ending,
 
     starting: {
+      tags: 'startingJupyter',
       meta: labels.starting,
       entry: ['countAttempt', assign({ host: ({ context }) => context.leader })],
       invoke: {
@@ -151,6 +155,7 @@ export const gatewayMachine = gateway.createMachine({
       after: { startJupyterMs: { target: 'asking', actions: { type: 'reportStartFailure', params: timedOut } } },
     },
     asking: {
+      tags: 'startingJupyter',
       meta: labels.starting,
       description: "Reads Jupyter's log and checks the storage to find the cause.",
       invoke: {
@@ -176,10 +181,12 @@ export const gatewayMachine = gateway.createMachine({
     },
     startingAgain: {
       ...retryState([{ guard: 'canTryAgain', target: 'starting' }, { target: 'failing' }], labels.starting),
+      tags: 'startingJupyter',
       on: onLeaderChange('ending'),
     },
 
     failing: {
+      tags: 'startingJupyter',
       description: 'Jupyter does not start on the leader. A local failure is distinguished from a general one without killing a container.',
       entry: 'noteRound',
       initial: 'deciding',
@@ -226,6 +233,7 @@ export const gatewayMachine = gateway.createMachine({
     },
 
     opening: {
+      tags: 'writingRoute',
       meta: labels.opening,
       invoke: {
         id: routeActorIds.openRoute,

@@ -9,6 +9,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
+import type { getHistory } from '../../src/api/routes/failovers.ts';
+import type { Infer } from '../../src/api/schema.ts';
 import { openChaosCluster } from '../../src/targets/local/chaos/cluster.ts';
 import { faults, observeRoles, type FaultContext } from '../../src/verify/chaos/faults.ts';
 import { clusterName } from '../cluster-name.ts';
@@ -18,6 +20,7 @@ import { countThrough, type Fault } from './counting.ts';
 import { filmFailover } from './failover-animation.ts';
 import { walkThroughJupyterLab } from './jupyterlab.ts';
 import { watchReplacement, type Node } from './replacement.ts';
+import { replayIncident } from './replay-incident.ts';
 import { useWidgetsAndExtension } from './widgets.ts';
 import { until } from '../deadline.ts';
 import { awaitLastNumber, awaitMoreNumbers, openLeaderChart, replayFailover, screenshot, startCell } from './tutorial-steps.ts';
@@ -149,6 +152,17 @@ describe('a real cluster', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     const { nodes } = JSON.parse(await run('./regent up --json --quiet')) as { nodes: readonly Node[] };
     await using visitor = await Visitor.open(browser, inspectorUrl);
     await watchReplacement(visitor, nodes, (containerId) => run(`./regent docker kill ${containerId}`));
+  });
+
+  test("after a restart of the cluster, the tutorial's failover is listed and replayed", async () => {
+    await run('./regent down');
+    await run('./regent up');
+    const { failovers } = JSON.parse(await run('./regent history --json')) as Infer<typeof getHistory.response>;
+    const [failover = assert.fail('no failover')] = failovers;
+    assert.match(await run('./regent history'), new RegExp(`^\\S+ +${failover.incident} +failover `, 'm'));
+    const url = (await run(`./regent inspect --incident ${failover.incident}`)).trim();
+    await using visitor = await Visitor.open(browser, url, { viewport: { width: 1280, height: 760 } });
+    await replayIncident(visitor, failover);
   });
 
   test("the tutorial's last command deletes the cluster", async () => {

@@ -4,6 +4,7 @@ import { after, before, test, type TestContext } from 'node:test';
 import { hostPaths } from '../../src/targets/servers/paths.ts';
 import { packBuild } from './calico-release.ts';
 import { checkKillLeader, checkSwitchover, historyOf } from './failover-checks.ts';
+import { checkPowerCutReplay } from './incident-checks.ts';
 import { checkOtherAddressesAreClosed, checkSysctlReload } from './network-checks.ts';
 import { slowTest } from '../extent.ts';
 import { runSuggestions } from '../suggestions.ts';
@@ -164,6 +165,7 @@ deployedTest('a power cut of the host with every leading role loses no save, and
   t.diagnostic(await cluster.run('history'));
   assert.deepEqual(history.slice(0, earlier.length), earlier, 'the standby has the history of the lost daemon');
   assert.partialDeepStrictEqual(history[earlier.length], { kind: 'failover', from: { agent: worst.name }, isLowerBound: true });
+  await checkPowerCutReplay(cluster, earlier.length);
   await cluster.verify();
 });
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { ClusterActor } from '../../src/daemon/cluster-logic.ts';
 import type { DaemonContext } from '../../src/daemon/context.ts';
 import { switchover } from '../../src/daemon/features/switchover.ts';
-import { watchFailovers } from '../../src/daemon/history/watch.ts';
+import { watchFailovers } from '../../src/inspector/failovers/watch.ts';
 import { withFailovers, type Failover } from '../../src/domain/failovers.ts';
 import type { RegentEvent } from '../../src/domain/events/catalog.ts';
 import type { ClusterContext } from '../../src/machines/cluster/context.ts';

@@ -1,15 +1,17 @@
 /** Embeds an inspector in a program, by wiring together a feed, an XState source and a server. */
 import type { InspectionEvent } from 'xstate';
+import type { Archive } from './archive.ts';
 import type { Clock } from './clock.ts';
 import type { Controls } from './control.ts';
 import { createFactsTeller } from './facts-teller.ts';
 import { deflated } from './deflated.ts';
-import { createFeed, type Feed } from './feed.ts';
+import { createFeed, type Feed, type FeedOptions } from './feed.ts';
 import { createRedactor } from './plain.ts';
 import { startInspector, type InspectorOptions, type InspectorServer } from './server.ts';
 import { createXStateSource } from './xstate-source.ts';
 
-export interface AttachOptions extends Pick<InspectorOptions, 'tls' | 'hostNames' | 'path' | 'pageFolder' | 'command'> {
+export interface AttachOptions
+  extends Pick<InspectorOptions, 'tls' | 'hostNames' | 'path' | 'pageFolder' | 'command'>, Pick<FeedOptions, 'isQuiet'> {
   readonly clock: Clock;
   /** An id that is unique to this execution of the program. */
   readonly run: string;
@@ -33,6 +35,8 @@ export interface AttachOptions extends Pick<InspectorOptions, 'tls' | 'hostNames
 export interface Inspector extends Pick<InspectorServer, 'setTokens' | 'setCertificate'> {
   /** Redacts these values too from now on. */
   addSecrets(secrets: readonly string[]): void;
+  /** Lets the page open stored recordings. Call this before `serve`. */
+  setArchive(archive: Archive): void;
   readonly feed: Feed;
   /** For `createActor(…, { inspect })`. */
   readonly inspect: (event: InspectionEvent) => void;
@@ -60,7 +64,8 @@ export function attachInspector({
   token,
   secrets,
   control,
-  routine,
+  routine = [],
+  isQuiet = () => false,
   facts,
   rewrite,
   onTrouble,
@@ -75,7 +80,7 @@ export function attachInspector({
   };
   let tokens: [token: string, controlToken: string | null] = [token, control?.token ?? null];
   let { tls } = serverOptions;
-  const feed = createFeed({ clock, run, title: redactor.text(title), source, pack: deflated, ...(routine !== undefined && { routine }) });
+  const feed = createFeed({ clock, run, title: redactor.text(title), source, pack: deflated, routine, isQuiet });
   const reported = new Set<string>();
   const reportOnce = (message: string, error: unknown): void => {
     if (reported.has(message)) return;
@@ -95,6 +100,7 @@ export function attachInspector({
     ...(teller !== null && { facts: teller }),
   });
   let server: InspectorServer | null = null;
+  let archive: Archive | undefined;
   let isClosed = false;
   let cancel = (): void => {};
 
@@ -112,6 +118,7 @@ export function attachInspector({
         port,
         ...serverOptions,
         ...(tls !== undefined && { tls }),
+        ...(archive !== undefined && { archive }),
         token,
         ...(control !== null && { control: { token: control.token, controls: await controlsFor(control.schemas) } }),
       });
@@ -133,6 +140,7 @@ export function attachInspector({
     factsChanged: () => teller?.heard(null),
     serve,
     addSecrets,
+    setArchive: (given) => void (archive = given),
     setTokens: (...next) => {
       tokens = next;
       addSecrets(next.filter((one) => one !== null));

@@ -110,9 +110,10 @@ export function createRecorder({
  * Loads a recording into a feed.
  *
  * @param onCut receives a warning if the file is truncated, and the intact part is then opened; without it, such a file is rejected
+ * @param start the offset of the recording in the file, in bytes
  * @throws UnreadableRecording with the reason
  */
-export async function openRecording(path: string, onCut?: (warning: string) => void): Promise<Feed> {
+export async function openRecording(path: string, onCut?: (warning: string) => void, start = 0): Promise<Feed> {
   let header: RecordingHeader | undefined;
   let feed: Feed | undefined;
   const definitions: Parameters<Feed['define']>[0][] = [];
@@ -120,7 +121,7 @@ export async function openRecording(path: string, onCut?: (warning: string) => v
   let lineNumber = 0;
   let text: Readable | undefined;
   try {
-    text = await textOf(path);
+    text = await textOf(path, start);
     for await (const line of createInterface({ input: text, crlfDelay: Infinity })) {
       lineNumber += 1;
       if (line === '') continue;
@@ -188,13 +189,13 @@ class FormatError extends Error {
 class InvalidJsonError extends FormatError {}
 
 /** Opens the file as text. Compression is detected from the magic number, not the file name. */
-async function textOf(path: string): Promise<Readable> {
+async function textOf(path: string, start: number): Promise<Readable> {
   const file = await open(path);
-  const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2, 0).catch(async (error: unknown) => {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2, start).catch(async (error: unknown) => {
     await file.close();
     throw error;
   });
-  const input = file.createReadStream({ start: 0 });
+  const input = file.createReadStream({ start });
   if (bytesRead < 2 || buffer.readUInt16BE() !== gzipMagic) return input;
   const text = input.pipe(createGunzip());
   // `pipe` does not forward errors, so a read error would otherwise leave the reader waiting.

@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { constants, createGzip } from 'node:zlib';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { createAccess, proofOf } from './access.ts';
+import type { Archive } from './archive.ts';
 import { contentSecurityPolicy, serveAsset } from './assets.ts';
 import type { Clock } from './clock.ts';
 import type { Controls } from './control.ts';
@@ -52,6 +53,7 @@ export interface InspectorOptions {
   readonly control?: { readonly controls: Controls; readonly token: string };
   /** The controls of a demo, which every viewer may use. */
   readonly demo?: Demo;
+  readonly archive?: Archive;
 }
 
 export interface InspectorServer {
@@ -75,7 +77,7 @@ export interface InspectorServer {
 
 /** @throws the error of `listen`, such as EADDRINUSE */
 export async function startInspector(options: InspectorOptions): Promise<InspectorServer> {
-  const { feed, host, tls, hostNames = [], command = ownCommand, printer = command } = options;
+  const { feed, archive, host, tls, hostNames = [], command = ownCommand, printer = command } = options;
   const sockets = new WebSocketServer({ noServer: true, maxPayload: maxMessageBytes, perMessageDeflate: false });
   const others = new WebSocketServer({ noServer: true, maxPayload: longestForeign, perMessageDeflate: false });
   const programs = createPrograms(feed, options.redactor, options.clock);
@@ -119,19 +121,32 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     if (!access.isSameOrigin(request)) return refuse(socket, '403 Forbidden');
     if (!access.isAllowed(request)) return refuse(socket, '401 Unauthorized');
     if (sockets.clients.size >= maxViewers) return refuse(socket, '503 Service Unavailable');
-    sockets.handleUpgrade(request, socket, head, (ws) => view(ws, url, access.mayControl(request)));
+    feedFor(url).then(
+      (shown) =>
+        shown === null
+          ? refuse(socket, '404 Not Found')
+          : sockets.handleUpgrade(request, socket, head, (ws) => view(ws, shown, url, shown === feed && access.mayControl(request))),
+      () => refuse(socket, '503 Service Unavailable'),
+    );
   });
 
-  function view(socket: WebSocket, url: URL, mayControl: boolean): void {
+  /** The live feed, or the stored recording that the URL names; `null` if there is no such recording. */
+  async function feedFor(url: URL): Promise<Feed | null> {
+    const id = url.searchParams.get('recording');
+    return id === null ? feed : ((await archive?.open(id)) ?? null);
+  }
+
+  function view(socket: WebSocket, shown: Feed, url: URL, mayControl: boolean): void {
     const run = url.searchParams.get('run');
     const seq = wholeNumber(url.searchParams.get('since'));
     const since = run !== null && seq !== undefined ? { run, seq } : null;
     serveViewer({
-      feed,
+      feed: shown,
       clock: options.clock,
       socket,
       since,
-      live: options.live ?? true,
+      live: shown === feed && (options.live ?? true),
+      hasArchive: archive !== undefined,
       command,
       controls: (mayControl ? options.control?.controls : undefined) ?? null,
       demo: options.demo ?? null,
@@ -173,43 +188,26 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       return;
     }
     if (!access.isAllowed(request)) return respond(response, 401, `A token is required. Open the URL that "${printer}" prints.`);
-    if (url.pathname === '/recording') {
-      if (!access.isSameOrigin(request)) return respond(response, 403, 'Cross-origin requests are not allowed.');
-      return record(url, request, response);
+    if (url.pathname.startsWith('/recording') && !access.isSameOrigin(request))
+      return respond(response, 403, 'Cross-origin requests are not allowed.');
+    let shown: Feed | null;
+    try {
+      if (url.pathname === '/recordings' && archive !== undefined)
+        return respond(response, 200, JSON.stringify(await archive.list()), 'application/json');
+      shown = await feedFor(url);
+    } catch (error) {
+      return respond(response, 503, options.redactor.text(`Cannot read the stored recordings: ${(error as Error).message}`));
     }
+    if (shown === null) return respond(response, 404, 'That recording is not stored. Old ones are deleted to make room.');
+    if (url.pathname === '/recording') return record(shown, url, request, response);
     if (options.pageFolder !== null && (await serveAsset(options.pageFolder, url.pathname, request, response))) return;
     if (url.pathname === '/') return respond(response, 503, 'The page is not built. The feed is at /feed, a recording at /recording.');
     respond(response, 404, 'Not found.');
   }
 
-  async function record(url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const at = wholeNumber(url.searchParams.get('at'));
-    const fromSeq = at ?? wholeNumber(url.searchParams.get('from'));
-    const toSeq = at ?? wholeNumber(url.searchParams.get('to')) ?? feed.state.seq;
-    const span: RecordedSpan = { toSeq, ...(fromSeq !== undefined && { fromSeq }) };
-    const lines = recordingLines(feed, span);
-    if (lines === null) return respond(response, 404, `Available events: ${feed.oldestSeq()} to ${feed.state.seq}.`);
-    const isFile = url.searchParams.has('download');
-    const isCompressed = isFile || accepts(request, 'gzip');
-    response.writeHead(200, {
-      'content-type': isFile ? 'application/gzip' : 'application/x-ndjson; charset=utf-8',
-      'cache-control': 'no-store',
-      vary: 'accept-encoding',
-      ...(isFile && { 'content-disposition': `attachment; filename="${recordingName(feed.title, toSeq)}"` }),
-      ...(isCompressed && !isFile && { 'content-encoding': 'gzip' }),
-    });
-    if (request.method === 'HEAD') return void response.end();
-    const pieces = Readable.from(chunked(lines));
-    // zlib runs in the thread pool. The page reads the response immediately, so it gets the fastest level; a download gets a smaller file.
-    const sent = isCompressed
-      ? pipeline(pieces, createGzip({ level: isFile ? 6 : constants.Z_BEST_SPEED }), response)
-      : pipeline(pieces, response);
-    await sent.catch(() => response.destroy());
-  }
-
-  const shown = host === '::' ? '::1' : shownHost(host, hostNames);
+  const printedHost = host === '::' ? '::1' : shownHost(host, hostNames);
   const s = tls === undefined ? '' : 's';
-  const authority = `${shown.includes(':') ? `[${shown}]` : shown}:${port}`;
+  const authority = `${printedHost.includes(':') ? `[${printedHost}]` : printedHost}:${port}`;
   return {
     get url() {
       return `http${s}://${authority}/?token=${token}`;
@@ -244,6 +242,31 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       await closed;
     },
   };
+}
+
+async function record(feed: Feed, url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const at = wholeNumber(url.searchParams.get('at'));
+  const fromSeq = at ?? wholeNumber(url.searchParams.get('from'));
+  const toSeq = at ?? wholeNumber(url.searchParams.get('to')) ?? feed.state.seq;
+  const span: RecordedSpan = { toSeq, ...(fromSeq !== undefined && { fromSeq }) };
+  const lines = recordingLines(feed, span);
+  if (lines === null) return respond(response, 404, `Available events: ${feed.oldestSeq()} to ${feed.state.seq}.`);
+  const isFile = url.searchParams.has('download');
+  const isCompressed = isFile || accepts(request, 'gzip');
+  response.writeHead(200, {
+    'content-type': isFile ? 'application/gzip' : 'application/x-ndjson; charset=utf-8',
+    'cache-control': 'no-store',
+    vary: 'accept-encoding',
+    ...(isFile && { 'content-disposition': `attachment; filename="${recordingName(feed.title, toSeq)}"` }),
+    ...(isCompressed && !isFile && { 'content-encoding': 'gzip' }),
+  });
+  if (request.method === 'HEAD') return void response.end();
+  const pieces = Readable.from(chunked(lines));
+  // zlib runs in the thread pool. The page reads the response immediately, so it gets the fastest level; a download gets a smaller file.
+  const sent = isCompressed
+    ? pipeline(pieces, createGzip({ level: isFile ? 6 : constants.Z_BEST_SPEED }), response)
+    : pipeline(pieces, response);
+  await sent.catch(() => response.destroy());
 }
 
 const securityHeaders = [

@@ -26,6 +26,7 @@ export interface ViewerOptions {
   /** The run and last event that a reconnecting viewer already has. */
   readonly since: { readonly run: string; readonly seq: Seq } | null;
   readonly live: boolean;
+  readonly hasArchive?: boolean;
   readonly command: string;
   /** `null` if this viewer may not send events. */
   readonly controls: Controls | null;
@@ -33,7 +34,7 @@ export interface ViewerOptions {
   readonly demo: Demo | null;
 }
 
-export function serveViewer({ feed, clock, socket, since, live, command, controls, demo }: ViewerOptions): void {
+export function serveViewer({ feed, clock, socket, since, live, hasArchive, command, controls, demo }: ViewerOptions): void {
   let pending: string[] = [];
   let skippedFrom: Seq | null = null;
   let cancel: (() => void) | null = null;
@@ -72,6 +73,7 @@ export function serveViewer({ feed, clock, socket, since, live, command, control
       control: controls !== null,
       resumed: resumedAfter !== null,
       ...(demo !== null && { demo: demo.facts() }),
+      ...(hasArchive === true && { hasArchive }),
     }),
   );
   for (const definition of feed.definitions()) send({ type: 'definition', definition });
@@ -130,7 +132,11 @@ export function serveViewer({ feed, clock, socket, since, live, command, control
   socket.on('error', () => {});
 }
 
-function helloOf(feed: Feed, clock: Clock, more: Pick<HelloMessage, 'live' | 'command' | 'control' | 'resumed' | 'demo'>): HelloMessage {
+function helloOf(
+  feed: Feed,
+  clock: Clock,
+  more: Pick<HelloMessage, 'live' | 'command' | 'control' | 'resumed' | 'demo' | 'hasArchive'>,
+): HelloMessage {
   const { run, title, source, startedMs, state, routine } = feed;
   return {
     type: 'hello',

@@ -3,6 +3,7 @@ import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../client
 import { RegentError } from '../../domain/errors.ts';
 import { storeFailure } from '../store/failure.ts';
 import { readKeyFile } from '../store/key-file.ts';
+import { listState } from '../store/list-state.ts';
 import { openSecret, sealSecret } from '../store/secrets.ts';
 import { formatKey, requireStoreFormat } from '../store/store-format.ts';
 
@@ -41,9 +42,9 @@ export async function importSecrets(store: SecretStore, secrets: Secrets): Promi
 }
 
 async function listKeys({ servers, clusterName }: SecretStore): Promise<readonly KeyValue[]> {
-  const { keys } = await createEtcdJsonClient(servers)
-    .list(`/regent/${clusterName}/`)
-    .catch((error: unknown) => Promise.reject(storeFailure(servers, error)));
+  const { keys } = await listState(createEtcdJsonClient(servers), `/regent/${clusterName}/`).catch((error: unknown) =>
+    Promise.reject(storeFailure(servers, error)),
+  );
   requireStoreFormat(keys.find(({ key }) => key === formatKey(clusterName)));
   return keys;
 }

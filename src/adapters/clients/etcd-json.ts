@@ -65,8 +65,8 @@ export interface EtcdJsonClient {
   get(key: string): Promise<KeyValue | null>;
   /** Reads several keys at one revision, in one linearizable request. */
   getAll(keys: readonly string[]): Promise<{ readonly values: readonly (string | null)[]; readonly revision: string }>;
-  /** All keys that begin with `prefix`, in order, and the revision at which they were read. */
-  list(prefix: string): Promise<{ readonly keys: readonly KeyValue[]; readonly revision: string }>;
+  /** All keys that begin with `prefix` and sort before `end`, in order, and the revision at which they were read. */
+  list(prefix: string, end?: string): Promise<{ readonly keys: readonly KeyValue[]; readonly revision: string }>;
   put(key: string, value: string, lease?: string): Promise<void>;
   delete(key: string): Promise<boolean>;
   /** Deletes all keys that begin with `prefix`. */
@@ -206,8 +206,8 @@ export function createEtcdJsonClient(servers: EtcdServers, timeoutMs = 5_000, ch
       const values = responses.map(({ response_range: range }) => (range?.kvs?.[0] === undefined ? null : decode(range.kvs[0].value)));
       return { values, revision: header.revision };
     },
-    async list(prefix) {
-      const reply = (await call('/v3/kv/range', rangeOf(prefix))) as Reply;
+    async list(prefix, end) {
+      const reply = (await call('/v3/kv/range', { ...rangeOf(prefix), ...(end !== undefined && { range_end: encode(end) }) })) as Reply;
       if (typeof reply.header?.revision !== 'string') throw new EtcdError('etcd answered /v3/kv/range without a revision');
       return { keys: (reply.kvs ?? []).map(toKeyValue), revision: reply.header.revision };
     },

@@ -3,16 +3,19 @@ import { RegentError } from '../../domain/errors.ts';
 import { closing, initialRoute } from '../../domain/jupyter-route.ts';
 import { defaultCommands } from '../../domain/operator-commands.ts';
 import type { ClusterStore, LaunchIntent, StoredCluster } from '../../ports/cluster-store.ts';
+import type { IncidentStore } from '../../ports/incident-store.ts';
 import { unchangedGuard, connect, type ClusterStoreOptions } from './connection.ts';
 import { createDaemonLock } from './daemon-lock.ts';
 import { createFencedWrites } from './fenced-writes.ts';
 import { awaitGateways } from './gateway-reports.ts';
+import { createIncidentStore } from './incident-store.ts';
+import { listState } from './list-state.ts';
 import { createRouteStore } from './route-store.ts';
 import { createSecretStore } from './secret-store.ts';
 import { createTamperCheck } from './tamper-check.ts';
 import { isCorrupt, parseFrameworkId, parseIntent, parseNames, parseOrders, parseRollout, readValue } from './values.ts';
 
-export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
+export function createClusterStore(options: ClusterStoreOptions): ClusterStore & IncidentStore {
   const connection = connect(options);
   const { etcd, key, mirror, checkFormat, unreachable } = connection;
   const lock = createDaemonLock(connection);
@@ -25,6 +28,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
   return {
     ...route,
     ...createSecretStore(connection, writes),
+    ...createIncidentStore(connection, lock),
     takeCharge: (callbacks) => lock.acquire(callbacks, restore),
     holdsLease: lock.isHeld,
     close: lock.release,
@@ -70,7 +74,7 @@ export function createClusterStore(options: ClusterStoreOptions): ClusterStore {
     },
 
     async peek() {
-      const { keys } = await etcd.list(connection.prefix).catch(unreachable);
+      const { keys } = await listState(etcd, connection.prefix).catch(unreachable);
       const [route, orders] = [key.route, key.orders].map((path) => keys.find((found) => found.key === path));
       return {
         route: (route && readVerifiedRoute(route)) ?? initialRoute,

@@ -5,12 +5,13 @@ import { createEtcdJsonClient, type EtcdServers, type Operation } from '../clien
 import { readSigned, signJson } from '../../protocols/signed-json.ts';
 import { routeSigningKey } from './route-key.ts';
 import { storeFailure } from './failure.ts';
+import { listState } from './list-state.ts';
 import { formatKey, requireStoreFormat } from './store-format.ts';
 import { isCorrupt } from './values.ts';
 
 /**
  * Deletes the hostnames, intents, lock and other daemon state from the infra etcd, and closes the route. Unreadable values are deleted too,
- * so that corruption by another client or a full disk cannot block the next start. Secrets are kept.
+ * so that corruption by another client or a full disk cannot block the next start. Secrets and incidents are kept.
  *
  * @param keyFile provides the key that signs routes
  * @param keepsFramework whether to keep the framework id, because its Mesos master is still running
@@ -40,7 +41,7 @@ export async function deleteContainerState(
     ];
   };
   try {
-    const { keys } = await etcd.list(prefix);
+    const { keys } = await listState(etcd, prefix);
     requireStoreFormat(keys.find(({ key }) => key === formatKey(clusterName)));
     const operations = keys.flatMap(forget);
     if (operations.length > 0) await etcd.transaction([], operations);

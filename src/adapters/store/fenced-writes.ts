@@ -3,6 +3,7 @@ import type { KeyValue, Operation } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { unchangedGuard, type StoreConnection } from './connection.ts';
 import type { DaemonLock } from './daemon-lock.ts';
+import { listState } from './list-state.ts';
 import type { TamperCheck } from './tamper-check.ts';
 
 export interface FencedWrites {
@@ -37,7 +38,7 @@ export function createFencedWrites(
    */
   async function verifyLockAndList(): Promise<readonly KeyValue[] | null> {
     const held = lock.require();
-    const { keys } = await etcd.list(prefix).catch(unreachable);
+    const { keys } = await listState(etcd, prefix).catch(unreachable);
     if (lock.charge !== held) return lock.charge === null ? null : keys;
     const entry = keys.find(({ key: path }) => path === key.daemon);
     if (entry?.value === held.holder) {

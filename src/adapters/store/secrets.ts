@@ -75,10 +75,10 @@ export function isBoundSecret(stored: string): boolean {
   return boundForm.test(stored);
 }
 
-export function sealSecret({ bytes: key }: SealingKey, secret: string, place: SecretLocation): string {
+export function sealSecret({ bytes: key }: SealingKey, secret: string | Buffer, place: SecretLocation): string {
   const nonce = randomBytes(nonceBytes);
   const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(boundTo(place));
-  const sealed = Buffer.concat([cipher.update(secret, 'utf8'), cipher.final()]);
+  const sealed = Buffer.concat([cipher.update(Buffer.from(secret)), cipher.final()]);
   return `bound:${keyId(key)}:${Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64')}`;
 }
 
@@ -90,19 +90,24 @@ export function openSecret(key: SealingKey, stored: string, place: SecretLocatio
   const [, sealedWith, bound] = boundForm.exec(stored) ?? [];
   if (sealedWith !== undefined && sealedWith !== keyId(key.bytes)) throw wrongKeyError(place);
   if (bound === undefined && key.isBound) throw corruptSecretError(place);
-  const secret = decipher(key.bytes, Buffer.from(bound ?? stored, 'base64'), bound === undefined ? null : boundTo(place));
+  const secret = decipher(key.bytes, Buffer.from(bound ?? stored, 'base64'), bound === undefined ? null : boundTo(place))?.toString();
   // The unbound format has no key id, so a wrong key cannot be distinguished from a corrupt value.
-  if (secret === null) throw bound === undefined ? wrongKeyError(place) : corruptSecretError(place);
+  if (secret === undefined) throw bound === undefined ? wrongKeyError(place) : corruptSecretError(place);
   if (kinds[place.name]?.hasShape(secret) === false) throw corruptSecretError(place);
   return secret;
 }
 
-function decipher(key: Buffer, bytes: Buffer, boundTo: Buffer | null): string | null {
+/** Opens binary data that `sealSecret` sealed. Returns `null` if it is corrupt, or was sealed with another key or for another place. */
+export function tryOpenBytes(key: SealingKey, stored: string, place: SecretLocation): Buffer | null {
+  return decipher(key.bytes, Buffer.from(stored.slice(stored.lastIndexOf(':') + 1), 'base64'), boundTo(place));
+}
+
+function decipher(key: Buffer, bytes: Buffer, boundTo: Buffer | null): Buffer | null {
   try {
     const opened = createDecipheriv('aes-256-gcm', key, bytes.subarray(0, nonceBytes), { authTagLength: tagBytes });
     if (boundTo !== null) opened.setAAD(boundTo);
     opened.setAuthTag(bytes.subarray(nonceBytes, nonceBytes + tagBytes));
-    return Buffer.concat([opened.update(bytes.subarray(nonceBytes + tagBytes)), opened.final()]).toString('utf8');
+    return Buffer.concat([opened.update(bytes.subarray(nonceBytes + tagBytes)), opened.final()]);
   } catch {
     return null;
   }

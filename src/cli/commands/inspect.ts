@@ -5,30 +5,39 @@ import { builtPage } from '../../inspector/built-page.ts';
 import { startAlone } from '#inspector/alone.ts';
 import type { Feed } from '#inspector/feed.ts';
 import { openRecording, UnreadableRecording } from '#inspector/recording.ts';
+import { findRecordedIncident, requireIncidentId } from '../../targets/operations/find-incident.ts';
 import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
 import { relayInspector } from '../../targets/operations/inspector-relay.ts';
 import { findCluster } from '../../targets/find-target.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import type { Options } from '../../config/options.ts';
 import { untilInterrupted } from '../../util/interrupted.ts';
+import { recordingStartIn } from '../report/incident.ts';
 
 type InspectOptions = Options & {
   readonly open?: boolean;
   readonly control?: boolean;
   readonly programs?: boolean;
   readonly watch?: string;
+  readonly incident?: string;
 };
 
 /** Prints the URL of a cluster's inspector. For a recording or other programs, it runs a standalone inspector until interrupted. */
 export async function inspect(options: InspectOptions, output: Output, [file]: readonly string[]): Promise<number> {
-  const { watch } = options;
+  const { watch, incident } = options;
   if (watch !== undefined && !/^wss?:\/\/[^\s]+$/.test(watch))
     throw new UsageError(`--watch: "${watch}" is not allowed`, { next: 'Use a WebSocket URL, such as ws://127.0.0.1:8888.' });
   const isStandalone = file !== undefined || watch !== undefined || options.programs === true;
+  if (incident !== undefined) {
+    requireIncidentId(incident);
+    if (isStandalone || options.control === true)
+      throw new UsageError('--incident cannot be combined with a file, --control, --programs or --watch', { next: 'Omit one of them.' });
+  }
   const opened = options.open === true;
   if (!isStandalone) {
     const cluster = await findCluster(options);
-    const served = await readInspectorUrl(cluster, options.control === true ? 'control' : 'inspector');
+    const query = incident === undefined ? '' : `&recording=${await findRecordedIncident(cluster, incident)}`;
+    const served = `${await readInspectorUrl(cluster, options.control === true ? 'control' : 'inspector')}${query}`;
     const isRelayed = (await cluster.api.status()).host !== undefined;
     const url = isRelayed ? await relayInspector(cluster.api, served) : served;
     const { hostname, host, port } = new URL(url);
@@ -59,8 +68,8 @@ function serveUntilInterrupted(output: Output): Promise<void> {
   return untilInterrupted();
 }
 
-function recordingIn(file: string, output: Output): Promise<Feed> {
-  return openRecording(file, (message) => output.err(`${message}\n`)).catch((error: unknown) => {
+async function recordingIn(file: string, output: Output): Promise<Feed> {
+  return openRecording(file, (message) => output.err(`${message}\n`), await recordingStartIn(file)).catch((error: unknown) => {
     throw error instanceof UnreadableRecording ? new UsageError(error.message, { next: error.next }) : error;
   });
 }

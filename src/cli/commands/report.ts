@@ -5,6 +5,7 @@ import { targetForLogs } from '../../targets/find-target.ts';
 import { timeoutMsOf } from '../../targets/operations/deadline.ts';
 import { printResult, type Output } from '../../util/output.ts';
 import { createFile } from '../create-file.ts';
+import { reportHeading } from '../report/incident.ts';
 import { collectSections } from '../report/sections.ts';
 
 /** Exits with 0 if the report is written, even if parts are missing. */
@@ -24,7 +25,7 @@ export async function report(options: Options, output: Output, [given]: readonly
     ...missing.map(({ section, reason }) => `  ${section}: ${reason.replaceAll('\n', '\n  ')}`),
   ].join('\n');
   const body = sections.filter(({ text }) => text !== '').map(({ title, text }) => `===== ${title} =====\n${text}`);
-  const content = `${[`Regent report of ${time}`, summary, ...body].join('\n\n')}\n`;
+  const content = `${[`${reportHeading} ${time}`, summary, ...body].join('\n\n')}\n`;
 
   if (file === '-') output.out(content);
   else {

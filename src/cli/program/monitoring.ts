@@ -20,7 +20,7 @@ export function addMonitoringCommands(program: Command, act: Act): void {
     .action(act(async () => (await import('../commands/logs.ts')).logs));
 
   common(withCluster(program.command('history')))
-    .description('list the latest failovers, with cause and downtime')
+    .description('list the latest failovers and other incidents, with id, cause and downtime')
     .addHelpText('after', '\nExample:\n  ./regent history --json')
     .action(act(async () => (await import('../commands/history.ts')).history));
 
@@ -33,15 +33,16 @@ export function addMonitoringCommands(program: Command, act: Act): void {
 
   common(withCluster(program.command('inspect')))
     .description('print the URL of the live inspector, or open a recording')
-    .argument('[file]', 'a recording exported from the inspector or written by a simulation; needs no cluster')
+    .argument('[file]', 'a recording from the inspector or a simulation, or a report; needs no cluster')
     .option('--open', 'open the URL in a browser')
+    .option('--incident <ID>', 'replay an incident that `regent history` lists, or the latest')
     .option('--control', 'print a URL that also lets you send events; needs a cluster started with --allow-control')
     .option('--programs', 'start a standalone inspector that XState programs connect to')
     .option('--watch <URL>', 'inspect the XState 4 program that runs @xstate/inspect/server at this URL')
     .addHelpText(
       'after',
-      '\nExamples:\n  ./regent inspect --open\n  ./regent inspect regent-1234.inspector.jsonl.gz\n  ./regent inspect --watch ' +
-        'ws://127.0.0.1:8888',
+      '\nExamples:\n  ./regent inspect --open\n  ./regent inspect --incident latest\n  ./regent inspect regent-1234.inspector.jsonl.gz\n' +
+        '  ./regent inspect --watch ws://127.0.0.1:8888',
     )
     .action(act(async () => (await import('../commands/inspect.ts')).inspect));
 

@@ -14,6 +14,7 @@ import { withTimeout } from '../../util/wait.ts';
 import { findingsTable } from '../commands/doctor.ts';
 import { printHistory } from '../commands/history.ts';
 import { statusText } from '../status-text.ts';
+import { readLatestIncident, recordingTitle, redactRecording } from './incident.ts';
 import { passwordsIn, passwordsOf, redact, type SettingValues } from './redact.ts';
 
 export interface Section {
@@ -35,6 +36,7 @@ export async function collectSections(target: Target, options: Options, timeoutM
   };
   const cluster = target.connect();
   const status = cluster.then((connected) => connected.status(true));
+  const incident = cluster.then(readLatestIncident);
 
   const readers: Readonly<Record<string, (output: Output) => Promise<unknown>>> = {
     versions: async ({ out }) => out(versions()),
@@ -48,6 +50,7 @@ export async function collectSections(target: Target, options: Options, timeoutM
       else for (const { atMs, ...event } of shown.status.decisions) out(`${new Date(atMs).toISOString()} ${JSON.stringify(event)}\n`);
     },
     history: async (output) => printHistory(await cluster, output),
+    'latest incident': async ({ out }) => out((await incident).summary),
     settings: async ({ out }) => out(settingsText(await target.startSettings())),
     // Only values, because the file's comments may hold anything.
     "this command's settings": async ({ out }) =>
@@ -59,12 +62,14 @@ export async function collectSections(target: Target, options: Options, timeoutM
     },
     'daemon log': (output) => target.logs({ part: 'daemon', follow: false, lines: logLines.daemon }, output),
     'all logs': (output) => target.logs({ part: undefined, follow: false, lines: logLines.all }, output),
+    // The other section reports a failure.
+    [recordingTitle]: async ({ out }) => out((await incident.catch(() => null))?.recording ?? ''),
   };
 
   const sections = await Promise.all(Object.entries(readers).map(([title, read]) => collect(title, read, timeoutMs)));
   return sections.map(({ title, text, missing }) => ({
     title,
-    text: redact(text, passwords),
+    text: title === recordingTitle ? redactRecording(text, (string) => redact(string, passwords)) : redact(text, passwords),
     missing: missing.map((reason) => redact(reason, passwords)),
   }));
 }

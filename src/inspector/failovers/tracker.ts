@@ -1,9 +1,10 @@
 /** Derives the failover history's entries from what one daemon observes. It reads no clock. */
 import { eventsSince, recordEvent } from '../../domain/event-log.ts';
 import type { EventCode, RegentEvent } from '../../domain/events/catalog.ts';
-import type { Failover, JupyterHost } from '../../domain/failovers.ts';
+import type { Failover, FailoverPhase, JupyterHost } from '../../domain/failovers.ts';
 import type { EventLogEntry } from '../../domain/status.ts';
-import { attributionWindowMs, DowntimeMeter, type RouteState } from '../../inspector/downtime.ts';
+import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
+import { PhaseMeter } from './phase-meter.ts';
 
 /** Bounds the size of the stored history, because Mesos may attach a dump to a reason. */
 const maxCauseLength = 300;
@@ -24,13 +25,24 @@ const causeCodes: readonly EventCode[] = [
   'jupyter.down',
 ];
 
+/** When a container last answered as etcd's leader, and when Jupyter last answered at the cluster's URL. */
+export type LastSeen = (taskId: string) => { readonly leaderMs?: number | undefined; readonly jupyterMs?: number | undefined };
+
 export class FailoverTracker {
+  readonly #lastSeen: LastSeen;
+  /** The last successful probes before the current outage; `null` while Jupyter is served. */
+  #seen: ReturnType<LastSeen> | null = null;
+  #phases = new PhaseMeter();
   #meter = new DowntimeMeter(0);
   #host: JupyterHost | null = null;
   #hasSeenServing = false;
   /** The possible causes since the route last opened. */
   #events: readonly EventLogEntry[] = [];
   #latest: Failover | null = null;
+
+  constructor(lastSeen: LastSeen = () => ({})) {
+    this.#lastSeen = lastSeen;
+  }
 
   /**
    * Starts from the stored route, after a takeover or a pause.
@@ -43,6 +55,14 @@ export class FailoverTracker {
     this.#meter.note({ ...route, isServed: false, isRefusing: false }, suspectSinceMs);
     this.#host = host;
     this.#hasSeenServing = false;
+    this.#seen = this.#lastSeen(host?.taskId ?? '');
+    this.#phases = new PhaseMeter();
+    this.#phases.note('election', suspectSinceMs);
+  }
+
+  /** Records what the route waits for, if it is not served. Call this before `noteRoute`. */
+  notePhase(phase: FailoverPhase, atMs: number): void {
+    this.#phases.note(phase, atMs);
   }
 
   /** Returns the entry that this state completes, if any. `agent` is that of the routed container. */
@@ -50,6 +70,8 @@ export class FailoverTracker {
     const startMs = this.#meter.note({ ...route, isRefusing: false }, atMs);
     const isLowerBound = !this.#hasSeenServing;
     this.#hasSeenServing ||= route.isServed;
+    const [seen, phases] = [(this.#seen ??= this.#lastSeen(this.#host?.taskId ?? '')), this.#phases];
+    if (route.isServed || startMs !== null) [this.#seen, this.#phases] = [null, new PhaseMeter()];
     if (startMs === null || route.container === null) return null;
     const [from, to] = [this.#host, { taskId: route.container, agent }];
     const events = eventsSince(this.#events, startMs - attributionWindowMs);
@@ -60,7 +82,13 @@ export class FailoverTracker {
     const kind = from.taskId === to.taskId ? 'restart' : event?.code === 'leader.transferring' ? 'switchover' : 'failover';
     const unexplained = { cause: kind === 'restart' ? 'Jupyter exited' : 'etcd elected another leader', causeCode: null };
     const cause = event === undefined ? unexplained : quote(event);
-    this.#latest = { atMs: startMs, kind, from, to, epoch: route.epoch, ...cause, downtimeMs: Math.round(atMs - startMs), isLowerBound };
+    const measured = {
+      downtimeMs: Math.round(atMs - startMs),
+      isLowerBound,
+      detectionMs: detectionOf(kind, seen, startMs),
+      phases: phases.between(startMs, atMs),
+    };
+    this.#latest = { atMs: startMs, kind, from, to, epoch: route.epoch, ...cause, ...measured };
     return this.#latest;
   }
 
@@ -79,6 +107,13 @@ export class FailoverTracker {
   }
 }
 
+function detectionOf(kind: Failover['kind'], { leaderMs, jupyterMs }: ReturnType<LastSeen>, startMs: number): number | null {
+  if (kind === 'switchover') return 0;
+  // A responsive etcd says nothing about a Jupyter that has exited.
+  const times = [jupyterMs, kind === 'restart' ? undefined : leaderMs].filter((atMs) => atMs !== undefined);
+  return times.length === 0 ? null : Math.max(0, Math.round(startMs - Math.max(...times)));
+}
+
 const concerns = ({ fields }: RegentEvent, { taskId }: JupyterHost): boolean => !('taskId' in fields) || fields.taskId === taskId;
 
 const rankOf = (code: string | null): number => (code === null ? Infinity : causeCodes.findIndex((each) => each === code));
@@ -86,7 +121,7 @@ const rankOf = (code: string | null): number => (code === null ? Infinity : caus
 /** A closing sentence that suggests a command, and is outdated once the outage has ended. */
 const advice = /\. [^.`]*`\.\/regent .*$/;
 
-const quote = ({ code, sentence }: RegentEvent): Pick<Failover, 'cause' | 'causeCode'> => ({
+export const quote = ({ code, sentence }: { readonly code: string; readonly sentence: string }): Pick<Failover, 'cause' | 'causeCode'> => ({
   cause: sentence.replaceAll(/\s+/g, ' ').replace(advice, '').slice(0, maxCauseLength),
   causeCode: code,
 });

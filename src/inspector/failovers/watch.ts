@@ -1,34 +1,81 @@
 /** Feeds the cluster statechart's snapshots and events to a `FailoverTracker`. */
+import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
 import { reportOfTask } from '../../domain/container-reports.ts';
-import type { Failover, JupyterHost } from '../../domain/failovers.ts';
-import { hostOf } from '../../domain/jupyter-route.ts';
-import type { StoredCluster } from '../../ports/cluster-store.ts';
-import { onSnapshot, type ClusterActor } from '../cluster-logic.ts';
-import { FailoverTracker } from './tracker.ts';
+import type { Failover, FailoverPhase, JupyterHost } from '../../domain/failovers.ts';
+import { hostOf, type JupyterRoute } from '../../domain/jupyter-route.ts';
+import type { RegentEvent } from '../../domain/events/catalog.ts';
+import type { NameTable } from '../../domain/naming.ts';
+import type { ClusterSnapshot as Snapshot } from '../cluster-facts.ts';
+import { FailoverTracker, type LastSeen } from './tracker.ts';
+
+/** The parts of the stored state, of the cluster chart's snapshot and of its actor that this module reads. */
+interface StoredCluster {
+  readonly route: JupyterRoute;
+  readonly names: NameTable;
+  readonly intents: readonly { readonly taskId: string; readonly hostname: string }[];
+}
+
+interface ClusterSnapshot extends Snapshot {
+  readonly context: Snapshot['context'] & { readonly stored: StoredCluster };
+  hasTag(tag: 'serving' | 'jupyterUnresponsive'): boolean;
+}
+
+interface ClusterActor {
+  getSnapshot(): ClusterSnapshot;
+  subscribe(observer: { next: (snapshot: ClusterSnapshot) => void; error: () => void }): unknown;
+  on(type: 'decision', listener: (event: RegentEvent) => void): unknown;
+}
 
 interface Watch {
   readonly now: () => number;
   /** When this daemon's probes of the gateway began to fail, if they do. A standby probes too. */
   readonly refusingSinceMs: () => number | undefined;
+  readonly lastSeen?: LastSeen;
   /** Called with each new entry, and again if its cause changes. */
   readonly onFailover: (failover: Failover) => void;
 }
 
-export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, onFailover }: Watch): void {
-  const tracker = new FailoverTracker();
+export function watchFailovers(actor: ClusterActor, { now, refusingSinceMs, lastSeen, onFailover }: Watch): void {
+  const tracker = new FailoverTracker(lastSeen);
   const publish = (failover: Failover | null): void => (failover === null ? undefined : onFailover(failover));
   let loaded: StoredCluster | undefined;
+  let gateway: AnyActorRef | undefined;
+  let isServed = false;
+  const notePhase = (snapshot: ClusterSnapshot, atMs: number): void => {
+    if (!isServed && gateway !== undefined) tracker.notePhase(phaseOf(snapshot, gateway.getSnapshot() as AnyMachineSnapshot), atMs);
+  };
   actor.on('decision', (event) => publish(tracker.noteEvent(event, now())));
-  onSnapshot(actor, (snapshot) => {
+  const next = (snapshot: ClusterSnapshot): void => {
     if (!snapshot.hasTag('serving')) return;
     const { stored, exposed, healthy, leader, reports } = snapshot.context;
     if (stored !== loaded) tracker.resume(stored.route, lastHostOf(stored), refusingSinceMs() ?? now());
     loaded = stored;
     const routed = exposed.container ?? '';
     // Gateways hold new requests as soon as another container leads. The route counts as open until those in flight have finished.
-    const isServed = healthy.includes(routed) && (leader?.taskId ?? routed) === routed && !snapshot.hasTag('jupyterUnresponsive');
-    publish(tracker.noteRoute({ ...exposed, isServed }, reportOfTask(reports, routed)?.hostname ?? null, now()));
-  });
+    isServed = healthy.includes(routed) && (leader?.taskId ?? routed) === routed && !snapshot.hasTag('jupyterUnresponsive');
+    const children = snapshot.children as { readonly gateway?: AnyActorRef };
+    if (gateway !== children.gateway) {
+      gateway = children.gateway;
+      // The gateway chart does not report all of its steps to the cluster chart.
+      gateway?.subscribe({ next: () => notePhase(actor.getSnapshot(), now()), error: () => undefined });
+    }
+    const atMs = now();
+    notePhase(snapshot, atMs);
+    publish(tracker.noteRoute({ ...exposed, isServed }, reportOfTask(reports, routed)?.hostname ?? null, atMs));
+  };
+  // The actor's owner reports its errors. Without a callback, XState would rethrow them.
+  actor.subscribe({ next, error: () => undefined });
+}
+
+/** Steps overlap, so time counts for the earliest one that is incomplete. */
+function phaseOf({ context: { leader, healthy } }: ClusterSnapshot, gateway: AnyMachineSnapshot): FailoverPhase {
+  if (gateway.hasTag('startingJupyter')) return 'jupyter';
+  const { route } = gateway.context as { readonly route: JupyterRoute };
+  // The old leader stays in the context until a poll has failed. A new one is not listed as healthy until the next poll.
+  if (leader === null || (leader.taskId === hostOf(route)?.container && !healthy.includes(leader.taskId))) return 'election';
+  if (gateway.hasTag('writingRoute')) return 'route';
+  // With a healthy leader and an open route, it is Jupyter that does not respond.
+  return gateway.hasTag('routeOpen') && route.container === leader.taskId ? 'jupyter' : 'fencing';
 }
 
 /** After a teardown, the route still names its last container, but the hostnames are gone. */

@@ -3,6 +3,7 @@
  * respond too.
  */
 import { routeIn, type ClusterFacts, type ContainerFacts, type GatewayFacts } from '../facts.ts';
+import { isHeard } from '../health.ts';
 import { labelOf, standingOf, type Tone } from './containers.ts';
 import { sayCount } from '#inspector/web/model/say.ts';
 
@@ -65,13 +66,6 @@ export function membersIn({ containers }: ClusterFacts): ContainerFacts[] {
 
 export function nameIn(container: ContainerFacts | undefined): string {
   return container === undefined ? 'no container' : labelOf(container);
-}
-
-/** Whether the daemon is subscribed to the Mesos master and receives its heartbeats. */
-export function isHeard({ masters }: ClusterFacts): boolean {
-  const path = masters.state.split('.');
-  // `hearing` is the healthy child state of `subscribed`. A path that ends in `subscribed` is healthy too.
-  return path.includes('subscribed') && ['subscribed', 'hearing'].includes(path.at(-1) ?? '');
 }
 
 function describeUnresponsive(facts: ClusterFacts): string | null {

@@ -3,10 +3,13 @@
  * feed's facts and event log.
  */
 import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
-import { routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
+import { keyOfFailover, type Failover } from '../../domain/failovers.ts';
+import { downtimeOf, endsDuring, takeoverCause } from '../../domain/incidents.ts';
+import { gapCodes, routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
 import type { Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
-import { headlineOf, refusingIn } from './headline.ts';
+import { isHealthy } from '../health.ts';
+import { refusingIn } from './headline.ts';
 import type { Store } from '#inspector/web/model/store.ts';
 
 export interface Step {
@@ -27,13 +30,15 @@ export interface Incident {
   readonly steps: readonly Step[];
   /** The downtime: the total time for which any gateway did not respond, or Jupyter was failing over. */
   readonly silentMs: number;
+  /** The failovers as the daemon measured them. Recordings of earlier releases have none. */
+  readonly failovers: readonly Failover[];
   /** The number of failures during the incident, including retries. */
   readonly failures: number;
   /** The most entries that an etcd member was behind the leader. */
   readonly lag: number;
 }
 
-/** A fault that was injected into a simulated cluster and has a duration. */
+/** A fault that was injected into a simulated cluster and has a duration, or a gap in a stored incident. */
 export interface Fault {
   readonly seq: Seq;
   readonly sentence: string;
@@ -52,6 +57,7 @@ interface OpenIncident {
   lost: readonly ContainerFacts[];
   readonly steps: Step[];
   readonly downtime: DowntimeMeter;
+  readonly failovers: Map<string, Failover>;
   failures: number;
   lag: number;
 }
@@ -59,10 +65,13 @@ interface OpenIncident {
 class IncidentReader {
   readonly closed: Incident[] = [];
   readonly faults: Fault[] = [];
+  readonly gaps: Fault[] = [];
   readonly #store: Store;
   #next: number;
   #open: OpenIncident | null = null;
   #whole: ClusterFacts | null = null;
+  /** The gap with which the next incident begins. */
+  #gap: { readonly atMs: number; readonly seq: Seq } | null = null;
   #fault: { readonly sentence: string; readonly atMs: number; readonly seq: Seq } | null = null;
 
   constructor(store: Store) {
@@ -77,9 +86,11 @@ class IncidentReader {
       if (entry !== undefined && this.#open !== null && (this.#store.isFailure(entry) || this.#store.againOf(entry) > 0))
         this.#open.failures += 1;
       if (entry?.type === '@inspector.decision') {
-        const { seq, sentence, atMs, isFault, forMs } = entry;
-        if (forMs !== undefined) this.faults.push({ seq, sentence, startMs: atMs, endMs: atMs + forMs });
+        const { seq, sentence, atMs, isFault, forMs, code } = entry;
+        const isGap = code === gapCodes.takeover || code === gapCodes.omitted;
+        if (forMs !== undefined) (isGap ? this.gaps : this.faults).push({ seq, sentence, startMs: atMs, endMs: atMs + forMs });
         if (isFault === true) this.#fault = { ...entry };
+        else if (isGap) this.#gap = this.#open === null ? entry : null;
         else if (this.#open !== null && (this.#open.sentences.length === 0 || atMs - this.#open.startMs <= attributionWindowMs))
           this.#open.sentences.push(sentence);
       } else if (entry?.type === '@inspector.facts' || entry?.type === 'gap') {
@@ -96,20 +107,18 @@ class IncidentReader {
   }
 
   #take(facts: ClusterFacts, atMs: number, seq: Seq): void {
-    const isHealthy =
-      headlineOf(
-        facts,
-        facts.daemons.some(({ leads }) => leads),
-      ).tone === 'good';
+    const isWell = isHealthy(facts);
     if (this.#open === null) {
+      if (this.#gap !== null) this.#open = this.#begin(this.#whole ?? facts, this.#gap.atMs, this.#gap.seq);
       // A cluster that has never been healthy is still starting, which is not an incident.
-      if (!isHealthy && this.#whole !== null) this.#open = this.#begin(this.#whole, atMs, seq);
-      else if (isHealthy) this.#whole = facts;
+      else if (!isWell && this.#whole !== null) this.#open = this.#begin(this.#whole, atMs, seq);
+      else if (isWell) this.#whole = facts;
+      this.#gap = null;
     }
     const open = this.#open;
     if (open === null) return;
     this.#note(open, facts, atMs, seq);
-    if (!isHealthy) return;
+    if (!isWell) return;
     open.steps.push({ what: 'whole', atMs, seq });
     this.closed.push(toIncident(open, atMs, atMs));
     this.#open = null;
@@ -123,11 +132,12 @@ class IncidentReader {
       seq: fault?.seq ?? seq,
       startMs: fault?.atMs ?? atMs,
       before,
-      fault: fault === null ? null : fault.sentence.replace(/^fault: /, ''),
+      fault: this.#gap === null ? (fault?.sentence.replace(/^fault: /, '') ?? null) : takeoverCause,
       sentences: [],
       lost: [],
       steps: fault === null ? [] : [{ what: 'fault', atMs: fault.atMs, seq: fault.seq }],
       downtime: new DowntimeMeter(routeIn(before).epoch),
+      failovers: new Map(),
       failures: 0,
       lag: 0,
     };
@@ -147,6 +157,8 @@ class IncidentReader {
     once('exposed', routeIn(facts).container !== null && routeIn(facts).epoch > routeIn(before).epoch);
     open.lag = Math.max(open.lag, ...Object.values(facts.containers).map(({ etcd }) => etcd.lag ?? 0));
     open.downtime.note(routeStateOf(facts), atMs);
+    const { failover } = facts;
+    if (failover !== undefined && endsDuring(failover, open.startMs, null)) open.failovers.set(keyOfFailover(failover), failover);
   }
 }
 
@@ -163,7 +175,9 @@ function causeOf({ fault, sentences, lost }: OpenIncident): string {
 
 function toIncident(open: OpenIncident, endMs: number | null, nowMs: number): Incident {
   const { seq, startMs, steps, downtime, failures, lag } = open;
-  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs: downtime.totalMs(nowMs), failures, lag };
+  const failovers = [...open.failovers.values()];
+  const silentMs = downtimeOf(failovers, downtime.totalMs(nowMs));
+  return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs, failovers, failures, lag };
 }
 
 const readers = new WeakMap<Store, IncidentReader>();
@@ -178,6 +192,11 @@ function readerOf(store: Store): IncidentReader {
 /** Oldest first. */
 export function faultsOf(store: Store): readonly Fault[] {
   return readerOf(store).faults;
+}
+
+/** The periods that a stored incident lacks, oldest first. */
+export function gapsOf(store: Store): readonly Fault[] {
+  return readerOf(store).gaps;
 }
 
 /** Oldest first. The last incident may be ongoing. */

@@ -1,8 +1,15 @@
-/** The Incidents view: one row per incident, with its downtime, recovery time, timeline and logged events. */
+/** The Incidents view: one row per incident, with its downtime, recovery time, waterfall and logged events. */
 import { memo, useState } from 'react';
 import type { Place } from '#inspector/web/model/place.ts';
 import { incidentsOf, type Incident, type Step } from './incidents.ts';
 import { sayNamed } from './names.ts';
+import { openIncident } from './open-incident.ts';
+import { useStoredIncidents } from './stored-incidents.ts';
+import { Waterfall } from './waterfall.tsx';
+import { withContainerLabels } from '../../domain/container-labels.ts';
+import { keyOfFailover } from '../../domain/failovers.ts';
+import type { Incident as StoredIncident } from '../../domain/incidents.ts';
+import { linkToStored, storedId } from '#inspector/web/stored.ts';
 import { sayCount, sayDuration, sayTime } from '#inspector/web/model/say.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { Mark } from '#inspector/web/parts/icons.tsx';
@@ -25,27 +32,43 @@ const sortColumns = {
 } as const;
 type SortColumn = keyof typeof sortColumns;
 
-function durationMs({ startMs, endMs }: Incident, nowMs: number): number {
+function durationMs({ startMs, endMs }: Pick<Incident, 'startMs' | 'endMs'>, nowMs: number): number {
   return (endMs ?? nowMs) - startMs;
 }
+
+/** Whether a stored incident is, or includes, one of the page's own. */
+const includes = (stored: StoredIncident, { startMs, endMs }: Incident): boolean =>
+  stored.startMs <= (endMs ?? Infinity) && (stored.outcome === 'ongoing' || startMs <= stored.endMs);
+
+const date = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric' });
+const sayWhen = (atMs: number): string => `${date.format(atMs)}, ${sayTime(atMs).slice(0, 8)}`;
 
 export const IncidentsView = memo(function IncidentsView({ moment, place }: { readonly moment: Moment; readonly place: Place }) {
   const { incident: chosen } = place;
   const [order, setOrder] = useState<SortColumn>('startMs');
   const { store } = moment;
-  const sortValue = (incident: Incident): number => (order === 'wholeMs' ? durationMs(incident, store.atMs) : incident[order]);
-  const chronological = incidentsOf(store);
-  const incidents = chronological.toSorted((a, b) => sortValue(b) - sortValue(a));
+  const stored = useStoredIncidents();
+  const own = incidentsOf(store);
+  const earlier = stored.incidents
+    .filter((each) => !own.some((incident) => includes(each, incident)))
+    .map((each) => ({ ...each, silentMs: each.downtimeMs }));
+  const chronological = [...earlier, ...own].toSorted((a, b) => a.startMs - b.startMs);
+  const sortValue = (incident: (typeof chronological)[number]): number =>
+    order === 'wholeMs' ? durationMs(incident, store.atMs) : incident[order];
+  const sorted = chronological.toSorted((a, b) => sortValue(b) - sortValue(a));
+  // The page of a stored incident lists that one first.
+  const incidents = storedId === null ? sorted : sorted.toSorted((a, b) => Number('seq' in b) - Number('seq' in a));
   return (
     <div className="incidents-view">
       <header className="view-head">
         <h2>Incidents</h2>
         <span className="quiet">{sayCount(incidents.length, 'incident')}</span>
+        {stored.problem !== null && <span className="bad">{stored.problem}</span>}
         <span className="grow" />
         <Spark title="Downtime" values={chronological.map(({ silentMs }) => silentMs)} say={sayDuration} />
         <Spark title="Recovery time" values={chronological.map((incident) => durationMs(incident, store.atMs))} say={sayDuration} />
-        <Spark title="Failures" values={chronological.map(({ failures }) => failures)} say={String} />
-        <Spark title="Replication lag" values={chronological.map(({ lag }) => lag)} say={(lag) => sayCount(lag, 'entry', 'entries')} />
+        <Spark title="Failures" values={own.map(({ failures }) => failures)} say={String} />
+        <Spark title="Replication lag" values={own.map(({ lag }) => lag)} say={(lag) => sayCount(lag, 'entry', 'entries')} />
       </header>
       {incidents.length === 0 ? (
         <Empty title="No incident">The cluster has been healthy since it started.</Empty>
@@ -55,6 +78,7 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
           <table className="incidents">
             <thead>
               <tr>
+                {stored.incidents.length > 0 && <th scope="col">ID</th>}
                 {Object.entries(sortColumns).map(([key, title]) => (
                   <th key={key} scope="col" aria-sort={order === key ? 'descending' : 'none'}>
                     <button type="button" className="inline" onClick={() => setOrder(key as SortColumn)}>
@@ -67,9 +91,12 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
               </tr>
             </thead>
             <tbody>
-              {incidents.map((incident) => (
-                <Row key={incident.seq} incident={incident} moment={moment} isOpen={incident.seq === chosen} />
-              ))}
+              {incidents.map((incident) => {
+                if (!('seq' in incident)) return <StoredRow key={`stored ${incident.id}`} incident={incident} />;
+                const id =
+                  stored.incidents.length === 0 ? null : String(stored.incidents.find((each) => includes(each, incident))?.id ?? '–');
+                return <Row key={incident.seq} id={id} incident={incident} moment={moment} isOpen={incident.seq === chosen} />;
+              })}
             </tbody>
           </table>
         </section>
@@ -109,16 +136,49 @@ function Spark({
   );
 }
 
-function Row({ incident, moment, isOpen }: { readonly incident: Incident; readonly moment: Moment; readonly isOpen: boolean }) {
+/** An incident that is not in the page's feed. Its link opens its recording. */
+function StoredRow({ incident }: { readonly incident: StoredIncident }) {
+  const { id, startMs, endMs, outcome, downtimeMs, cause, hostnames, recordingBytes } = incident;
+  return (
+    <tr>
+      <td>{id}</td>
+      <td>{sayWhen(startMs)}</td>
+      <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDuration(downtimeMs)}</td>
+      <td>{outcome === 'recovered' ? sayDuration(endMs - startMs) : outcome === 'ongoing' ? outcome : 'not before the cluster stopped'}</td>
+      <td>
+        <span className="cause">{withContainerLabels(cause, hostnames)}</span>{' '}
+        {recordingBytes === 0 ? (
+          <span className="quiet">(no recording)</span>
+        ) : (
+          <a href={linkToStored(String(id))} aria-label={`Replay incident ${id}`}>
+            Replay
+          </a>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+interface RowProps {
+  /** `null` if the table has no such column. */
+  readonly id: string | null;
+  readonly incident: Incident;
+  readonly moment: Moment;
+  readonly isOpen: boolean;
+}
+
+function Row({ id, incident, moment, isOpen }: RowProps) {
   const { store } = moment;
-  const { seq, startMs, endMs, silentMs, cause, steps } = incident;
+  const { seq, startMs, endMs, silentMs, cause, steps, failovers } = incident;
+  const toggle = (): void => (isOpen ? session.go({ incident: null }) : openIncident(incident, endMs));
   return (
     <tr aria-current={isOpen}>
-      <td>{sayTime(startMs).slice(0, 8)}</td>
+      {id !== null && <td>{id}</td>}
+      <td>{sayWhen(startMs)}</td>
       <td className={silentMs > 0 ? 'bad' : ''}>{silentMs === 0 ? '–' : sayDuration(silentMs)}</td>
       <td>{endMs === null ? `${sayDuration(durationMs(incident, store.atMs))}, ongoing` : sayDuration(endMs - startMs)}</td>
       <td>
-        <button type="button" className="inline cause" aria-expanded={isOpen} onClick={() => session.go({ incident: isOpen ? null : seq })}>
+        <button type="button" className="inline cause" aria-expanded={isOpen} onClick={toggle}>
           <Mark tone={endMs === null ? 'bad' : 'plain'} size={10} /> {sayNamed(store, { seq, sentence: cause })}
         </button>
         <ol className="steps">
@@ -134,12 +194,13 @@ function Row({ incident, moment, isOpen }: { readonly incident: Incident; readon
             </li>
           ))}
         </ol>
+        {isOpen && failovers.map((failover) => <Waterfall key={keyOfFailover(failover)} failover={failover} atMs={moment.atMs} />)}
         {isOpen && (
           <ol className="detail-list course">
             {storyOf(store)
               .filter(({ line }) => line.seq >= seq && line.atMs <= (endMs ?? Infinity))
               .map(({ line }) => (
-                <li key={line.seq}>
+                <li key={line.seq} className={line.seq <= moment.seq ? 'reached' : ''}>
                   <span className="quiet">+{sayDuration(line.atMs - startMs)}</span>{' '}
                   <button type="button" className="inline" onClick={() => session.travel(line.seq)}>
                     {sayNamed(store, line)}

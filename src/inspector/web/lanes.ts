@@ -5,7 +5,7 @@ import { routeIn, type ClusterFacts } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
-import { faultsOf, incidentsOf } from './incidents.ts';
+import { faultsOf, gapsOf, incidentsOf } from './incidents.ts';
 import { sayNamed } from './names.ts';
 import { toneOfNode } from './node-tone.ts';
 
@@ -29,6 +29,7 @@ export function lanesOf(store: Store): readonly Lane[] {
       }),
     },
     ...(faultsOf(store).length > 0 ? [{ name: 'Faults', spans: faultSpans(store) }] : []),
+    ...(gapsOf(store).length > 0 ? [{ name: 'Gaps', spans: gapSpans(store) }] : []),
     { name: 'Leader', spans: leaderSpans(store) },
     { name: 'Term', spans: ofCluster(({ leader }) => leader?.raftTerm ?? null) },
     { name: 'Epoch', spans: ofCluster((facts) => (routeIn(facts).epoch === 0 ? null : String(routeIn(facts).epoch))) },
@@ -37,6 +38,9 @@ export function lanesOf(store: Store): readonly Lane[] {
       .map((container) => ({ name: labelOf(container), spans: slotSpans(store, container.slot, labelOf(container)) })),
   ];
 }
+
+const gapSpans = (store: Store): Span[] =>
+  gapsOf(store).map(({ startMs, endMs }) => ({ startMs, endMs, tone: 'idle', word: 'not recorded' }));
 
 /** Returns the spans of faults that have a duration. If a fault starts during another, the span from then on names both. */
 function faultSpans(store: Store): Span[] {

@@ -7,6 +7,7 @@ import { ClusterView } from './cluster.tsx';
 import { IncidentsView } from './incidents.tsx';
 import { LabView } from './lab.tsx';
 import { displayHooks } from './display-hooks.ts';
+import { openRecordedIncident } from './open-incident.ts';
 import './cluster.css';
 import './lab.css';
 
@@ -16,6 +17,7 @@ const hasCluster = (hello: HelloMessage, store: Store): boolean => hello.source 
 openPage({
   displayHooks,
   title: 'Regent inspector',
+  onHistory: openRecordedIncident,
   firstViews: [
     { name: 'cluster', title: 'Cluster', isFor: hasCluster, Component: ClusterView },
     { name: 'nodes', title: 'Nodes', isFor: isLab, needsHeight: true, Component: LabView },

@@ -6,13 +6,16 @@ import { createServer, type RequestListener } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { openRecording, recordingLines } from '#inspector/recording.ts';
 import { makeKeyPair } from '../../../src/adapters/ssh/key-ring.ts';
 import { makeTlsAuthority } from '../../../src/adapters/tls/authority.ts';
 import { report } from '../../../src/cli/commands/report.ts';
+import { recordingStartIn } from '../../../src/cli/report/incident.ts';
 import { passwordsIn, passwordsOf, redact } from '../../../src/cli/report/redact.ts';
 import { createOutput } from '../../../src/util/output.ts';
 import { assertSections, missingFrom } from '../../report.ts';
 import { tracesIn } from '../../rig/find-secrets.ts';
+import { makeFeed, manualClock } from '../inspector/parts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'regent-report-'));
 process.env['XDG_CACHE_HOME'] = folder;
@@ -33,11 +36,11 @@ async function printed(options: Record<string, unknown>, path = '-'): Promise<st
   return text;
 }
 
-async function withDaemon<T>(respond: RequestListener, work: (socket: string) => Promise<T>): Promise<T> {
+async function withDaemon<T>(respond: RequestListener, work: (socket: string) => Promise<T>, history = {}): Promise<T> {
   const socket = join(folder, `${(files += 1)}.sock`);
   const server = createServer((request, response) =>
     /^\/v1\/(status|history)$/.test(request.url ?? '')
-      ? response.end('{"name":"ops","decisions":[],"failovers":[]}')
+      ? response.end(JSON.stringify({ name: 'ops', decisions: [], failovers: [], ...history }))
       : respond(request, response),
   );
   await once(server.listen(socket), 'listening');
@@ -161,6 +164,25 @@ test('a log that stalls keeps its lines, and a route that an earlier release lac
   assertSections(text, { history: /^No failover of ops/, 'daemon log': /^last words/ });
   for (const reason of [/daemon log: no answer within 3 s/, /settings: .*earlier release.* Upgrade/, /doctor: .*not checked/])
     assert.match(missingFrom(text), reason);
+});
+
+test('the latest incident is described, and its recording opens from the report without its secrets', async () => {
+  const feed = makeFeed(manualClock());
+  feed.append({ type: '@inspector.decision', sentence: 'cannot reach "http://me:hunter@proxy:1"' });
+  const incidents = [6, 7].map((id) => ({ id, startMs: 0, cause: `cause ${id}`, hostnames: {}, downtimeMs: 0, recordingBytes: 1 }));
+  const path = join(folder, 'incident.txt');
+  await withDaemon(
+    ({ url }, response) =>
+      url === '/v1/history/recording?id=7' ? response.end([...(recordingLines(feed) ?? [])].join('')) : response.writeHead(404).end(),
+    (socket) => printed({ socket }, path),
+    { incidents },
+  );
+  const text = readFileSync(path, 'utf8');
+  assertSections(text, { history: /Z +7 +degraded .*cause 7/, 'latest incident': /^\{"id":7.*\n\S+Z cannot reach/ });
+  assert.doesNotMatch(text, /hunter/);
+  const { state } = await openRecording(path, undefined, await recordingStartIn(path));
+  assert.equal(state.decisions[0]?.sentence.startsWith('cannot reach "http://[redacted]@proxy'), true);
+  await assert.rejects(recordingStartIn(file('Regent report of 2030')), { code: 'REGENT_USAGE', message: /has no recording/ });
 });
 
 test('with every host unreachable, the report has the values of the file, and says what is missing', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FailoverStore } from '../../../src/daemon/history/store.ts';
-import { FailoverTracker } from '../../../src/daemon/history/tracker.ts';
+import { FailoverTracker } from '../../../src/inspector/failovers/tracker.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import { historyCapacity, type Failover } from '../../../src/domain/failovers.ts';
 import { Queues } from '../../../src/domain/queues.ts';

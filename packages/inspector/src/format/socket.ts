@@ -41,6 +41,8 @@ export interface HelloMessage {
   readonly routine?: readonly string[];
   /** Whether the viewer resumes after its `since`. If so, it receives the events that it missed instead of a frame. */
   readonly resumed: boolean;
+  /** Present if `/recordings` lists stored recordings. */
+  readonly hasArchive?: true;
   /** The controls of a demo. Absent for other sources. */
   readonly demo?: DemoFacts;
 }

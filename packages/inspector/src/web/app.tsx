@@ -10,6 +10,7 @@ import { Empty } from './parts/virtual.tsx';
 import { Welcome } from './parts/welcome.tsx';
 import { useSession, type Connection } from './session.ts';
 import { sayAgo, sayTime } from './model/say.ts';
+import { storedId } from './stored.ts';
 import { switchTheme, theme } from './theme.ts';
 import { plugin } from './plugin.ts';
 import { chosenView, loadViews, viewsNow } from './views.ts';
@@ -67,6 +68,11 @@ export function App() {
           ))}
         </div>
         <span className="grow" />
+        {storedId !== null && (
+          <a className="button" href="./">
+            Live view
+          </a>
+        )}
         <span className={`pill ${tone}`}>
           <Mark tone={tone} size={10} />
           {word}
@@ -100,7 +106,7 @@ export function App() {
         </div>
       </header>
       <main>
-        {moment.isLive || connection === 'recording' ? (
+        {connection === 'recording' ? null : moment.isLive ? (
           <Welcome />
         ) : (
           <aside className="past-banner" aria-label="Selected moment">

@@ -6,7 +6,9 @@ import { ringSize, type RecordingLine, type ServerMessage, type ViewerMessage } 
 import { answered, answerThrough } from './control.ts';
 import { commandThrough, demoAnswered, greetDemo } from './demo.ts';
 import { Store } from './model/store.ts';
+import { plugin } from './plugin.ts';
 import { session } from './session.ts';
+import { feedUrl } from './stored.ts';
 
 const initialBackoffMs = 250;
 const maxBackoffMs = 4_000;
@@ -28,6 +30,8 @@ let historyRun: string | null = null;
 /** The oldest sequence number on the server. The server compacts routine events, so its history can reach further back than the page's. */
 let serverOldestSeq = 0;
 let readAtMs = 0;
+/** Whether the last load left the store enough room that reloading it, whenever it overflows, is rare. */
+let hasRoom = true;
 
 const sendMessage = (message: ViewerMessage): void => {
   if (socket?.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
@@ -37,7 +41,7 @@ answerThrough(sendMessage);
 commandThrough(sendMessage);
 
 export function connect(): void {
-  const address = new URL('feed', location.href);
+  const address = feedUrl('feed');
   address.protocol = location.protocol === 'https:' ? 'wss:' : 'ws:';
   address.hash = '';
   if (session.hello !== null) {
@@ -114,6 +118,8 @@ function take(message: ServerMessage, missed: number): void {
     case 'beat':
       session.hear(message.nowMs);
       serverOldestSeq = message.oldestSeq;
+      // Polling would otherwise push the summarized hours out of an open page.
+      if (hasRoom && session.isLive && !document.hidden) reloadIfShorter();
       break;
     case 'demo.speed':
     case 'demo.faults':
@@ -126,8 +132,10 @@ function take(message: ServerMessage, missed: number): void {
   }
 }
 
-/** When the user leaves the live view, reloads the history if the server has older events than the page. */
-session.onPast = (): void => {
+session.onPast = reloadIfShorter;
+
+/** Reloads the history if the server has older events than the page. */
+function reloadIfShorter(): void {
   const { entries } = session.store;
   const oldestSeq = entries.at(entries.first)?.seq ?? 0;
   if (
@@ -137,7 +145,7 @@ session.onPast = (): void => {
     performance.now() - readAtMs > minReloadIntervalMs
   )
     void loadHistory();
-};
+}
 
 /**
  * Resolves after the next paint, so that the live state shows before the slow history load blocks the thread. A hidden page never paints.
@@ -158,7 +166,7 @@ async function loadHistory(): Promise<void> {
   waiting = [];
   session.readingPast = true;
   try {
-    const response = await fetch(new URL('recording', location.href), { credentials: 'same-origin' });
+    const response = await fetch(feedUrl('recording'), { credentials: 'same-origin' });
     if (!response.ok) throw new Error(`the server answered ${response.status}`);
     // A recording does not grow, so the store holds all of it, up to a limit for the browser's memory.
     const capacity = hello.live ? ringSize : Math.min(maxRecordedEvents, Math.max(ringSize, hello.newestSeq - hello.oldestSeq + 2));
@@ -170,7 +178,9 @@ async function loadHistory(): Promise<void> {
       if (message.type === 'events') for (const event of message.events) store.add(event);
       else if (message.type === 'frame' && message.seq > store.seq) store.frame(message, message.seq - store.seq);
     }
+    hasRoom = store.entries.end < capacity * 0.75;
     session.begin(store);
+    plugin.onHistory();
     const { moment } = session.place;
     if (moment !== null && moment < (store.entries.at(store.entries.first)?.seq ?? 0))
       session.say('That moment is no longer retained. Showing the oldest one.');

@@ -1,4 +1,5 @@
 /** All keyboard shortcuts, in one table that drives both the listener and the help dialog. */
+import { playback } from './playback.ts';
 import { session } from './session.ts';
 import { zoomTime } from './time-span.ts';
 import { switchTheme } from './theme.ts';
@@ -32,6 +33,7 @@ const keys: readonly Key[] = [
     does: 'Pause or go live',
     act: () => session.travel(session.isLive ? session.store.seq : null),
   },
+  { keys: ['k'], shown: ['K'], does: 'Play or pause the visible range', act: () => playback.toggle() },
   {
     keys: ['p'],
     shown: ['P'],

@@ -23,9 +23,11 @@ export interface Plugin {
   readonly firstViews: readonly View[];
   readonly lastViews: readonly View[];
   readonly displayHooks: DisplayHooks;
+  /** Called when the history has been loaded into the session's store. */
+  readonly onHistory: () => void;
 }
 
-export const plugin = { title: 'XState inspector', firstViews: [] as readonly View[], lastViews: [] as readonly View[] };
+export const plugin: Omit<Plugin, 'displayHooks'> = { title: 'XState inspector', firstViews: [], lastViews: [], onHistory: () => {} };
 
 /** Call this once, before the first render. */
 export function plugIn({ displayHooks: own, ...rest }: Partial<Plugin>): void {

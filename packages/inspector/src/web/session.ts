@@ -29,6 +29,8 @@ export class Session {
   /** The toast's text, for errors and status messages. Screen readers announce it. */
   notice = '';
   place: Place;
+  /** A selected time between two events, which refines the selected moment. */
+  cursor: { readonly seq: Seq; readonly atMs: number } | null = null;
   /** The URL fragment as this object last read or wrote it. */
   #hash = location.hash;
   dialog: 'help' | 'export' | 'control' | 'search' | null = null;
@@ -86,7 +88,7 @@ export class Session {
   #write(place: Place, how: 'pushState' | 'replaceState'): void {
     const hash = sayPlace(place);
     // A redundant history entry would also cancel a navigation that is in progress.
-    if (hash !== location.hash) history[how](null, '', hash === '' ? location.pathname : hash);
+    if (hash !== location.hash) history[how](null, '', hash === '' ? `${location.pathname}${location.search}` : hash);
     this.#hash = location.hash;
   }
 
@@ -145,6 +147,7 @@ export class Session {
     const before = this.place;
     this.place = { ...this.place, ...change };
     if (this.hello !== null) this.place = placeIn(this.place, this.hello.run);
+    if (this.cursor?.seq !== this.place.moment) this.cursor = null;
     if (wasLive && !this.isLive) this.onPast();
     const { view, actor, moment } = this.place;
     const isJump = view !== before.view || actor !== before.actor || wasLive !== this.isLive || (moment !== before.moment && !isStep);
@@ -172,7 +175,17 @@ export class Session {
 
   /** Selects the moment right after an event. `null` selects the live view. */
   travel(seq: Seq | null, isStep = false): void {
+    this.cursor = null;
     this.go({ moment: seq, span: this.#spanWith(seq) }, isStep);
+  }
+
+  /** Selects a time, which shows the state after the last event before it. */
+  seek(atMs: number, change: Partial<Place> = {}): void {
+    this.#follow();
+    const { store } = this;
+    const seq = store.entries.at(store.positionAt(atMs))?.seq ?? store.seq;
+    this.cursor = { seq, atMs };
+    this.go({ ...change, moment: seq }, true);
   }
 
   /** The zoomed range after a move: it is centred on a moment that lies outside it, and reset if that is the live view. */
@@ -284,9 +297,9 @@ export class Session {
     const position = store.positionOf(moment);
     const entry = store.entries.at(position);
     const former = this.#moment as Moment | undefined;
-    if (former !== undefined && !former.isLive && former.store === store && former.position === position && entry?.seq === former.seq)
-      return former;
-    return { store, position, seq: entry?.seq ?? moment, atMs: entry?.atMs ?? store.atMs, isLive: false };
+    const atMs = this.cursor?.atMs ?? entry?.atMs ?? store.atMs;
+    const isSame = former?.isLive === false && former.store === store && former.position === position && former.atMs === atMs;
+    return isSame && entry?.seq === former.seq ? former : { store, position, seq: entry?.seq ?? moment, atMs, isLive: false };
   }
 
   /** Whether an event involves the named actor or its descendants. Names, unlike session ids, keep a link valid in another run. */

@@ -4,6 +4,7 @@ import { ControlDialog } from './control-dialog.tsx';
 import { keyTable } from '../keys.ts';
 import { sayTime } from '../model/say.ts';
 import { session } from '../session.ts';
+import { feedUrl } from '../stored.ts';
 import { Modal } from './modal.tsx';
 import { SearchDialog } from './search-dialog.tsx';
 
@@ -49,7 +50,7 @@ function HelpDialog() {
 function ExportDialog() {
   const { moment } = session;
   const [what, setWhat] = useState<'moment' | 'ring'>(moment.isLive ? 'ring' : 'moment');
-  const address = new URL('recording', location.href);
+  const address = feedUrl('recording');
   address.hash = '';
   address.searchParams.set('download', '');
   if (what === 'moment') address.searchParams.set('at', String(moment.seq));

@@ -9,9 +9,11 @@ import { sayAgo, sayCount, sayDuration, sayTime } from '../model/say.ts';
 import { sayEventType } from '../model/waiting.ts';
 import type { Entry, Store } from '../model/store.ts';
 import type { Moment } from '../model/moment.ts';
+import { playback } from '../playback.ts';
 import { session } from '../session.ts';
 import { theme } from '../theme.ts';
 import { Back, First, Forth, Link } from './icons.tsx';
+import { PlayControls } from './play-controls.tsx';
 import { TimeStrip } from './time-strip.tsx';
 
 /** The smallest window in which the lanes are open by default. In a smaller one they would crowd out the view. */
@@ -85,6 +87,7 @@ export const TimeBar = memo(function TimeBar({
         >
           {session.connection === 'recording' ? 'End' : 'Live'}
         </button>
+        {(!moment.isLive || session.connection === 'recording') && <PlayControls />}
         {span !== null && (
           <button type="button" className="button" onClick={() => session.go({ span: null })} title="Reset zoom (double click)">
             <span>
@@ -123,7 +126,7 @@ export const TimeBar = memo(function TimeBar({
         )}
       </div>
       <div className="time-now">
-        <strong>{sayTime(moment.isLive ? moment.atMs : (entry?.atMs ?? moment.atMs))}</strong>
+        <strong>{sayTime(moment.atMs)}</strong>
         <span>
           {moment.isLive ? (
             session.readingPast ? (
@@ -141,7 +144,7 @@ export const TimeBar = memo(function TimeBar({
       </div>
       <TimeStrip moment={moment} span={span} filter={filter} theme={theme()} hasLanes={hasMore} />
       <p className="unseen" aria-live="polite">
-        {moment.isLive ? 'Live' : `${sayTime(moment.atMs)}: ${sayEntry(entry, store)}`}
+        {moment.isLive ? 'Live' : playback.isPlaying ? 'Playing' : `${sayTime(moment.atMs)}: ${sayEntry(entry, store)}`}
       </p>
     </section>
   );

@@ -1,0 +1,130 @@
+/**
+ * Turns a stored incident into one feed. Its parts may come from several daemons, each with its own sequence numbers and actor ids. A gap
+ * between two parts becomes ordinary events, so that the result is a plain recording, which earlier releases open too.
+ */
+import { deflated } from '#inspector/deflated.ts';
+import { createFeed, type Feed, type NewEvent } from '#inspector/feed.ts';
+import type { FeedEvent, Json, KeyFrame, MachineDefinition, RecordingHeader } from '#inspector/feed-format.ts';
+import { emptyState, frameOf } from '#inspector/feed-state.ts';
+import type { Incident } from '../../domain/incidents.ts';
+import { clusterIn, gapCodes } from '../../inspector/facts.ts';
+import { isQuiet } from '../../inspector/health.ts';
+import { linesIn } from './chunks.ts';
+
+/** How long before an incident the state that the lost daemon last stored is shown. */
+const baselineLeadMs = 1_000;
+
+export async function replayOf(incident: Incident, stored: Buffer): Promise<Feed | null> {
+  let joined: JoinedFeed | undefined;
+  let header: RecordingHeader | undefined;
+  const definitions: MachineDefinition[] = [];
+  for await (const line of linesIn(stored)) {
+    if (line.type === 'recording') header = line;
+    else if (line.type === 'definition') definitions.push(line.definition);
+    else if (line.type !== 'frame') joined?.add(line);
+    else if (header !== undefined && joined !== undefined) joined.resumeAt(header, line);
+    else if (header !== undefined) joined = begin(incident, header, line);
+  }
+  for (const definition of definitions) joined?.feed.define(definition);
+  return joined?.feed ?? null;
+}
+
+function begin(incident: Incident, header: RecordingHeader, frame: KeyFrame): JoinedFeed {
+  const atMs = incident.startMs - baselineLeadMs;
+  if (incident.hasGap && frame.atMs >= incident.startMs && !isQuiet(frame.facts)) {
+    // The lost daemon left nothing, as one of an earlier release does.
+    const joined = new JoinedFeed(incident, { ...header, run: '' }, frameOf({ ...emptyState(), atMs }));
+    joined.resumeAt(header, frame);
+    return joined;
+  }
+  // A part without events is a healthy state, which held until the incident began.
+  return new JoinedFeed(incident, header, header.fromSeq === header.toSeq ? { ...frame, atMs, decisions: [] } : frame);
+}
+
+class JoinedFeed {
+  readonly feed: Feed;
+  readonly #startMs: number;
+  #run: string;
+  #part = 1;
+  /** The current part's first sequence number, and what is added to it and the later ones. */
+  #firstSeq = 0;
+  #seqOffset = 0;
+  /** Is added to the current part's times, if its host's clock was behind the previous one. */
+  #timeOffsetMs = 0;
+
+  constructor({ id, startMs }: Incident, header: RecordingHeader, frame: KeyFrame) {
+    this.#run = header.run;
+    this.#startMs = startMs;
+    this.feed = createFeed({
+      clock: { now: () => frame.atMs, after: () => () => {} },
+      run: `incident-${id}-${header.run}`,
+      title: `${header.title}: incident ${id}`,
+      source: header.source,
+      keep: Infinity,
+      pack: deflated,
+      from: { frame, startedMs: frame.atMs },
+    });
+  }
+
+  add(event: FeedEvent): void {
+    if (this.#part === 1) return this.feed.replay(event);
+    const { causeSeq = 0, ...rest } = this.#renamed(event) as FeedEvent & { readonly causeSeq?: number };
+    const cause = causeSeq > this.#firstSeq && { causeSeq: causeSeq + this.#seqOffset };
+    this.feed.replay({ ...rest, ...cause, seq: event.seq + this.#seqOffset, atMs: event.atMs + this.#timeOffsetMs } as FeedEvent);
+  }
+
+  /** Marks a gap, and then replaces the state with the frame's. */
+  resumeAt({ run }: RecordingHeader, original: KeyFrame): void {
+    const { state } = this.feed;
+    const isTakeover = run !== this.#run;
+    this.#run = run;
+    this.#part += 1;
+    this.#timeOffsetMs = Math.max(0, state.atMs - original.atMs);
+    const frame = this.#renamed(original);
+    const toMs = frame.atMs + this.#timeOffsetMs;
+    const fromMs = Math.min(toMs, Math.max(state.atMs, this.#startMs));
+
+    const gap = isTakeover
+      ? { code: gapCodes.takeover, sentence: 'the active daemon stopped, so nothing is recorded until another one takes over' }
+      : { code: gapCodes.omitted, sentence: 'a part of this long incident is not recorded' };
+    this.#append({ type: '@inspector.decision', ...gap, severity: 'warning', forMs: toMs - fromMs }, fromMs);
+    const facts = clusterIn(state);
+    if (isTakeover && facts !== null) {
+      const changes = facts.daemons.map((_, index) => [['daemons', index, 'leads'], false] as const);
+      this.#append({ type: '@inspector.facts', changes }, fromMs);
+    }
+    // A standby logs what it does to fence a lost leader.
+    for (const { sessionId: _actor, causeSeq: _cause, ...decision } of frame.decisions)
+      if (decision.atMs > fromMs) this.#append(decision, Math.min(toMs, decision.atMs));
+
+    this.#replaceActors(frame, toMs);
+    this.#append({ type: '@inspector.facts', changes: [[[], frame.facts]] }, toMs);
+    this.#firstSeq = frame.seq;
+    this.#seqOffset = state.seq - frame.seq;
+  }
+
+  #replaceActors({ actors }: KeyFrame, atMs: number): void {
+    for (const { sessionId, rootId, snapshot } of [...this.feed.state.actors.values()].reverse())
+      if (snapshot.status === 'active')
+        this.#append({ type: '@xstate.snapshot', sessionId, rootId, eventType: 'xstate.stop', changes: [[['status'], 'stopped']] }, atMs);
+    for (const { snapshot, timers, createdSeq: _seq, createdMs: _created, sinceMs: _since, last: _last, ...identity } of actors) {
+      if (snapshot.status !== 'active') continue;
+      const { sessionId, rootId } = identity;
+      const changes = [[[], snapshot as unknown as Json]] as const;
+      this.#append({ type: '@xstate.actor', ...identity }, atMs);
+      this.#append(
+        { type: '@xstate.snapshot', sessionId, rootId, eventType: 'xstate.init', changes, timersSet: Object.values(timers) },
+        atMs,
+      );
+    }
+  }
+
+  #append(event: NewEvent, atMs: number): void {
+    this.feed.replay({ ...event, seq: this.feed.state.seq + 1, atMs } as FeedEvent);
+  }
+
+  /** Every process counts its actors from `x:0`. The ids also occur in snapshots and facts. */
+  #renamed<T>(value: T): T {
+    return JSON.parse(JSON.stringify(value).replaceAll(/(?<=[:,[])"(x:\d+)"/g, `"${this.#part}/$1"`)) as T;
+  }
+}

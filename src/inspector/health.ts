@@ -1,0 +1,30 @@
+/** The definition of a healthy cluster. The daemon and the page share it, so that they agree on when an incident begins and ends. */
+import { clusterIn, type ClusterFacts } from './facts.ts';
+
+/** Whether the daemon is subscribed to the Mesos master and receives its heartbeats. */
+export function isHeard({ masters }: ClusterFacts): boolean {
+  const path = masters.state.split('.');
+  // `hearing` is the healthy child state of `subscribed`. A path that ends in `subscribed` is healthy too.
+  return path.includes('subscribed') && ['subscribed', 'hearing'].includes(path.at(-1) ?? '');
+}
+
+export function isHealthy(facts: ClusterFacts): boolean {
+  const { whole, size, containers, daemons, gateways = [], storage } = facts;
+  // `whole` follows the membership statechart, which learns of a lost container slightly later, so count the members too.
+  const members = Object.values(containers).filter(({ phase }) => phase === 'member');
+  return (
+    whole &&
+    members.length === size &&
+    members.every(({ etcd }) => etcd.healthy) &&
+    daemons.some(({ leads }) => leads) &&
+    gateways.every(({ answers }) => answers) &&
+    storage !== 'unavailable' &&
+    isHeard(facts)
+  );
+}
+
+/** Whether the feed may summarize a period with these facts. */
+export function isQuiet(facts: object | null): boolean {
+  const cluster = clusterIn({ facts });
+  return cluster !== null && isHealthy(cluster);
+}

@@ -1,0 +1,10 @@
+/** The list of incidents, the cluster's last healthy state, or the recording of the incident with this id. */
+export type IncidentRecord = 'index' | 'baseline' | number;
+
+/** Encrypted and authenticated records in the infra etcd, which outlive `down`. */
+export interface IncidentStore {
+  /** Resolves to `null` if the record is absent. @throws {RegentError} `REGENT_STORE_CORRUPT` if no daemon of this cluster wrote it */
+  readIncidentRecord(record: IncidentRecord): Promise<Buffer | null>;
+  /** Writes atomically, and only for the active daemon. `null` deletes a record. */
+  writeIncidentRecords(records: ReadonlyMap<IncidentRecord, Buffer | null>): Promise<void>;
+}

@@ -1,0 +1,79 @@
+/** Stored incidents of a simulated cluster, in the page of a daemon that did not see them. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import axe from 'axe-core';
+import type { Browser } from 'playwright-core';
+import type { Failover } from '../../src/domain/failovers.ts';
+import { until } from '../deadline.ts';
+import { RecordedSite } from '../sim/recorded-site.ts';
+import { replayIncident } from './replay-incident.ts';
+import { openBrowser, Visitor } from './visitor.ts';
+
+const viewport = { width: 1280, height: 760 };
+let browser: Browser;
+let site: RecordedSite;
+let url: string;
+let failovers: readonly Failover[];
+
+before(async () => {
+  await using earlier = await RecordedSite.start(1);
+  earlier.strike('kill-leader');
+  await earlier.settle();
+  const boot = earlier.cutPower();
+  await earlier.pass(15_000);
+  boot();
+  await earlier.settle();
+  failovers = earlier.failovers;
+  [browser, site] = await Promise.all([openBrowser(), RecordedSite.start(2, earlier.store, earlier.now())]);
+  url = await site.serve();
+  site.keepAlive();
+});
+after(async () => {
+  await browser?.close();
+  await site?.[Symbol.asyncDispose]();
+});
+
+test('the Incidents view lists earlier incidents, and one opens zoomed, with its waterfall, and plays', async () => {
+  await using visitor = await Visitor.open(browser, url, { viewport });
+  const { page } = visitor;
+  await visitor.show('Incidents');
+  await page.getByRole('link', { name: 'Replay incident 1' }).click();
+  await replayIncident(visitor, failovers[0] ?? assert.fail());
+  await page.getByRole('link', { name: 'Live view' }).click();
+  await page.getByText('Connected').waitFor();
+});
+
+test('playback is slow, and a step pauses it', async () => {
+  await using visitor = await Visitor.open(browser, `${url}&recording=1`, { viewport, reducedMotion: 'reduce' });
+  const { page } = visitor;
+  await page.getByRole('button', { name: /^Election/ }).click();
+  await page.evaluate(axe.source);
+  assert.deepEqual(await page.evaluate('axe.run().then(({ violations }) => violations.map(({ id }) => id))'), []);
+  const shownMs = async (): Promise<number> => Date.parse(`2000-01-01T${await visitor.text('.time-now strong')}Z`);
+  const [fromMs, startedMs] = [await shownMs(), performance.now()];
+  await page.getByLabel('Playback speed').selectOption('0.02');
+  await page.getByRole('button', { name: 'Play', exact: true }).click();
+  await until('the time advances', async () => (await shownMs()) > fromMs + 5);
+  assert.ok((await shownMs()) - fromMs <= (performance.now() - startedMs) * 0.02 + 1);
+  await page.getByRole('button', { name: 'Next event' }).click();
+  await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+  assert.equal(new URL(page.url()).search, '?recording=1');
+  visitor.assertClean();
+});
+
+test("the power cut of the active daemon's host shows its gap, and its failover plays", async () => {
+  await using visitor = await Visitor.open(browser, `${url}&recording=2`, { viewport });
+  await visitor.page.locator('.lane', { hasText: 'Gaps' }).locator('.block').waitFor();
+  await visitor.page.locator('.course').getByText('nothing is recorded').waitFor();
+  await replayIncident(visitor, failovers[1] ?? assert.fail());
+});
+
+test('a recording needs the token, and an unknown one gets a clear answer', async () => {
+  const { origin, searchParams } = new URL(url);
+  const headers = { authorization: `Bearer ${searchParams.get('token')}` };
+  for (const path of ['/recordings', '/recording?recording=1']) assert.equal((await fetch(`${origin}${path}`)).status, 401);
+  for (const id of ['3', 'index', '']) {
+    const response = await fetch(`${origin}/?recording=${id}`, { headers });
+    assert.deepEqual([response.status, /not stored/.test(await response.text())], [404, true]);
+  }
+});
