@@ -61,11 +61,11 @@ test('a failover and a lost follower are replayed after a restart of the cluster
 test('the phases show what each kind of failover waited for, and add up to its downtime', async () => {
   for (let seed = 1; seed <= (isFullRun ? 10 : 1); seed += 1) {
     await using site = await RecordedSite.start(seed);
+    const killedMs = site.now();
     for (const fault of ['kill-leader', 'kill-jupyter', 'move-leader']) {
       site.strike(fault);
       await site.settle();
     }
-    const faultMs = site.now();
     site.partition(site.leader);
     await site.pass(10_000);
     const [killed, restart, , partition] = site.failovers.map((failover) => {
@@ -76,7 +76,7 @@ test('the phases show what each kind of failover waited for, and add up to its d
     assert.ok(killed && killed.electionMs > 0 && killed.jupyterMs > 0 && killed.routeMs > 0 && killed.fencingMs < fencingDelayMs, all);
     assert.ok(restart?.kind === 'restart' && restart.electionMs <= 2 && restart.jupyterMs > restart.downtimeMs / 2, all);
     assert.ok(partition && partition.fencingMs >= fencingDelayMs - 100, all);
-    assert.ok((partition.detectionMs ?? -1) >= partition.atMs - faultMs, 'the detection time is an upper bound');
+    assert.ok((killed.detectionMs ?? -1) >= killed.atMs - killedMs, 'the detection time is an upper bound');
   }
 });
 

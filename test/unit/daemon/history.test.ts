@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Sightings } from '../../../src/daemon/history/sightings.ts';
 import { FailoverStore } from '../../../src/daemon/history/store.ts';
 import { FailoverTracker } from '../../../src/inspector/failovers/tracker.ts';
 import { createEvent } from '../../../src/domain/events/catalog.ts';
 import { historyCapacity, type Failover } from '../../../src/domain/failovers.ts';
 import { Queues } from '../../../src/domain/queues.ts';
+import type { EtcdCluster } from '../../../src/ports/etcd-cluster.ts';
 import { memorySecrets } from '../../memory-secrets.ts';
 
 const host = (taskId: string): Failover['from'] => ({ taskId, agent: null });
@@ -59,6 +61,29 @@ test("a new daemon counts the downtime from its gateway's first failed probe", (
   const tracker = new FailoverTracker();
   tracker.resume({ epoch: 1, container: 'a' }, host('a'), 1_000);
   assert.partialDeepStrictEqual(moveToB(tracker, 4_000), { atMs: 1_000, downtimeMs: 3_500, isLowerBound: true });
+});
+
+test("detection counts from the old leader's last successful probe, and a restart's from Jupyter's", async () => {
+  let nowMs = 100;
+  const sightings = new Sightings(() => nowMs);
+  const statuses = (nodes: readonly { taskId: string }[]) => Promise.resolve(nodes.map(({ taskId }) => ({ taskId, memberId: '1', leaderId: '1' })));
+  const poll = (taskId: string) => sightings.observing({ statuses } as unknown as EtcdCluster).statuses([{ taskId, address: '' }], 0);
+  const tracker = new FailoverTracker(sightings.lastSeen);
+  tracker.resume({ epoch: 1, container: 'a' }, host('a'), 0);
+  tracker.noteRoute({ epoch: 1, container: 'a', isServed: true }, null, 0);
+  sightings.noteJupyter();
+  nowMs = 700;
+  await poll('a');
+  nowMs = 990;
+  await poll('b');
+  assert.partialDeepStrictEqual(moveToB(tracker, 1_000), { detectionMs: 300, downtimeMs: 500 });
+
+  tracker.noteRoute({ epoch: 4, container: null, isServed: false }, null, 2_000);
+  // The gateway answers a queued probe as soon as the route has opened.
+  nowMs = 2_400;
+  sightings.noteJupyter();
+  const restart = tracker.noteRoute({ epoch: 5, container: 'b', isServed: true }, null, 2_400);
+  assert.partialDeepStrictEqual(restart, { kind: 'restart', detectionMs: 1_900 });
 });
 
 const entry = (epoch: number): Failover => ({ ...moveToB(servingTracker(), epoch), epoch });
