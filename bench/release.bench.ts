@@ -51,8 +51,10 @@ export default async function measure(): Promise<readonly Row[]> {
   return (Object.keys(subjects) as Subject[]).flatMap((subject): Row[] => {
     const [before, now] = [previous.samples[subject], current.samples[subject]];
     const slowdown = median(now) / median(before);
-    const format = (samples: number[]): string => 
-      subject === 'memory' || subject === 'idle' ? `${median(samples).toFixed(1)} ${subject === 'idle' ? 'ms' : 'MiB'}` : spread(samples).text;
+    const format = (samples: number[]): string =>
+      subject === 'memory' || subject === 'idle'
+        ? `${median(samples).toFixed(1)} ${subject === 'idle' ? 'ms' : 'MiB'}`
+        : spread(samples).text;
     return [
       { what: `${subjects[subject]}: 0.4.0`, measured: format(before) },
       { what: 'The same now', measured: format(now), ratio: 1 / slowdown, figure: [`release.${subject}`, slowdown] },

@@ -26,6 +26,9 @@ export interface Incident {
 
 export const takeoverCause = 'the active daemon stopped, and another one took over';
 
+/** The cause of an incident with a gap, for people. */
+export const withTakeover = (cause: string): string => (cause === takeoverCause ? cause : `the active daemon stopped; ${cause}`);
+
 export const incidentLimits = {
   count: 50,
   /** Of all recordings, and of one. The latter keeps a write well below etcd's request limit of 1.5 MiB. */

@@ -126,7 +126,7 @@ test('a takeover from a daemon that stored nothing is an incident too', async ()
   await site.pass(10_000);
   await site.settle();
   assert.partialDeepStrictEqual(await site.daemon.library.list(), [{ id: 1, hasGap: true, outcome: 'recovered', downtimeMs: 0 }]);
-  assert.match(incidentsOf(await replay(site, 1))[0]?.cause ?? '', /took over/);
+  assert.match(incidentsOf(await replay(site, 1))[0]?.cause ?? '', /the active daemon stopped/);
 });
 
 test('incidents wait in memory while the store is down, and one that `down` cuts short is marked', async () => {

@@ -4,9 +4,9 @@
  */
 import { attributionWindowMs, DowntimeMeter, type RouteState } from '../downtime.ts';
 import { keyOfFailover, type Failover } from '../../domain/failovers.ts';
-import { downtimeOf, endsDuring, takeoverCause } from '../../domain/incidents.ts';
+import { downtimeOf, endsDuring, takeoverCause, withTakeover } from '../../domain/incidents.ts';
 import { gapCodes, routeIn, type ClusterFacts, type ContainerFacts } from '../facts.ts';
-import type { Seq } from '#inspector/feed-format.ts';
+import type { DecisionEvent, Seq } from '#inspector/feed-format.ts';
 import { clusterAt } from './cluster-at.ts';
 import { isHealthy } from '../health.ts';
 import { refusingIn } from './headline.ts';
@@ -89,6 +89,7 @@ class IncidentReader {
         const { seq, sentence, atMs, isFault, forMs, code } = entry;
         const isGap = code === gapCodes.takeover || code === gapCodes.omitted;
         if (forMs !== undefined) (isGap ? this.gaps : this.faults).push({ seq, sentence, startMs: atMs, endMs: atMs + forMs });
+        if (this.#open !== null) noteStep(this.#open, entry);
         if (isFault === true) this.#fault = { ...entry };
         else if (isGap) this.#gap = this.#open === null ? entry : null;
         else if (this.#open !== null && (this.#open.sentences.length === 0 || atMs - this.#open.startMs <= attributionWindowMs))
@@ -162,20 +163,31 @@ class IncidentReader {
   }
 }
 
+/** The log has the exact time of these steps, whereas the facts are batched. */
+function noteStep({ steps, before }: OpenIncident, { code, fields, atMs, seq }: DecisionEvent): void {
+  const isElection = code === 'leader.elected' && (fields as { readonly term?: string } | undefined)?.term !== before.leader?.raftTerm;
+  const what = isElection ? 'elected' : code === 'route.opened' ? 'exposed' : null;
+  if (what !== null && !steps.some((step) => step.what === what)) steps.push({ what, atMs, seq });
+}
+
 function routeStateOf(facts: ClusterFacts): RouteState {
   const isServed = Object.values(facts.containers).some(({ taskId, etcd }) => taskId === routeIn(facts).container && etcd.healthy);
   return { ...routeIn(facts), isServed, isRefusing: refusingIn(facts).length > 0 };
 }
 
 function causeOf({ fault, sentences, lost }: OpenIncident): string {
-  const sentence = fault ?? sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId))) ?? sentences[0] ?? 'unknown';
+  const loss = sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId)));
+  if (fault === takeoverCause) return withTakeover(loss ?? fault);
+  const sentence = fault ?? loss ?? sentences[0] ?? 'unknown';
   const subject = lost.find(({ taskId }) => sentence.startsWith(`${taskId} `));
   return subject === undefined ? sentence : `the ${subject.etcd.role} ${sentence}`;
 }
 
 function toIncident(open: OpenIncident, endMs: number | null, nowMs: number): Incident {
-  const { seq, startMs, steps, downtime, failures, lag } = open;
+  const { seq, steps, downtime, failures, lag } = open;
   const failovers = [...open.failovers.values()];
+  // The facts show an outage slightly after its start.
+  const startMs = Math.min(open.startMs, failovers[0]?.atMs ?? Infinity);
   const silentMs = downtimeOf(failovers, downtime.totalMs(nowMs));
   return { seq, startMs, endMs, cause: causeOf(open), steps: [...steps], silentMs, failovers, failures, lag };
 }

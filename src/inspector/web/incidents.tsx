@@ -1,5 +1,5 @@
 /** The Incidents view: one row per incident, with its downtime, recovery time, waterfall and logged events. */
-import { memo, useState } from 'react';
+import { Fragment, memo, useState } from 'react';
 import type { Place } from '#inspector/web/model/place.ts';
 import { incidentsOf, type Incident, type Step } from './incidents.ts';
 import { sayNamed } from './names.ts';
@@ -8,7 +8,7 @@ import { useStoredIncidents } from './stored-incidents.ts';
 import { Waterfall } from './waterfall.tsx';
 import { withContainerLabels } from '../../domain/container-labels.ts';
 import { keyOfFailover } from '../../domain/failovers.ts';
-import type { Incident as StoredIncident } from '../../domain/incidents.ts';
+import { withTakeover, type Incident as StoredIncident } from '../../domain/incidents.ts';
 import { linkToStored, storedId } from '#inspector/web/stored.ts';
 import { sayCount, sayDuration, sayTime } from '#inspector/web/model/say.ts';
 import { storyOf } from '#inspector/web/model/story-lines.ts';
@@ -95,7 +95,12 @@ export const IncidentsView = memo(function IncidentsView({ moment, place }: { re
                 if (!('seq' in incident)) return <StoredRow key={`stored ${incident.id}`} incident={incident} />;
                 const id =
                   stored.incidents.length === 0 ? null : String(stored.incidents.find((each) => includes(each, incident))?.id ?? '–');
-                return <Row key={incident.seq} id={id} incident={incident} moment={moment} isOpen={incident.seq === chosen} />;
+                return (
+                  <Fragment key={incident.seq}>
+                    <Row id={id} incident={incident} moment={moment} isOpen={incident.seq === chosen} />
+                    {incident.seq === chosen && <Details incident={incident} moment={moment} columns={id === null ? 4 : 5} />}
+                  </Fragment>
+                );
               })}
             </tbody>
           </table>
@@ -138,7 +143,7 @@ function Spark({
 
 /** An incident that is not in the page's feed. Its link opens its recording. */
 function StoredRow({ incident }: { readonly incident: StoredIncident }) {
-  const { id, startMs, endMs, outcome, downtimeMs, cause, hostnames, recordingBytes } = incident;
+  const { id, startMs, endMs, outcome, downtimeMs, cause, hostnames, hasGap, recordingBytes } = incident;
   return (
     <tr>
       <td>{id}</td>
@@ -146,7 +151,7 @@ function StoredRow({ incident }: { readonly incident: StoredIncident }) {
       <td className={downtimeMs > 0 ? 'bad' : ''}>{downtimeMs === 0 ? '–' : sayDuration(downtimeMs)}</td>
       <td>{outcome === 'recovered' ? sayDuration(endMs - startMs) : outcome === 'ongoing' ? outcome : 'not before the cluster stopped'}</td>
       <td>
-        <span className="cause">{withContainerLabels(cause, hostnames)}</span>{' '}
+        <span className="cause">{withContainerLabels(hasGap ? withTakeover(cause) : cause, hostnames)}</span>{' '}
         {recordingBytes === 0 ? (
           <span className="quiet">(no recording)</span>
         ) : (
@@ -169,7 +174,7 @@ interface RowProps {
 
 function Row({ id, incident, moment, isOpen }: RowProps) {
   const { store } = moment;
-  const { seq, startMs, endMs, silentMs, cause, steps, failovers } = incident;
+  const { seq, startMs, endMs, silentMs, cause, steps } = incident;
   const toggle = (): void => (isOpen ? session.go({ incident: null }) : openIncident(incident, endMs));
   return (
     <tr aria-current={isOpen}>
@@ -194,21 +199,33 @@ function Row({ id, incident, moment, isOpen }: RowProps) {
             </li>
           ))}
         </ol>
-        {isOpen && failovers.map((failover) => <Waterfall key={keyOfFailover(failover)} failover={failover} atMs={moment.atMs} />)}
-        {isOpen && (
-          <ol className="detail-list course">
-            {storyOf(store)
-              .filter(({ line }) => line.seq >= seq && line.atMs <= (endMs ?? Infinity))
-              .map(({ line }) => (
-                <li key={line.seq} className={line.seq <= moment.seq ? 'reached' : ''}>
-                  <span className="quiet">+{sayDuration(line.atMs - startMs)}</span>{' '}
-                  <button type="button" className="inline" onClick={() => session.travel(line.seq)}>
-                    {sayNamed(store, line)}
-                  </button>
-                </li>
-              ))}
-          </ol>
-        )}
+      </td>
+    </tr>
+  );
+}
+
+/** The waterfall and the log of the open incident, across the table's width. */
+function Details({ incident, moment, columns }: Pick<RowProps, 'incident' | 'moment'> & { readonly columns: number }) {
+  const { store } = moment;
+  const { seq, startMs, endMs, failovers } = incident;
+  return (
+    <tr className="details">
+      <td colSpan={columns}>
+        {failovers.map((failover) => (
+          <Waterfall key={keyOfFailover(failover)} failover={failover} atMs={moment.atMs} />
+        ))}
+        <ol className="detail-list course">
+          {storyOf(store)
+            .filter(({ line }) => line.seq >= seq && line.atMs <= (endMs ?? Infinity))
+            .map(({ line }) => (
+              <li key={line.seq} className={line.seq <= moment.seq ? 'reached' : ''}>
+                <span className="quiet">+{sayDuration(line.atMs - startMs)}</span>{' '}
+                <button type="button" className="inline" onClick={() => session.travel(line.seq)}>
+                  {sayNamed(store, line)}
+                </button>
+              </li>
+            ))}
+        </ol>
       </td>
     </tr>
   );

@@ -66,7 +66,8 @@ test("a new daemon counts the downtime from its gateway's first failed probe", (
 test("detection counts from the old leader's last successful probe, and a restart's from Jupyter's", async () => {
   let nowMs = 100;
   const sightings = new Sightings(() => nowMs);
-  const statuses = (nodes: readonly { taskId: string }[]) => Promise.resolve(nodes.map(({ taskId }) => ({ taskId, memberId: '1', leaderId: '1' })));
+  const statuses = (nodes: readonly { taskId: string }[]) =>
+    Promise.resolve(nodes.map(({ taskId }) => ({ taskId, memberId: '1', leaderId: '1' })));
   const poll = (taskId: string) => sightings.observing({ statuses } as unknown as EtcdCluster).statuses([{ taskId, address: '' }], 0);
   const tracker = new FailoverTracker(sightings.lastSeen);
   tracker.resume({ epoch: 1, container: 'a' }, host('a'), 0);

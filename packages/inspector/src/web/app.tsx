@@ -5,6 +5,7 @@ import { Boundary } from './parts/boundary.tsx';
 import { DemoBar } from './parts/demo-bar.tsx';
 import { Dialogs } from './parts/dialogs.tsx';
 import { Help, Logo, Mark, Moon, Save, Sun, type Tone } from './parts/icons.tsx';
+import { PlayControls } from './parts/play-controls.tsx';
 import { TimeBar } from './parts/time-bar.tsx';
 import { Empty } from './parts/virtual.tsx';
 import { Welcome } from './parts/welcome.tsx';
@@ -22,6 +23,10 @@ const connections: Readonly<Record<Connection, { readonly tone: Tone; readonly w
   refused: { tone: 'bad', word: 'Access denied' },
   recording: { tone: 'accent', word: 'Recording' },
 };
+
+const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' });
+/** A simulation's clock may start at zero, and its date then means nothing. */
+const firstYearMs = Date.UTC(1971, 0);
 
 export function App() {
   const session = useSession();
@@ -106,13 +111,19 @@ export function App() {
         </div>
       </header>
       <main>
-        {connection === 'recording' ? null : moment.isLive ? (
+        {connection === 'recording' ? (
+          <aside className="past-banner" aria-label="Playback">
+            <span>A recording{moment.store.atMs > firstYearMs && ` of ${date.format(moment.store.atMs)}`}</span>
+            <PlayControls />
+          </aside>
+        ) : moment.isLive ? (
           <Welcome />
         ) : (
           <aside className="past-banner" aria-label="Selected moment">
             <span>
               All views show <strong>{sayTime(moment.atMs).slice(0, 8)}</strong>, {sayAgo(moment.store.atMs - moment.atMs)}
             </span>
+            <PlayControls />
             <button
               type="button"
               className="button"

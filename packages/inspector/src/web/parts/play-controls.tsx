@@ -7,7 +7,7 @@ export function PlayControls() {
         {playback.isPlaying ? 'Pause' : 'Play'}
       </button>
       <select
-        className="field wide"
+        className="field"
         aria-label="Playback speed"
         value={playback.speed}
         onChange={({ target }) => playback.setSpeed(Number(target.value))}

@@ -13,7 +13,6 @@ import { playback } from '../playback.ts';
 import { session } from '../session.ts';
 import { theme } from '../theme.ts';
 import { Back, First, Forth, Link } from './icons.tsx';
-import { PlayControls } from './play-controls.tsx';
 import { TimeStrip } from './time-strip.tsx';
 
 /** The smallest window in which the lanes are open by default. In a smaller one they would crowd out the view. */
@@ -87,7 +86,6 @@ export const TimeBar = memo(function TimeBar({
         >
           {session.connection === 'recording' ? 'End' : 'Live'}
         </button>
-        {(!moment.isLive || session.connection === 'recording') && <PlayControls />}
         {span !== null && (
           <button type="button" className="button" onClick={() => session.go({ span: null })} title="Reset zoom (double click)">
             <span>

@@ -163,13 +163,15 @@ function LaneRow({
   readonly toMs: number;
   readonly nowMs: number;
 }) {
+  // A block without length shares its start with the next, and React would leave elements with duplicate keys behind after a zoom.
+  const blocks = new Map(blocksOf(lane.spans, fromMs, toMs, nowMs, minBlockFraction).map((block) => [block.from, block]));
   return (
     <div className="lane">
       <span className="lane-name" title={displayHooks.explain(lane.name)}>
         {lane.name}
       </span>
       <div className="lane-track">
-        {blocksOf(lane.spans, fromMs, toMs, nowMs, minBlockFraction).map(({ from, to, tone, word }) => (
+        {[...blocks.values()].map(({ from, to, tone, word }) => (
           <span key={from} className={`block ${tone}`} style={{ left: percent(from), width: percent(to - from) }}>
             <span>{word}</span>
           </span>
