@@ -56,7 +56,7 @@ export class IncidentArchive {
   }
 
   /**
-   * Adds or updates an incident. Once half of the hourly budget is spent, only finished incidents get their recording stored, and then none.
+   * Adds or updates an incident. The second half of the hourly budget is reserved for the recordings of finished incidents.
    *
    * @param recording `null` keeps the stored one
    */
