@@ -189,7 +189,7 @@ test('the sequence view shows the messages between actors in order, with idle ti
     return first.isVisible();
   });
   await page
-    .getByRole('listitem', { name: /cluster to .*\(s\d-i1\): offer\.assigned/ })
+    .getByRole('listitem', { name: /cluster to s\d-i1: offer\.assigned/ })
     .first()
     .waitFor();
   assert.ok((await page.locator('.sequence .row').count()) < 80, 'only visible rows are rendered');
