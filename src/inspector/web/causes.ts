@@ -41,7 +41,7 @@ const subjectOf = ({ sentence }: DecisionEvent): string | undefined => taskIdsIn
 function latest(
   { line, earlier }: Story,
   kinds: readonly Kind[],
-  isWanted = (_: DecisionEvent): boolean => true,
+  isWanted: (other: DecisionEvent) => boolean = () => true,
 ): DecisionEvent | undefined {
   const isOver = ({ isFault, atMs, forMs = 0 }: DecisionEvent): boolean => isFault === true && line.atMs > atMs + forMs + faultWindowMs;
   return earlier.find((other) => kinds.some((kind) => kind === kindOf(other)) && !isOver(other) && isWanted(other));
@@ -160,12 +160,19 @@ const rules: Readonly<Record<string, (story: Story) => Found>> = {
   'route.opened': ofRoute,
 } satisfies Partial<Record<EventCode, (story: Story) => Found>>;
 
+/** The fields that these events have had in every release. */
+type Report =
+  | { readonly type: 'task.changed'; readonly news: { readonly taskId: string; readonly why: string } }
+  | { readonly type: 'container.died'; readonly taskId: string; readonly service: string };
+
 /** Describes an event that came from outside the daemon; `undefined` for any other. */
 function describeReport(entry: FeedEvent): string | undefined {
   if (entry.type !== '@xstate.event') return undefined;
-  const { type, news, service, taskId } = entry.event;
-  if (type === 'task.changed' && isRecord(news)) return `Mesos reported on ${String(news['taskId'])}: ${String(news['why'])}`;
-  if (type === 'container.died') return `the health check of ${String(taskId)} found ${service === 'etcd' ? 'etcd' : 'Jupyter'} dead`;
+  const event = entry.event as unknown as Report;
+  if (event.type === 'task.changed') return `Mesos reported on ${event.news.taskId}: ${event.news.why}`;
+  if (event.type === 'container.died')
+    return `the health check of ${event.taskId} found ${event.service === 'etcd' ? 'etcd' : 'Jupyter'} dead`;
+  const { type } = entry.event;
   return entry.sourceId === undefined && !type.startsWith('xstate.') ? `an operator's command (${type})` : undefined;
 }
 
