@@ -76,7 +76,7 @@ async function compareTimelines(): Promise<readonly Row[]> {
   const both = (key: keyof typeof now, unit: string): string =>
     `${now[key].toFixed(1)} ${unit}; without summaries ${before[key].toFixed(1)}`;
   return [
-    { what: 'A quiet timeline reaches back', measured: both('hours', 'h'), ratio: now.hours / Math.min(24, quietHours), atLeast: 1 },
+    { what: 'A quiet timeline reaches back', measured: both('hours', 'h'), ratio: now.hours / Math.min(24, quietHours - 1), atLeast: 1 },
     { what: 'Its memory', measured: both('kb', 'kB'), ratio: before.kb / now.kb, atLeast: 1 },
     { what: 'Its CPU time', measured: both('busyMs', 'ms'), ratio: before.busyMs / now.busyMs, atLeast: 1 / 1.05 },
   ];

@@ -106,6 +106,7 @@ test("after a power cut of the active daemon's host, the replay has the state be
 
 test('a daemon that dies in an incident leaves what it had written, and the next one continues it', async () => {
   await using site = await RecordedSite.start(4);
+  for (const { library } of site.standbys) assert.deepEqual(await library.list(), [], 'a standby must not keep this list');
   site.partition(site.leader);
   await site.pass(3_500);
   site.strike('kill-daemon');

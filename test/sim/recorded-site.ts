@@ -60,6 +60,10 @@ export class RecordedSite implements AsyncDisposable {
     return this.#daemons.get(this.world.daemonPlace ?? '') ?? assert.fail('no daemon is active');
   }
 
+  get standbys(): readonly Daemon[] {
+    return [...this.#daemons.values()].filter((daemon) => daemon !== this.daemon);
+  }
+
   get leader(): string {
     return this.world.leader ?? assert.fail('no leader');
   }

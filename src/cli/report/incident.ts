@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import type { RecordingLine } from '#inspector/feed-format.ts';
 import { getHistory, getIncidentRecording } from '../../api/routes/failovers.ts';
+import { withContainerLabels } from '../../domain/container-labels.ts';
 import { UsageError } from '../../domain/errors.ts';
 import type { Cluster } from '../../targets/target.ts';
 
@@ -20,7 +21,11 @@ export async function readLatestIncident({ api, requireOperatorApi }: Cluster): 
   const recording = incident.recordingBytes === 0 ? '' : await api.call(getIncidentRecording, { id: incident.id });
   const log = (recording.match(/^\{"type":"@inspector\.decision".*/gm) ?? [])
     .map((line) => JSON.parse(line) as RecordingLine)
-    .flatMap((line) => (line.type === '@inspector.decision' ? `${new Date(line.atMs).toISOString()} ${line.sentence}` : []));
+    .flatMap((line) =>
+      line.type === '@inspector.decision'
+        ? `${new Date(line.atMs).toISOString()} ${withContainerLabels(line.sentence, line.displayNames ?? {})}`
+        : [],
+    );
   const entries = [incident, ...failovers.filter((failover) => failover.incident === incident.id)];
   return { summary: [...entries.map((entry) => JSON.stringify(entry)), ...log].join('\n'), recording };
 }

@@ -36,6 +36,11 @@ export class IncidentArchive {
     this.#onCorrupt = onCorrupt;
   }
 
+  /** Makes the next call read the index again. Until this daemon is active, another one may write it. */
+  forget(): void {
+    this.#index = null;
+  }
+
   /** Oldest first. @throws {RegentError} `REGENT_UNKNOWN_FORMAT`, as do all other methods */
   async list(): Promise<readonly Incident[]> {
     return (await this.#load()).incidents;

@@ -55,6 +55,7 @@ export class IncidentRecorder {
   /** About one event for each second of the last `leadMs`. */
   readonly #marks: { readonly seq: Seq; readonly atMs: number }[] = [];
   #hasServed = false;
+  #hasSaved = false;
   /** The event that made the cluster healthy most recently. */
   #healthySeq: Seq | null = null;
   #wasHealthy = false;
@@ -165,8 +166,10 @@ export class IncidentRecorder {
   }
 
   async #save(): Promise<void> {
+    const { archive, clock, feed, onError } = this.#options;
+    if (!this.#hasSaved) archive.forget();
     if (!this.#hasServed) return;
-    const { clock, feed, onError } = this.#options;
+    this.#hasSaved = true;
     const open = this.#open;
     if (open !== undefined) {
       const healthyForMs = clock.now() - (open.summary.recoveredMs ?? Infinity);

@@ -57,6 +57,7 @@ export class FakeCheckout implements Disposable {
       join(this.root, 'image'),
       join(this.root, 'src/provision/image'),
       join(this.root, 'src/inspector'),
+      join(this.root, 'src/domain'),
       join(this.root, 'packages/inspector/src'),
       join(this.root, 'test'),
     ]) {

@@ -119,7 +119,7 @@ function take(message: ServerMessage, missed: number): void {
       session.hear(message.nowMs);
       serverOldestSeq = message.oldestSeq;
       // Polling would otherwise push the summarized hours out of an open page.
-      if (hasRoom && session.isLive && !document.hidden) reloadIfShorter();
+      if (hasRoom && session.hello?.routine !== undefined && session.isLive && !document.hidden) reloadIfShorter();
       break;
     case 'demo.speed':
     case 'demo.faults':
