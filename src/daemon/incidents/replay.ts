@@ -2,7 +2,6 @@
  * Turns a stored incident into one feed. Its parts may come from several daemons, each with its own sequence numbers and actor ids. A gap
  * between two parts becomes ordinary events, so that the result is a plain recording, which earlier releases open too.
  */
-import { deflated } from '#inspector/deflated.ts';
 import { createFeed, type Feed, type NewEvent } from '#inspector/feed.ts';
 import type { FeedEvent, Json, KeyFrame, MachineDefinition, RecordingHeader } from '#inspector/feed-format.ts';
 import { emptyState, frameOf } from '#inspector/feed-state.ts';
@@ -61,7 +60,6 @@ class JoinedFeed {
       title: `${header.title}: incident ${id}`,
       source: header.source,
       keep: Infinity,
-      pack: deflated,
       from: { frame, startedMs: frame.atMs },
     });
   }

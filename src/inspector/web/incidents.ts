@@ -24,7 +24,7 @@ export interface Incident {
   readonly startMs: number;
   /** `null` while the incident is ongoing. */
   readonly endMs: number | null;
-  /** The first of these that exists: the injected fault, the first log entry about a lost container, or the first log entry. */
+  /** The first that exists of: the injected fault, a failover's cause, the first log entry about a lost container, and any entry. */
   readonly cause: string;
   /** The first occurrence of each kind of step, in chronological order. */
   readonly steps: readonly Step[];
@@ -175,8 +175,9 @@ function routeStateOf(facts: ClusterFacts): RouteState {
   return { ...routeIn(facts), isServed, isRefusing: refusingIn(facts).length > 0 };
 }
 
-function causeOf({ fault, sentences, lost }: OpenIncident): string {
-  const loss = sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId)));
+function causeOf({ fault, sentences, lost, failovers }: OpenIncident): string {
+  const measured = failovers.values().find(({ causeCode }) => causeCode !== null)?.cause;
+  const loss = measured ?? sentences.find((each) => lost.some(({ taskId }) => each.includes(taskId)));
   if (fault === takeoverCause) return withTakeover(loss ?? fault);
   const sentence = fault ?? loss ?? sentences[0] ?? 'unknown';
   const subject = lost.find(({ taskId }) => sentence.startsWith(`${taskId} `));
@@ -205,6 +206,13 @@ function readerOf(store: Store): IncidentReader {
 export function faultsOf(store: Store): readonly Fault[] {
   return readerOf(store).faults;
 }
+
+/** A decision is logged slightly before its consequences show in the facts. */
+const logLeadMs = 100;
+
+/** The earliest time at which the incident's fault may have happened. */
+export const earliestMsOf = ({ startMs, failovers }: Incident): number =>
+  Math.min(startMs - logLeadMs, ...failovers.map(({ atMs, detectionMs }) => atMs - (detectionMs ?? 0)));
 
 /** The periods that a stored incident lacks, oldest first. */
 export function gapsOf(store: Store): readonly Fault[] {

@@ -1,7 +1,7 @@
 /** The Incidents view: one row per incident, with its downtime, recovery time, waterfall and logged events. */
 import { Fragment, memo, useState } from 'react';
 import type { Place } from '#inspector/web/model/place.ts';
-import { incidentsOf, type Incident, type Step } from './incidents.ts';
+import { earliestMsOf, incidentsOf, type Incident, type Step } from './incidents.ts';
 import { sayNamed } from './names.ts';
 import { openIncident } from './open-incident.ts';
 import { useStoredIncidents } from './stored-incidents.ts';
@@ -207,7 +207,7 @@ function Row({ id, incident, moment, isOpen }: RowProps) {
 /** The waterfall and the log of the open incident, across the table's width. */
 function Details({ incident, moment, columns }: Pick<RowProps, 'incident' | 'moment'> & { readonly columns: number }) {
   const { store } = moment;
-  const { seq, startMs, endMs, failovers } = incident;
+  const { startMs, endMs, failovers } = incident;
   return (
     <tr className="details">
       <td colSpan={columns}>
@@ -216,10 +216,10 @@ function Details({ incident, moment, columns }: Pick<RowProps, 'incident' | 'mom
         ))}
         <ol className="detail-list course">
           {storyOf(store)
-            .filter(({ line }) => line.seq >= seq && line.atMs <= (endMs ?? Infinity))
+            .filter(({ line }) => line.atMs >= earliestMsOf(incident) && line.atMs <= (endMs ?? Infinity))
             .map(({ line }) => (
               <li key={line.seq} className={line.seq <= moment.seq ? 'reached' : ''}>
-                <span className="quiet">+{sayDuration(line.atMs - startMs)}</span>{' '}
+                <span className="quiet">{`${line.atMs < startMs ? '−' : '+'}${sayDuration(Math.abs(line.atMs - startMs))}`}</span>{' '}
                 <button type="button" className="inline" onClick={() => session.travel(line.seq)}>
                   {sayNamed(store, line)}
                 </button>

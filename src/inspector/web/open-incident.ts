@@ -1,6 +1,6 @@
 /** Zooms the timeline to an incident, and selects the moment before it. */
 import { session } from '#inspector/web/session.ts';
-import { incidentsOf, type Incident } from './incidents.ts';
+import { earliestMsOf, incidentsOf, type Incident } from './incidents.ts';
 
 /** The range with a margin on both sides, so that it shows the states before and after. */
 export function around(fromMs: number, toMs: number): readonly [fromMs: number, toMs: number] {
@@ -9,10 +9,9 @@ export function around(fromMs: number, toMs: number): readonly [fromMs: number, 
 }
 
 /** @param endMs the end of the zoomed range */
-export function openIncident({ seq, startMs, failovers }: Incident, endMs: number | null): void {
-  const earliestMs = Math.min(startMs, ...failovers.map(({ atMs, detectionMs }) => atMs - (detectionMs ?? 0)));
-  const span = around(earliestMs, endMs ?? session.store.atMs);
-  session.seek(span[0], { view: 'incidents', incident: seq, span });
+export function openIncident(incident: Incident, endMs: number | null): void {
+  const span = around(earliestMsOf(incident), endMs ?? session.store.atMs);
+  session.seek(span[0], { view: 'incidents', incident: incident.seq, span });
 }
 
 /** A stored incident opens by itself, also from a file, unless the link names a place in it. */

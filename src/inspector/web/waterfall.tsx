@@ -14,6 +14,12 @@ const labels: Readonly<Record<FailoverPhase | 'detection', readonly [name: strin
 
 const sayMs = (ms: number): string => `${ms.toLocaleString('en')} ms`;
 
+function noteOnElection({ kind, isLowerBound, phases }: Failover): string | null {
+  if (isLowerBound) return 'until a daemon is active, and knows the leader';
+  if (phases?.electionMs !== 0) return null;
+  return kind === 'restart' ? 'not needed' : 'over before the downtime began';
+}
+
 /** @param atMs the selected time */
 export function Waterfall({ failover, atMs }: { readonly failover: Failover; readonly atMs: number }) {
   const { phases, detectionMs = null, downtimeMs, isLowerBound, kind } = failover;
@@ -46,9 +52,7 @@ export function Waterfall({ failover, atMs }: { readonly failover: Failover; rea
               <span className="phase-bar" style={{ left: percent(offsetMs), width: percent(lengthMs) }} />
               {atMs >= fromMs && atMs <= toMs && <span className="phase-cursor" style={{ left: percent(atMs - fromMs) }} />}
             </span>
-            <span className="quiet">
-              {phase === 'election' && isLowerBound ? 'until a daemon is active, and knows the leader' : meaning}
-            </span>
+            <span className="quiet">{(phase === 'election' ? noteOnElection(failover) : null) ?? meaning}</span>
           </button>
         );
       })}
