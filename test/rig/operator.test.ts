@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { createCalicoDatastore } from '../../src/adapters/calico/datastore.ts';
 import type { Verification } from '../../src/api/routes/diagnostics.ts';
+import { containerLabel } from '../../src/domain/container-labels.ts';
 import type { Snapshot } from '../../src/domain/snapshots.ts';
 import type { ClusterStatus } from '../../src/domain/status.ts';
 import { clusterPaths, servicesFolder } from '../../src/targets/local/description.ts';
@@ -138,7 +139,8 @@ test('switchover works over TLS, and history lists it', async () => {
   const { leader } = await healthy();
   const { to } = JSON.parse(await regent('switchover', '--json', ...overTls)) as { to: { taskId: string } };
   assert.notEqual(to.taskId, leader);
-  assert.match(await regent('history', ...overTls), new RegExp(`switchover +${leader} \\S+ +${to.taskId} `));
+  const placeOf = (taskId: string | null): string => `${containerLabel(taskId ?? '', `${name}-0`).replaceAll(/[()]/g, '.')} on \\S+`;
+  assert.match(await regent('history', ...overTls), new RegExp(`switchover +${placeOf(leader)} +${placeOf(to.taskId)} `));
   assert.equal((await checkedRequest(socket, 'GET /v1/history')).status, 200);
 });
 
