@@ -11,7 +11,7 @@ export function clusterIn({ facts }: { readonly facts: object | null }): Cluster
 /** The gateways' route. Recordings store it under its released field name. */
 export const routeIn = (facts: ClusterFacts): ClusterFacts['exposure'] => facts.exposure;
 
-/** The codes of the log entries that mark a gap in a stored incident. Their `forMs` is its length. */
+/** The codes of the log entries that mark a gap in a stored incident. It lasts `forMs` more, and since any `fields.sinceMs`. */
 export const gapCodes = { takeover: 'recording.takeover', omitted: 'recording.omitted' } as const;
 
 /** The data of the Cluster view. `null` means unknown. */

@@ -134,6 +134,20 @@ test('a takeover from a daemon that stored nothing is an incident too', async ()
   assert.match(incidentsOf(await replay(site, 1))[0]?.cause ?? '', /the active daemon stopped/);
 });
 
+test('if no probe shows when the daemon stopped, the gap reaches back to its last stored state', async () => {
+  await using site = await RecordedSite.start(5);
+  const storedMs = site.now();
+  await site.pass(10_000);
+  site.strike('kill-daemon');
+  await site.pass(5_000);
+  await site.settle();
+  const store = await replay(site, 1);
+  const [gap = assert.fail('no gap')] = gapsOf(store);
+  assert.ok(gap.startMs <= storedMs && gap.endMs >= storedMs + 10_000, JSON.stringify(gap));
+  assert.match(gap.sentence, /unknown time/);
+  assert.ok((incidentsOf(store)[0]?.startMs ?? 0) >= storedMs + 10_000);
+});
+
 test('incidents wait in memory while the store is down, and one that `down` cuts short is marked', async () => {
   await using site = await RecordedSite.start(6);
   site.store.isDown = true;

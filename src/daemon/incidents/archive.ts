@@ -18,6 +18,8 @@ interface Index {
   /** Oldest first. */
   readonly incidents: readonly Incident[];
   readonly baseline: BaselineTag | null;
+  /** What is spent of the hourly budget, so that a restart does not renew it. */
+  readonly written?: { readonly sinceMs: number; readonly bytes: number };
 }
 
 export const isNewerFormat = (error: unknown): boolean => error instanceof RegentError && error.code === 'REGENT_UNKNOWN_FORMAT';
@@ -27,7 +29,7 @@ export class IncidentArchive {
   readonly #now: () => number;
   readonly #onCorrupt: (error: unknown) => void;
   #index: Index | null = null;
-  #written = { sinceMs: -Infinity, bytes: 0 };
+  #written = { sinceMs: 0, bytes: 0 };
 
   /** @param onCorrupt called with the error if a record was not written by a daemon; it then counts as absent */
   constructor(store: IncidentStore, now: () => number, onCorrupt: (error: unknown) => void) {
@@ -56,8 +58,12 @@ export class IncidentArchive {
     return baseline?.frameworkId === frameworkId && epoch - baseline.epoch <= 2 ? this.#read('baseline') : null;
   }
 
-  async saveBaseline(baseline: BaselineTag, recording: Buffer): Promise<void> {
-    if (this.#spentShare() < 1) await this.#write({ ...(await this.#load()), baseline }, new Map([['baseline', recording]]));
+  /** Resolves to false if the hourly budget does not allow it. */
+  async saveBaseline(baseline: BaselineTag, recording: Buffer): Promise<boolean> {
+    const index = await this.#load();
+    if (this.#spentShare() >= 0.5) return false;
+    await this.#write({ ...index, baseline }, new Map([['baseline', recording]]));
+    return true;
   }
 
   /**
@@ -77,9 +83,11 @@ export class IncidentArchive {
   }
 
   async #write(index: Index, records: Map<IncidentRecord, Buffer | null>): Promise<void> {
-    records.set('index', gzipSync(JSON.stringify(index)));
-    await this.#store.writeIncidentRecords(records);
+    // A write that times out may still be applied, so it counts too.
     for (const bytes of records.values()) this.#written.bytes += bytes?.length ?? 0;
+    const packed = gzipSync(JSON.stringify({ ...index, written: this.#written }));
+    this.#written.bytes += packed.length;
+    await this.#store.writeIncidentRecords(records.set('index', packed));
     this.#index = index;
   }
 
@@ -93,6 +101,7 @@ export class IncidentArchive {
       const stored = await this.#read('index');
       const empty = { format: formats.incidents, incidents: [], baseline: null };
       this.#index = stored === null ? empty : (JSON.parse(gunzipSync(stored).toString()) as Index);
+      this.#written = { ...(this.#index.written ?? this.#written) };
     }
     requireKnownFormat('incidents', this.#index.format, 'the list of incidents');
     return this.#index;

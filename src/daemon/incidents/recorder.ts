@@ -59,7 +59,8 @@ export class IncidentRecorder {
   /** The event that made the cluster healthy most recently. */
   #healthySeq: Seq | null = null;
   #wasHealthy = false;
-  /** The hostnames and the route in the stored baseline. */
+  #outline = '';
+  /** The outline of the stored baseline. */
   #baselineKey = '';
   #timer: { readonly dueMs: number; readonly cancel: () => void } | null = null;
   #isFailing = false;
@@ -103,16 +104,17 @@ export class IncidentRecorder {
     const facts = clusterIn(this.#options.feed.state);
     if (facts === null || this.#isStopped) return;
     if (event.type === '@inspector.decision') this.#open?.summary.noteDecision(event);
-    else this.#noteFacts(facts, seq, atMs);
+    else if (!this.#noteFacts(facts, seq, atMs)) return;
 
     const open = this.#open;
-    if (open === undefined) return;
+    if (open === undefined) return this.#outline === this.#baselineKey || !this.#wasHealthy ? undefined : this.#schedule(maxSaveIntervalMs);
     open.fromSeq ??= this.#leadSeq();
     const isRecovered = open.summary.recoveredMs !== null;
     this.#schedule(isRecovered ? settleMs : Math.min(maxSaveIntervalMs, Math.max(settleMs, (atMs - open.openedMs) / 2)));
   }
 
-  #noteFacts(facts: ClusterFacts, seq: Seq, atMs: number): void {
+  /** Returns whether the change is worth recording. Routine audits change the facts too, and would crowd out the rest. */
+  #noteFacts(facts: ClusterFacts, seq: Seq, atMs: number): boolean {
     const isWell = isHealthy(facts);
     // A pause or a teardown is no incident, and neither is the first start.
     if (this.#open === undefined && facts.state.startsWith('serving')) {
@@ -126,6 +128,9 @@ export class IncidentRecorder {
       this.#schedule(settleMs);
     }
     this.#wasHealthy = isWell;
+    const before = this.#outline;
+    this.#outline = outlineOf(facts);
+    return this.#outline !== before;
   }
 
   #begin(facts: ClusterFacts, seq: Seq, atMs: number, isTakeover: boolean): void {
@@ -233,11 +238,18 @@ export class IncidentRecorder {
     await this.#closeAbandoned((await archive.list()).at(-1));
     const facts = clusterIn(feed.state);
     if (facts === null || !isHealthy(facts) || this.#isStopped) return;
-    const key = JSON.stringify([facts.names, routeIn(facts)]);
+    const key = outlineOf(facts);
     if (key === this.#baselineKey) return;
-    await archive.saveBaseline(tagOf(facts), await chunkOf(recordingLines(feed, { fromSeq: feed.state.seq }) ?? []));
-    this.#baselineKey = key;
+    const recording = await chunkOf(recordingLines(feed, { fromSeq: feed.state.seq }) ?? []);
+    if (await archive.saveBaseline(tagOf(facts), recording)) this.#baselineKey = key;
   }
+}
+
+/** The parts of the facts that an operator would call a change. */
+function outlineOf(facts: ClusterFacts): string {
+  const { names, leader, failover, storage, masters, agents, gateways, containers } = facts;
+  const members = Object.values(containers).map(({ taskId, phase, etcd, kernels }) => [taskId, phase, etcd.healthy, kernels?.length]);
+  return JSON.stringify([isHealthy(facts), names, leader, routeIn(facts), failover, storage, masters.leading, agents, gateways, members]);
 }
 
 const tagOf = (facts: ClusterFacts): BaselineTag => ({ frameworkId: facts.frameworkId, epoch: routeIn(facts).epoch });

@@ -10,8 +10,10 @@ import { clusterIn, gapCodes } from '../../inspector/facts.ts';
 import { isQuiet } from '../../inspector/health.ts';
 import { linesIn } from './chunks.ts';
 
-/** How long before an incident the state that the lost daemon last stored is shown. */
+/** A replay starts at least this long before its incident. */
 const baselineLeadMs = 1_000;
+/** If an incident starts closer than this to its takeover, no probe has shown when the previous daemon stopped. */
+const minKnownGapMs = 250;
 
 export async function replayOf(incident: Incident, stored: Buffer): Promise<Feed | null> {
   let joined: JoinedFeed | undefined;
@@ -36,8 +38,12 @@ function begin(incident: Incident, header: RecordingHeader, frame: KeyFrame): Jo
     joined.resumeAt(header, frame);
     return joined;
   }
-  // A part without events is a healthy state, which held until the incident began.
-  return new JoinedFeed(incident, header, header.fromSeq === header.toSeq ? { ...frame, atMs, decisions: [] } : frame);
+  // A part without events is the last healthy state that was stored. Its host's clock may have been ahead.
+  return new JoinedFeed(
+    incident,
+    header,
+    header.fromSeq === header.toSeq ? { ...frame, atMs: Math.min(atMs, frame.atMs), decisions: [] } : frame,
+  );
 }
 
 class JoinedFeed {
@@ -85,7 +91,12 @@ class JoinedFeed {
     const gap = isTakeover
       ? { code: gapCodes.takeover, sentence: 'the active daemon stopped, so nothing is recorded until another one takes over' }
       : { code: gapCodes.omitted, sentence: 'a part of this long incident is not recorded' };
-    this.#append({ type: '@inspector.decision', ...gap, severity: 'warning', forMs: toMs - fromMs }, fromMs);
+    const unknownStart = isTakeover &&
+      toMs - this.#startMs < minKnownGapMs && {
+        sentence: 'the active daemon stopped at an unknown time after its last stored state, and another one takes over',
+        fields: { sinceMs: state.atMs },
+      };
+    this.#append({ type: '@inspector.decision', ...gap, ...unknownStart, severity: 'warning', forMs: toMs - fromMs }, fromMs);
     const facts = clusterIn(state);
     if (isTakeover && facts !== null) {
       const changes = facts.daemons.map((_, index) => [['daemons', index, 'leads'], false] as const);

@@ -72,6 +72,8 @@ export class IncidentSummary {
     const { cause, causeCode, hostnames } = (earlier?.causeCode == null ? undefined : earlier) ?? ofFailover ?? this.#cause;
     const refusedMs = this.#refusedMs + nowMs - (this.#refusingSinceMs ?? nowMs);
     const downtimeMs = downtimeOf(failovers, refusedMs);
+    // A standby's probes failed at the same time as those of the daemon that it replaced.
+    const overlapMs = earlier === undefined ? 0 : Math.max(0, earlier.endMs - (failovers[0]?.atMs ?? Infinity));
     return {
       startMs: earlier?.startMs ?? this.#startMs,
       endMs: this.recoveredMs ?? nowMs,
@@ -79,7 +81,7 @@ export class IncidentSummary {
       cause,
       causeCode,
       hostnames,
-      downtimeMs: Math.round(downtimeMs + (earlier?.downtimeMs ?? 0)),
+      downtimeMs: Math.round(downtimeMs + Math.max(0, (earlier?.downtimeMs ?? 0) - overlapMs)),
       hasGap: this.isTakeover,
     };
   }

@@ -88,7 +88,8 @@ class IncidentReader {
       if (entry?.type === '@inspector.decision') {
         const { seq, sentence, atMs, isFault, forMs, code } = entry;
         const isGap = code === gapCodes.takeover || code === gapCodes.omitted;
-        if (forMs !== undefined) (isGap ? this.gaps : this.faults).push({ seq, sentence, startMs: atMs, endMs: atMs + forMs });
+        const { sinceMs = atMs } = (isGap ? (entry.fields ?? {}) : {}) as { readonly sinceMs?: number };
+        if (forMs !== undefined) (isGap ? this.gaps : this.faults).push({ seq, sentence, startMs: sinceMs, endMs: atMs + forMs });
         if (this.#open !== null) noteStep(this.#open, entry);
         if (isFault === true) this.#fault = { ...entry };
         else if (isGap) this.#gap = this.#open === null ? entry : null;
