@@ -25,6 +25,8 @@ let user: User;
 let keptKernel: string;
 let bare: readonly string[];
 const cleanup = new AsyncDisposableStack();
+/** In pino's numbering. */
+const warningLevel = 40;
 
 const onAll = (script: string): Promise<readonly string[]> => Promise.all(site.servers.map(({ host }) => host.sh(script)));
 
@@ -104,6 +106,14 @@ test('deploy takes bare servers to a URL at which a cell runs, and C1 to C9 hold
   assert.equal(new URL(url).origin, `https://${floatingAddress}`);
   await client.assertCellRuns();
   await withJournals(cluster.verify());
+});
+
+deployedTest('the daemons of a healthy deployment have logged no warning', async () => {
+  const lines = await cluster.daemonLogs();
+  assert.ok(lines.some(({ code }) => code === 'policy.enforced'));
+  // The hosts share this machine's CPUs, so that warning is true.
+  const warnings = lines.filter(({ level, code }) => level >= warningLevel && code !== 'container.starved');
+  assert.deepEqual(warnings, []);
 });
 
 deployedTest('a second deploy, from a new workstation, changes and restarts nothing', async () => {
