@@ -1,5 +1,7 @@
 import type { StateWords } from '#inspector/state-words.ts';
 import type { Millis, SessionId } from '#inspector/feed-format.ts';
+import type { HostnamesByTask } from '../domain/container-labels.ts';
+import type { Failover } from '../domain/failovers.ts';
 
 /** Casts the untyped facts of a feed that Regent produced. */
 export function clusterIn({ facts }: { readonly facts: object | null }): ClusterFacts | null {
@@ -8,6 +10,9 @@ export function clusterIn({ facts }: { readonly facts: object | null }): Cluster
 
 /** The gateways' route. Recordings store it under its released field name. */
 export const routeIn = (facts: ClusterFacts): ClusterFacts['exposure'] => facts.exposure;
+
+/** The codes of the log entries that mark a gap in a stored incident. It lasts `forMs` more, and since any `fields.sinceMs`. */
+export const gapCodes = { takeover: 'recording.takeover', omitted: 'recording.omitted' } as const;
 
 /** The data of the Cluster view. `null` means unknown. */
 export interface ClusterFacts {
@@ -21,6 +26,8 @@ export interface ClusterFacts {
   readonly frameworkId: string | null;
   /** Element k is the id of the task that has the hostname NAME-k. */
   readonly names: readonly (string | null)[];
+  /** The hostnames by which the page calls the current and recent containers (display-names.ts). Absent in earlier releases. */
+  readonly displayNames?: HostnamesByTask;
   readonly leader: { readonly taskId: string; readonly memberId: string; readonly raftTerm: string } | null;
   readonly exposure: { readonly epoch: number; readonly container: string | null };
   /** By agent id. */
@@ -44,6 +51,8 @@ export interface ClusterFacts {
   readonly waitingFor: readonly string[];
   /** `waitingFor` without the unresponsive members. Absent in recordings of earlier releases. */
   readonly blockers?: readonly string[];
+  /** The latest failover that this daemon measured. */
+  readonly failover?: Failover;
 }
 
 export interface AgentFacts {
@@ -58,6 +67,8 @@ export interface ContainerFacts {
   /** The session id of the actor that manages this container. */
   readonly sessionId: SessionId | null;
   readonly name: string | null;
+  /** Its display name, slot and incarnation. Absent in earlier releases. */
+  readonly label?: string;
   /** One of `wanted`, `launching`, `provisioning`, `joining`, `member`, `outOfReach`, `condemned` and `lost`. */
   readonly phase: string;
   /** State path of its statechart. */

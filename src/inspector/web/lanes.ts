@@ -5,7 +5,7 @@ import { routeIn, type ClusterFacts } from '../facts.ts';
 import { labIn } from '../lab-facts.ts';
 import { clusterAt } from './cluster-at.ts';
 import { labelOf } from './containers.ts';
-import { faultsOf, incidentsOf } from './incidents.ts';
+import { faultsOf, gapsOf, incidentsOf } from './incidents.ts';
 import { sayNamed } from './names.ts';
 import { toneOfNode } from './node-tone.ts';
 
@@ -29,6 +29,7 @@ export function lanesOf(store: Store): readonly Lane[] {
       }),
     },
     ...(faultsOf(store).length > 0 ? [{ name: 'Faults', spans: faultSpans(store) }] : []),
+    ...(gapsOf(store).length > 0 ? [{ name: 'Gaps', spans: gapSpans(store) }] : []),
     { name: 'Leader', spans: leaderSpans(store) },
     { name: 'Term', spans: ofCluster(({ leader }) => leader?.raftTerm ?? null) },
     { name: 'Epoch', spans: ofCluster((facts) => (routeIn(facts).epoch === 0 ? null : String(routeIn(facts).epoch))) },
@@ -37,6 +38,9 @@ export function lanesOf(store: Store): readonly Lane[] {
       .map((container) => ({ name: labelOf(container), spans: slotSpans(store, container.slot, labelOf(container)) })),
   ];
 }
+
+const gapSpans = (store: Store): Span[] =>
+  gapsOf(store).map(({ startMs, endMs }) => ({ startMs, endMs, tone: 'idle', word: 'not recorded' }));
 
 /** Returns the spans of faults that have a duration. If a fault starts during another, the span from then on names both. */
 function faultSpans(store: Store): Span[] {
@@ -92,16 +96,23 @@ function spansOf(store: Store, describe: (position: number) => (Pick<Span, 'word
 }
 
 /**
- * The state spans of a slot's successive containers, across daemon restarts. If a container's label during a span differed from the lane's
- * `label`, the span's text starts with it.
+ * The state spans of a slot's successive containers, across daemon restarts. A span is split where its container was renamed. If the
+ * container's label differed from the lane's `label`, the span's text starts with it.
  */
 function slotSpans(store: Store, slot: number, label: string): Span[] {
+  const labels = spansOf(store, (position) => {
+    const container = clusterAt(store, position)?.containers[slot];
+    return container === undefined ? null : { key: labelOf(container), word: labelOf(container), tone: 'accent' };
+  });
+  const labelAt = (atMs: number): string => (labels.findLast(({ startMs }) => startMs <= atMs) ?? labels[0])?.word ?? label;
   return [...store.tracks.values()]
     .filter((track) => track.name === `container-${slot}`)
     .flatMap((track) => lifeOf(store, track))
-    .map(({ position, word, ...span }) => {
-      const container = clusterAt(store, position)?.containers[slot];
-      const then = container === undefined ? label : labelOf(container);
-      return { ...span, word: then === label ? word : `${then}: ${word}` };
+    .flatMap(({ startMs, endMs, tone, word }) => {
+      const renamed = labels.slice(1).flatMap((each) => (each.startMs > startMs && each.startMs < (endMs ?? Infinity) ? each.startMs : []));
+      return [startMs, ...renamed].map((fromMs, k) => {
+        const then = labelAt(fromMs);
+        return { startMs: fromMs, endMs: renamed[k] ?? endMs, tone, word: then === label ? word : `${then}: ${word}` };
+      });
     });
 }

@@ -9,6 +9,7 @@ import { sayAgo, sayCount, sayDuration, sayTime } from '../model/say.ts';
 import { sayEventType } from '../model/waiting.ts';
 import type { Entry, Store } from '../model/store.ts';
 import type { Moment } from '../model/moment.ts';
+import { playback } from '../playback.ts';
 import { session } from '../session.ts';
 import { theme } from '../theme.ts';
 import { Back, First, Forth, Link } from './icons.tsx';
@@ -123,7 +124,7 @@ export const TimeBar = memo(function TimeBar({
         )}
       </div>
       <div className="time-now">
-        <strong>{sayTime(moment.isLive ? moment.atMs : (entry?.atMs ?? moment.atMs))}</strong>
+        <strong>{sayTime(moment.atMs)}</strong>
         <span>
           {moment.isLive ? (
             session.readingPast ? (
@@ -141,7 +142,7 @@ export const TimeBar = memo(function TimeBar({
       </div>
       <TimeStrip moment={moment} span={span} filter={filter} theme={theme()} hasLanes={hasMore} />
       <p className="unseen" aria-live="polite">
-        {moment.isLive ? 'Live' : `${sayTime(moment.atMs)}: ${sayEntry(entry, store)}`}
+        {moment.isLive ? 'Live' : playback.isPlaying ? 'Playing' : `${sayTime(moment.atMs)}: ${sayEntry(entry, store)}`}
       </p>
     </section>
   );
