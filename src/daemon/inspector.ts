@@ -9,6 +9,7 @@ import type { Failover } from '../domain/failovers.ts';
 import { nameHints } from '../domain/hint.ts';
 import { describeMasters } from '../domain/masters.ts';
 import { inspectorPath } from '../domain/settings.ts';
+import { slotOf } from '../domain/task-id.ts';
 import { builtPage } from '../inspector/built-page.ts';
 import { createClusterFacts } from '../inspector/cluster-facts.ts';
 import type { ClusterFacts } from '../inspector/facts.ts';
@@ -30,6 +31,8 @@ export interface Inspection {
   readonly sightings: Sightings;
   /** Adds the latest failover to the facts, so that the page and recordings show the figures of the history. */
   readonly showFailover: (failover: Failover) => void;
+  /** Continues the labels of the previous daemon, which called these containers NAME-0. */
+  readonly showAsLeader: (taskIds: readonly string[]) => void;
 }
 
 export function createInspection(settings: DaemonSettings, adapters: Adapters, log: Logger, actor: () => ClusterActor): Inspection {
@@ -40,16 +43,22 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
   const tls = tlsCert === undefined || tlsKey === undefined ? null : new TlsFiles(tlsCert, tlsKey, { allowInvalid: true });
   const run = randomUUID();
   const gateways = createGateways(clock, () => inspector.factsChanged());
+  const inherited: string[] = [];
   const factsOf = createClusterFacts({
     clock,
     masters: describeMasters(settings.mesos),
     daemon: { id: run, pid: process.pid },
     gateways: gateways.now,
+    takeShownAsLeader: () => inherited.splice(0),
   });
   let latest: Pick<ClusterFacts, 'failover'> = {};
   const facts = (events?: readonly unknown[]): ClusterFacts => ({ ...factsOf(actor().getSnapshot(), events), ...latest });
   const showFailover = (failover: Failover): void => {
     latest = { failover };
+    inspector.factsChanged();
+  };
+  const showAsLeader = (taskIds: readonly string[]): void => {
+    inherited.push(...taskIds);
     inspector.factsChanged();
   };
   const inspector = attachInspector({
@@ -62,6 +71,7 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     control: controlToken === null ? null : { token: controlToken, schemas: eventSchemas },
     ...builtPage(settings.name),
     rewrite: (text) => nameHints(text, settings.name),
+    isIdKey: (key) => slotOf(key) !== null,
     hostNames: settings.hostNames ?? [],
     ...(settings.standbys > 0 && settings.socket !== defaultSocketPath(settings.name) && { path: inspectorPath(settings.socket) }),
     ...(tls !== null && settings.isInspectorTunnelled !== true && { tls: tls.pair }),
@@ -70,5 +80,5 @@ export function createInspection(settings: DaemonSettings, adapters: Adapters, l
     facts,
     onTrouble: (message, error) => log.warn({ err: error }, message),
   });
-  return { inspector, gateways, tls, facts, sightings: new Sightings(Date.now), showFailover };
+  return { inspector, gateways, tls, facts, sightings: new Sightings(Date.now), showFailover, showAsLeader };
 }

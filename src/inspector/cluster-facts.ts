@@ -3,7 +3,7 @@ import type { ContainerReport } from '../domain/container-reports.ts';
 import { penaltyOf, agentAvoidedEvent, type LaunchFailuresByAgent } from '../domain/launch-failures.ts';
 import type { Leader, MemberStatus } from '../domain/leadership.ts';
 import { isMemberOf, type ListedMember } from '../domain/membership.ts';
-import { nameOf, type NameTable } from '../domain/naming.ts';
+import { nameAt, nameOf, type NameTable } from '../domain/naming.ts';
 import type { StoredCommands } from '../domain/operator-commands.ts';
 import type { PlacementOffer } from '../domain/placement.ts';
 import type { Clock } from '#inspector/clock.ts';
@@ -46,6 +46,8 @@ export interface ClusterFactsOptions {
   readonly daemon: { readonly id: string; readonly pid: number | null };
   /** Returns the latest probe result of each gateway. Absent if gateways are not probed. */
   readonly gateways?: () => readonly GatewayFacts[];
+  /** Returns, only once, the containers that the previous daemon called NAME-0. */
+  readonly takeShownAsLeader?: () => readonly string[];
 }
 
 /**
@@ -57,6 +59,7 @@ export function createClusterFacts({
   masters,
   daemon,
   gateways,
+  takeShownAsLeader = () => [],
 }: ClusterFactsOptions): (snapshot: ClusterSnapshot, events?: readonly unknown[]) => ClusterFacts {
   const since = new Map<string, { readonly state: string; readonly sinceMs: number }>();
   const agents = new Map<string, AgentFacts>();
@@ -164,7 +167,8 @@ export function createClusterFacts({
         ...blockers,
       ],
     };
-    previous = withDisplayNames(facts, previous?.displayNames, context.published);
+    const inherited = Object.fromEntries(takeShownAsLeader().map((taskId) => [taskId, nameAt(context.name, 0)]));
+    previous = withDisplayNames(facts, { ...previous?.displayNames, ...inherited }, context.published);
     return previous;
   };
 }

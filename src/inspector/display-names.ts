@@ -44,6 +44,11 @@ export function withDisplayNames(
   };
 }
 
+/** The containers in the table that are called NAME-0: the leader, and any predecessor that has not learned its new hostname. */
+export function shownAsLeader({ name, names, displayNames = {} }: ClusterFacts): readonly string[] {
+  return names.flatMap((taskId) => (taskId !== null && displayNames[taskId] === nameAt(name, 0) ? taskId : []));
+}
+
 /** The term decides, because `etcd.healthy` is stale right after an election. */
 function followsLeader({ taskId, etcd }: ContainerFacts, { leader }: ClusterFacts): boolean {
   return leader !== null && (taskId === leader.taskId || etcd.raftTerm === leader.raftTerm);

@@ -7,6 +7,7 @@ import { storyOf } from '#inspector/web/model/story-lines.ts';
 import { Store } from '#inspector/web/model/store.ts';
 import { incidentLimits, incidentOf } from '../../src/domain/incidents.ts';
 import { fencingDelayMs } from '../../src/domain/right-to-serve.ts';
+import { clusterIn } from '../../src/inspector/facts.ts';
 import { clusterAt } from '../../src/inspector/web/cluster-at.ts';
 import { gapsOf, incidentsOf } from '../../src/inspector/web/incidents.ts';
 import { isFullRun, slowTest } from '../extent.ts';
@@ -122,6 +123,37 @@ test('a daemon that dies in an incident leaves what it had written, and the next
   const gap = codes.indexOf('recording.takeover');
   assert.ok(codes.slice(0, gap).includes('leader.elected') && codes.slice(gap).includes('route.opened'), codes.join());
   assert.equal(runningRoots(store), 1);
+});
+
+test('after a takeover between the swap of hostnames and the loss, the dead leader is still NAME-0', async () => {
+  await using site = await RecordedSite.start(4);
+  const { leader } = site;
+  site.partition(leader);
+  while (site.failovers.length === 0) await site.pass(250);
+  site.strike('kill-daemon');
+  assert.deepEqual([site.world.eventsOf('names.swapped').length, site.world.eventsOf('container.lost')], [1, []]);
+  for (let steps = 0; steps < 100 && site.world.eventsOf('container.lost').length === 0; steps += 1) await site.pass(1_000);
+
+  const lines = storyOf(await replay(site, 1)).flatMap(({ line }) => (line.type === '@inspector.decision' ? line : []));
+  const later = lines
+    .slice(lines.findIndex(({ code }) => code === 'recording.takeover'))
+    .filter(({ sentence }) => sentence.includes(leader));
+  assert.ok(later.some(({ code }) => code === 'container.lost'));
+  for (const { sentence, displayNames } of later) assert.equal(displayNames?.[leader], 'sim-0', sentence);
+});
+
+test('a former leader that had taken its new hostname keeps it, if it dies together with the daemon', async () => {
+  await using site = await RecordedSite.start(4);
+  const { leader } = site;
+  site.strike('move-leader');
+  await site.settle();
+  const hostnameNow = (): unknown => clusterIn(site.daemon.inspector.feed.state)?.displayNames?.[leader];
+  const hostname = hostnameNow();
+  assert.match(String(hostname), /^sim-[12]$/);
+  site.partition(leader);
+  site.strike('kill-daemon');
+  await site.pass(10_000);
+  assert.equal(hostnameNow(), hostname);
 });
 
 test('a takeover from a daemon that stored nothing is an incident too', async () => {

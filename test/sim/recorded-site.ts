@@ -5,6 +5,7 @@ import { attachInspector, type Inspector } from '#inspector/attach.ts';
 import type { Clock } from '#inspector/clock.ts';
 import { IncidentArchive } from '../../src/daemon/incidents/archive.ts';
 import { IncidentLibrary } from '../../src/daemon/incidents/library.ts';
+import { recallLeaders } from '../../src/daemon/incidents/recall-leaders.ts';
 import { IncidentRecorder } from '../../src/daemon/incidents/recorder.ts';
 import { withFailovers, type Failover } from '../../src/domain/failovers.ts';
 import { pageFolder } from '../../src/inspector/built-page.ts';
@@ -136,7 +137,9 @@ export class RecordedSite implements AsyncDisposable {
     });
     const clock = clockThat(() => undefined);
     const onError = (error: unknown): void => void this.errors.push(error);
-    const factsOf = createClusterFacts({ clock, masters: ['10.0.0.1:5050'], daemon: { id: place, pid: null } });
+    const inherited: string[] = [];
+    const takeShownAsLeader = (): readonly string[] => inherited.splice(0);
+    const factsOf = createClusterFacts({ clock, masters: ['10.0.0.1:5050'], daemon: { id: place, pid: null }, takeShownAsLeader });
     let latest = {};
     const inspector = attachInspector({
       clock,
@@ -171,6 +174,7 @@ export class RecordedSite implements AsyncDisposable {
       archive,
       onError,
     });
+    queueMicrotask(() => recallLeaders(actor(), recorder, (taskIds) => inherited.push(...taskIds)));
     const library = new IncidentLibrary(recorder, clock);
     inspector.setArchive(library);
     this.#daemons.set(place, { inspector, recorder, library });

@@ -28,6 +28,8 @@ export interface AttachOptions
   readonly facts?: (events: readonly unknown[]) => object | null;
   /** Applied to the texts of this program, but not to those of other programs that connect. */
   readonly rewrite?: (text: string) => string;
+  /** Whether a key in this program's data is an id. Its value is not redacted for a word such as `token` in it. */
+  readonly isIdKey?: (key: string) => boolean;
   /** Called once for each distinct message. An error in the inspector does not stop the program. */
   readonly onTrouble: (message: string, error: unknown) => void;
 }
@@ -68,11 +70,12 @@ export function attachInspector({
   isQuiet = () => false,
   facts,
   rewrite,
+  isIdKey,
   onTrouble,
   ...serverOptions
 }: AttachOptions): Inspector {
   const hidden = [token, ...(control === null ? [] : [control.token]), ...secrets];
-  const redactor = createRedactor(hidden, rewrite);
+  const redactor = createRedactor(hidden, rewrite, isIdKey);
   const foreignRedactor = createRedactor(hidden);
   const addSecrets = (added: readonly string[]): void => {
     redactor.addSecrets(added);

@@ -64,8 +64,13 @@ export interface SecretKeys {
 /**
  * @param secrets values to redact; each sufficiently long line of a multi-line value is also redacted on its own
  * @param rewrite applied before redaction to every text that is not a name
+ * @param isIdKey whether a key is an id, whose words say nothing about its value
  */
-export function createRedactor(secrets: readonly string[] = [], rewrite: (text: string) => string = (text) => text): Redactor {
+export function createRedactor(
+  secrets: readonly string[] = [],
+  rewrite: (text: string) => string = (text) => text,
+  isIdKey: (key: string) => boolean = () => false,
+): Redactor {
   const all = new Set(secrets);
   let known = knownPattern(secrets);
   const addSecrets = (added: readonly string[]): void => {
@@ -91,7 +96,8 @@ export function createRedactor(secrets: readonly string[] = [], rewrite: (text: 
   const clean = (text: string): string => withoutPatterns(withoutKnown(rewrite(text)));
   const knowing = (keys: SecretKeys): Redactor => {
     const hide = new Set([keys.hide].flat().filter((key) => key !== ''));
-    const isSecretKey = secretKeys(hide, new Set([keys.show].flat()));
+    const show = new Set([keys.show].flat());
+    const isSecretKey = secretKeys(hide, (key) => show.has(key) || isIdKey(key));
     const plainer = plainerOf({
       text: (text) => cleanAndTruncate(text, clean),
       isHiddenKey: (key) => hide.has(key),
@@ -130,13 +136,13 @@ function isSecretName(key: string): boolean {
   return words.some((word) => secretWord.test(word)) || secretWords.test(words.join(''));
 }
 
-function secretKeys(hide: ReadonlySet<string>, show: ReadonlySet<string>): (key: string) => boolean {
+function secretKeys(hide: ReadonlySet<string>, isShown: (key: string) => boolean): (key: string) => boolean {
   const keys = new Map<string, boolean>();
   return (key) => {
     if (key.length > maxKeyLength) return hide.has(key) || isSecretName(key.slice(-maxKeyLength));
     let answer = keys.get(key);
     if (answer === undefined) {
-      answer = hide.has(key) || (!show.has(key) && isSecretName(key));
+      answer = hide.has(key) || (!isShown(key) && isSecretName(key));
       // Bound the cache, because keys can be data, such as task ids.
       if (keys.size > 2_000) keys.clear();
       keys.set(key, answer);

@@ -10,13 +10,15 @@ import { FailoverStore } from '../history/store.ts';
 import { watchFailovers } from '../../inspector/failovers/watch.ts';
 import { IncidentArchive, isNewerFormat } from '../incidents/archive.ts';
 import { IncidentLibrary } from '../incidents/library.ts';
+import { recallLeaders } from '../incidents/recall-leaders.ts';
 import { IncidentRecorder } from '../incidents/recorder.ts';
 
 const retryMs = 5_000;
 /** A standby waits for this daemon's lease meanwhile. */
 const lastSaveTimeoutMs = 500;
 
-export const history: Feature = ({ actor, api, emit, gateways, inspector, log, onStop, showFailover, sightings, store, tokens }) => {
+export const history: Feature = (daemon) => {
+  const { actor, api, emit, gateways, inspector, log, onStop, showAsLeader, showFailover, sightings, store, tokens } = daemon;
   const reportFailure = (record: string, error: unknown): void =>
     emit(createEvent('store.write_failed', { record, reason: errorMessageOf(error) }));
   const failovers = new FailoverStore({
@@ -37,6 +39,7 @@ export const history: Feature = ({ actor, api, emit, gateways, inspector, log, o
 
   const archive = new IncidentArchive(store, Date.now, (err) => log.warn({ err }, 'ignoring a corrupt record of an incident'));
   const recorder = new IncidentRecorder({ feed: inspector.feed, clock, archive, onError: (error) => reportFailure('incident', error) });
+  recallLeaders(actor, recorder, showAsLeader);
   const library = new IncidentLibrary(recorder, clock);
   inspector.setArchive(library);
   onStop(() => withTimeout(recorder.stop(), lastSaveTimeoutMs));

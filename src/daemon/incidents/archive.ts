@@ -20,6 +20,8 @@ interface Index {
   readonly baseline: BaselineTag | null;
   /** What is spent of the hourly budget, so that a restart does not renew it. */
   readonly written?: { readonly sinceMs: number; readonly bytes: number };
+  /** The containers that were called NAME-0 at the last write, so that the next daemon keeps their labels. */
+  readonly shownAsLeader?: readonly string[];
 }
 
 export const isNewerFormat = (error: unknown): boolean => error instanceof RegentError && error.code === 'REGENT_UNKNOWN_FORMAT';
@@ -30,6 +32,7 @@ export class IncidentArchive {
   readonly #onCorrupt: (error: unknown) => void;
   #index: Index | null = null;
   #written = { sinceMs: 0, bytes: 0 };
+  #shownAsLeader: readonly string[] = [];
 
   /** @param onCorrupt called with the error if a record was not written by a daemon; it then counts as absent */
   constructor(store: IncidentStore, now: () => number, onCorrupt: (error: unknown) => void) {
@@ -46,6 +49,15 @@ export class IncidentArchive {
   /** Oldest first. @throws {RegentError} `REGENT_UNKNOWN_FORMAT`, as do all other methods */
   async list(): Promise<readonly Incident[]> {
     return (await this.#load()).incidents;
+  }
+
+  async shownAsLeader(): Promise<readonly string[]> {
+    return (await this.#load()).shownAsLeader ?? [];
+  }
+
+  /** Takes effect with the next write. */
+  noteShownAsLeader(taskIds: readonly string[]): void {
+    this.#shownAsLeader = taskIds;
   }
 
   async recording({ id, recordingBytes }: Incident): Promise<Buffer | null> {
@@ -85,10 +97,11 @@ export class IncidentArchive {
   async #write(index: Index, records: Map<IncidentRecord, Buffer | null>): Promise<void> {
     // A write that times out may still be applied, so it counts too.
     for (const bytes of records.values()) this.#written.bytes += bytes?.length ?? 0;
-    const packed = gzipSync(JSON.stringify({ ...index, written: this.#written }));
+    const next = { ...index, shownAsLeader: this.#shownAsLeader };
+    const packed = gzipSync(JSON.stringify({ ...next, written: this.#written }));
     this.#written.bytes += packed.length;
     await this.#store.writeIncidentRecords(records.set('index', packed));
-    this.#index = index;
+    this.#index = next;
   }
 
   #spentShare(): number {

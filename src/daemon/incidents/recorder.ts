@@ -8,6 +8,7 @@ import type { FeedEvent, Seq } from '#inspector/feed-format.ts';
 import { recordingLines } from '#inspector/recording.ts';
 import type { Incident } from '../../domain/incidents.ts';
 import { Queues } from '../../domain/queues.ts';
+import { shownAsLeader } from '../../inspector/display-names.ts';
 import { clusterIn, routeIn, type ClusterFacts } from '../../inspector/facts.ts';
 import { isHealthy } from '../../inspector/health.ts';
 import { isNewerFormat, type BaselineTag, type IncidentArchive } from './archive.ts';
@@ -175,6 +176,8 @@ export class IncidentRecorder {
     if (!this.#hasSaved) archive.forget();
     if (!this.#hasServed) return;
     this.#hasSaved = true;
+    const facts = clusterIn(feed.state);
+    if (facts !== null) archive.noteShownAsLeader(shownAsLeader(facts));
     const open = this.#open;
     if (open !== undefined) {
       const healthyForMs = clock.now() - (open.summary.recoveredMs ?? Infinity);
