@@ -13,8 +13,10 @@ Method = Callable[..., Awaitable[Any]]
 
 def install(contents: Any) -> None:
     """Wraps the methods of the instance, whose class an extension may have derived, so that no lock is held during the wait."""
-    for name in ("rename", "delete", "restore_checkpoint", "restore_with_pair"):
-        setattr(contents, name, _waiting(getattr(contents, name)))
+    contents.rename = _waiting(contents.rename)
+    contents.delete = _waiting(contents.delete)
+    contents.restore_checkpoint = _waiting(contents.restore_checkpoint)
+    contents.restore_with_pair = _waiting(contents.restore_with_pair)
     save = contents.save
     save_and_wait = _waiting(save)
 
