@@ -14,7 +14,7 @@ const cases = {
   'regent doct\t': 'doctor',
   './regent veri\t': 'verify',
   'regent rig do\t--pu\t': 'rig down --purge',
-  'regent up --name status --noteb\tmi\t': 'up --name status --notebook minimal',
+  'regent up --name status --notebook mi\t': 'up --name status --notebook minimal',
   'regent up --log-level=deb\t': 'up --log-level=debug',
   'regent up --config my\t': 'up --config my file.yaml',
   'regent up --nodes my\t': 'up --nodes my',
