@@ -17,6 +17,7 @@ import { docker } from './swarm.ts';
 import { untilCellRuns } from './until-cell-runs.ts';
 
 const rounds = Number(process.env['REGENT_BENCH_ROUNDS'] ?? 8);
+const parts = process.env['REGENT_BENCH_PARTS']?.split(',') ?? ['idle', 'work', 'failover'];
 const savesPerRound = 15;
 /** A cluster does some of its work after a save or a failover, which must not slow the other one. */
 const settleMs = 4_000;
@@ -39,8 +40,9 @@ export default async function measure(): Promise<readonly Row[]> {
   using cleanup = new DisposableStack();
   const previous = await start(cleanup, 'a', await prepareRelease('48c385b3'));
   const current = await start(cleanup, 'b', thisCheckout);
-  for (let round = 0; round < Math.min(3, rounds); round += 1) await Promise.all([previous, current].map(timeIdle));
-  for (const time of [timeWork, timeFailover]) {
+  for (let round = 0; parts.includes('idle') && round < Math.min(3, rounds); round += 1)
+    await Promise.all([previous, current].map(timeIdle));
+  for (const time of [...(parts.includes('work') ? [timeWork] : []), ...(parts.includes('failover') ? [timeFailover] : [])]) {
     for (let round = 0; round < rounds; round += 1) {
       process.stderr.write(`  ${time === timeWork ? 'saves and cells' : 'failovers'}: round ${round + 1} of ${rounds}\n`);
       for (const contestant of round % 2 === 0 ? [previous, current] : [current, previous]) {
@@ -51,6 +53,7 @@ export default async function measure(): Promise<readonly Row[]> {
   }
   return (Object.keys(subjects) as Subject[]).flatMap((subject): Row[] => {
     const [before, now] = [previous.samples[subject], current.samples[subject]];
+    if (now.length === 0) return [];
     const slowdown = median(now) / median(before);
     const format = (samples: number[]): string =>
       subject === 'memory' || subject === 'idle'

@@ -21,8 +21,10 @@ interface Message {
 /** Resolves to milliseconds. The notebook at `path` has the cells `cell-0`, `cell-1` and so on. */
 export async function timeCells(client: JupyterClient, path: string, rounds: number): Promise<Record<'cell' | 'print', number[]>> {
   const session = await client.request('POST', '/api/sessions', { path, name: path, type: 'notebook', kernel: { name: 'python3' } });
-  const { kernel } = JSON.parse(String(session)) as { kernel: { id: string } };
-  using cleanup = new DisposableStack();
+  const { id, kernel } = JSON.parse(String(session)) as { id: string; kernel: { id: string } };
+  await using cleanup = new AsyncDisposableStack();
+  // A later failover would restart this kernel, which takes the spare from the kernel that is timed.
+  cleanup.defer(async () => void (await client.request('DELETE', `/api/sessions/${id}`)));
   const socket = cleanup.adopt(await client.connectToKernel(kernel.id), (open) => open.close());
   await execute(socket, 'cell-0', 'pass');
   const [cell, print]: [number[], number[]] = [[], []];
