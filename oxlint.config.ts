@@ -84,7 +84,7 @@ const harmlessAdapters = [
   'etcd/measure',
   '{gateway-client,heal-backlog,host-probe,local-addresses,readiness}',
   'mesos/{access,operator}',
-  'ssh/{operator-login,renewal,scripts}',
+  'ssh/{jobs,operator-login,renewal,scripts}',
   'store/{infra-etcd,key-file,route-key}',
   'tls/authority',
 ];

@@ -57,6 +57,13 @@ groups:
         annotations:
           summary: '{{ $labels.cluster }} has no backup from the last two intervals. Run regent backup to see the error.'
 
+      - alert: RegentJobFailed
+        expr: max by (cluster) (regent_jobs_failing + regent_jobs_blocked) > 0 or time() - max by (cluster) (regent_job_last_failure_timestamp_seconds) < 3600
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A job of {{ $labels.cluster }} failed, was lost or was missed. Run regent status, and regent jobs list.'
+
       - alert: RegentCertificateExpiring
         expr: regent_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

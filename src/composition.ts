@@ -16,6 +16,7 @@ import {
   defineRemoveMemberActor,
   type Pause,
 } from './actors/etcd.actors.ts';
+import { defineJobActors } from './actors/job.actors.ts';
 import { defineEvacuationActors, defineSendRosterActor, RosterVersions } from './actors/kernel.actors.ts';
 import {
   defineKillTaskActor,
@@ -63,6 +64,7 @@ import { clusterMachine } from './machines/cluster.machine.ts';
 import { containerMachine } from './machines/container.machine.ts';
 import { evacuationMachine } from './machines/evacuation.machine.ts';
 import { gatewayMachine } from './machines/gateway.machine.ts';
+import { jobsMachine } from './machines/jobs.machine.ts';
 import { leaderWatchMachine } from './machines/leader-watch.machine.ts';
 import { membershipMachine } from './machines/membership.machine.ts';
 import { mesosSessionMachine, subscribePauseMs } from './machines/mesos-session.machine.ts';
@@ -71,6 +73,7 @@ import { rolloutMachine } from './machines/rollout.machine.ts';
 import { rosterMachine } from './machines/roster.machine.ts';
 import { snapshotsMachine } from './machines/snapshots.machine.ts';
 import { storageMachine } from './machines/storage.machine.ts';
+import type { JobStore } from './ports/job-store.ts';
 import type { Ports } from './ports/ports.ts';
 
 export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard.ts';
@@ -78,6 +81,7 @@ export { createDiskGuard, diskCheckEveryMs } from './machines/cluster/disk-guard
 export interface CompositionOptions {
   readonly task: TaskTemplate;
   readonly tuning: EtcdTuning;
+  readonly jobs: JobStore;
   /** The source of backoff jitter, in [0, 1). By default every backoff has its maximum length. */
   readonly random?: () => number;
   /** Sleeps on the daemon's clock, which is virtual in the simulator. */
@@ -89,7 +93,7 @@ export interface CompositionOptions {
 }
 
 /** The cluster's statechart with all of its children, ready for `createActor`. */
-export function composeCluster(ports: Ports, { task, tuning, random = () => 1, pause, now, onEtcdSeeded }: CompositionOptions) {
+export function composeCluster(ports: Ports, { task, tuning, jobs, random = () => 1, pause, now, onEtcdSeeded }: CompositionOptions) {
   const rosterVersions = new RosterVersions(withOrderedWrites(ports.store));
   const earlyFence = new EarlyFence({ ...ports, store: rosterVersions.store }, pause);
   const { store, scheduler, etcd, shell } = fenced(earlyFence.ports);
@@ -158,6 +162,7 @@ export function composeCluster(ports: Ports, { task, tuning, random = () => 1, p
         },
       }),
       roster: rosterMachine.provide({ actors: { sendRoster: defineSendRosterActor(shell, rosterVersions) } }),
+      jobs: jobsMachine.provide({ actors: defineJobActors(jobs, store, pause) }),
       evacuation: evacuationMachine.provide({ actors: defineEvacuationActors(shell) }),
       rollout: rolloutMachine.provide({ actors: defineRolloutActors(store, shell) }),
       storage: storageMachine.provide({ actors: { probeStorage: defineProbeStorageActor(shell) } }),

@@ -6,6 +6,7 @@ import { getDescription, getStatus, sendOrder, tearDown } from './routes/cluster
 import { getSettings, listAgents, readLog, verifyCluster } from './routes/diagnostics.ts';
 import { getHistory, getIncidentRecording, startSwitchover } from './routes/failovers.ts';
 import { getHosts } from './routes/hosts.ts';
+import { jobRoutes } from './routes/jobs.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
 import { abortRollout, applyChange } from './routes/rollout.ts';
@@ -33,6 +34,7 @@ export const routes: readonly AnyRoute[] = [
   verifyCluster,
   createBackup,
   listBackups,
+  ...Object.values(jobRoutes),
   rotateKeys,
   rotateTokens,
   getMetrics,

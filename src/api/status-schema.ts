@@ -5,6 +5,7 @@ import type { QuorumLoss } from '../domain/quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from '../domain/snapshots.ts';
 import type { ClusterStatus, ContainerStatus, EventLogEntry } from '../domain/status.ts';
 import { backupStatus } from './routes/backups.ts';
+import { jobsStatus } from './routes/jobs.ts';
 import { appliedSchema, rolloutSchema } from './routes/rollout.ts';
 import * as s from './schema.ts';
 
@@ -86,6 +87,7 @@ export const statusSchema = s.object<ClusterStatus>({
   isOnlyEtcdFull: s.optional(s.boolean("Whether etcd's full quota is the only problem")),
   management: s.optional(s.described(s.oneOf(...managementStates), 'Whether a container may be evicted')),
   backup: s.optional(backupStatus),
+  jobs: s.optional(jobsStatus),
   apiListenError: s.optional(s.string('Present while the daemon cannot listen on api-listen')),
   applied: s.optional(appliedSchema),
   rollout: s.optional(rolloutSchema),

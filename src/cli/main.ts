@@ -8,6 +8,7 @@ import { leave } from './leave.ts';
 import { describeError, errorDocument, exitStatusOf, printable } from '../util/output.ts';
 import { createAct } from './program/action.ts';
 import { addDevelopmentCommands } from './program/development.ts';
+import { addJobCommands } from './program/jobs.ts';
 import { addLearningCommands } from './program/learning.ts';
 import { addLifecycleCommands } from './program/lifecycle.ts';
 import { addMaintenanceCommands } from './program/maintenance.ts';
@@ -32,6 +33,7 @@ export function makeProgram(finish: (status: number) => void): Command {
   addLifecycleCommands(program, act);
   addServerCommands(program, act);
   addMonitoringCommands(program, act);
+  addJobCommands(program, act);
   addMaintenanceCommands(program, act);
   addRecoveryCommands(program, act);
   addOwnMesosCommands(program, act);

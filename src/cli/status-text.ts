@@ -44,6 +44,7 @@ export function statusText(report: StatusReport, verbose: boolean): string {
       ...[describeKernelWait(status) ?? []].flat().map((waiting) => `Kernels   ${waiting}`),
       snapshot === undefined ? 'Snapshot  none on the share yet' : `Snapshot  revision ${snapshot.revision}, taken at ${snapshot.takenAt}`,
       ...backupLine(status),
+      ...jobLines(status),
       ...(report.versions === undefined ? [] : [`Version   ${versionText(report.versions)}`]),
       ...(imageMade === null ? [] : [`Image     built on ${imageMade.toISOString().slice(0, 10)} (age: ${daysSince(imageMade)} d)`]),
       ...(verbose ? [`Election  timeout ${electionMs} ms, heartbeat ${heartbeatMs} ms (${because})`] : []),
@@ -55,13 +56,14 @@ export function statusText(report: StatusReport, verbose: boolean): string {
   return sections.flatMap((lines) => (lines.length === 0 ? [] : `${lines.join('\n')}\n`)).join('\n');
 }
 
-function warningsOf({ distrusted, starved, backup, apiListenError }: ClusterStatus): readonly string[] {
+function warningsOf({ distrusted, starved, backup, jobs, apiListenError }: ClusterStatus): readonly string[] {
   const failure = backup?.lastFailure;
   const isBackupFailing = failure != null && failure.atMs > (backup?.lastSuccess?.atMs ?? 0);
   return [
     ...distrusted,
     ...starved,
     ...(isBackupFailing ? [`the last backup failed: ${failure.message}`] : []),
+    ...(jobs?.error == null ? [] : [`no job can start: ${jobs.error}`]),
     ...(apiListenError === undefined ? [] : [`cannot serve the API on TLS: ${apiListenError}. Free the port, or change api-listen.`]),
   ];
 }
@@ -86,6 +88,14 @@ function backupLine({ backup }: ClusterStatus): readonly string[] {
   const next = backup?.nextAtMs == null ? '' : `; the next is due at ${new Date(backup.nextAtMs).toISOString()}`;
   if (last != null) return [`Backup    ${last.id}, taken at ${new Date(last.atMs).toISOString()}${next}`];
   return backup?.repository == null ? [] : ['Backup    none yet'];
+}
+
+function jobLines({ jobs }: ClusterStatus): readonly string[] {
+  if (jobs === undefined || jobs.count === 0) return [];
+  const counts = `Jobs      ${jobs.count}: ${jobs.running} running, ${jobs.paused} paused, ${jobs.failing} failing`;
+  if (jobs.lastProblem === null) return [counts];
+  const { job, run } = jobs.lastProblem;
+  return [counts, `          last problem: "${job}", due at ${new Date(run.dueMs).toISOString()}, ${run.status}: ${run.reason ?? ''}`];
 }
 
 function healthOf({ status, processes, problems }: StatusReport): string {

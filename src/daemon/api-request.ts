@@ -13,10 +13,16 @@ export async function readInput(route: AnyRoute, request: IncomingMessage): Prom
   if (route.request === undefined) return undefined;
   const isQuery = route.method === 'GET';
   const input = isQuery ? Object.fromEntries(new URL(request.url ?? '', 'http://api').searchParams) : parseJson(await readBody(request));
+  return validateInput(route, input);
+}
+
+/** @throws {UsageError} */
+export async function validateInput(route: AnyRoute, input: unknown): Promise<unknown> {
+  if (route.request === undefined) return undefined;
   let validate = validators.get(route);
   if (validate === undefined) {
     const { Ajv } = await import('ajv');
-    const ajv = new Ajv({ coerceTypes: isQuery, meta: false, validateSchema: false, strictTypes: false });
+    const ajv = new Ajv({ coerceTypes: route.method === 'GET', meta: false, validateSchema: false, strictTypes: false });
     validate = ajv.compile(requestSchema(route.request));
     validators.set(route, validate);
   }

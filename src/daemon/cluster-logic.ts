@@ -1,6 +1,7 @@
 /** Provides the cluster statechart with the real adapters and the settings. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { createActor, type Actor, type ActorOptions } from 'xstate';
+import { createJobStore } from '../adapters/ssh/jobs.ts';
 import { composeCluster } from '../composition.ts';
 import { electionTimes } from '../domain/election-times.ts';
 import { externalMesosMemoryMib } from '../domain/settings.ts';
@@ -65,6 +66,7 @@ export function createClusterActor(settings: DaemonSettings, adapters: Adapters,
         const atMs = Date.now();
         hooks.onEtcdRestored({ ...seed, atMs, ageMs: seed.snapshot === null ? 0 : Math.max(0, atMs - Date.parse(seed.snapshot.takenAt)) });
       },
+      jobs: createJobStore(shell.askJobs, store),
       random: Math.random,
       now: Date.now,
       pause: (ms, signal) => delay(ms, undefined, { signal }),

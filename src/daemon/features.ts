@@ -8,6 +8,7 @@ import { diagnosticRoutes } from './features/diagnostic-routes.ts';
 import { gatewayProbe } from './features/gateway-probe.ts';
 import { history } from './features/history.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
+import { jobs } from './features/jobs.ts';
 import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
 import { switchover } from './features/switchover.ts';
@@ -24,6 +25,7 @@ export const features: readonly Feature[] = [
   diagnosticRoutes,
   keyRotation,
   backups,
+  jobs,
   tokenRotation,
   tlsRenewal,
   monitoring,

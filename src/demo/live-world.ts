@@ -141,6 +141,8 @@ export class LiveWorld {
   begin(): void {
     this.#world.startDaemon();
     followAdvice(this.#world);
+    this.#world.jobs.store.epochMs = this.#startedMs;
+    this.#world.jobs.begin();
     const probe = (): void => {
       for (const gateway of this.#world.gateways) this.#gateways.seen(gateway.place, this.#refusalOf(gateway));
       if (this.#gateways.now().every(({ answers }) => answers)) this.#answeredMs = this.clock.now();

@@ -2,7 +2,7 @@
 import { RegentError } from './errors.ts';
 
 /** The versions that this release writes. The state folder's version also covers the share, whose bricks it holds. */
-export const formats = { stateFolder: 2, keyFile: 2, store: 2, backup: 1, incidents: 1 } as const;
+export const formats = { stateFolder: 2, keyFile: 2, store: 2, backup: 1, incidents: 1, jobs: 1 } as const;
 
 /**
  * @param subject names the data in the error, such as `the key file /etc/regent/key`

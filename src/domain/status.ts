@@ -3,6 +3,7 @@ import type { AppliedSettings, RolloutStatus } from './changes.ts';
 import type { Management } from './disk-guard.ts';
 import type { ElectionTimes } from './election-times.ts';
 import type { RegentEvent } from './events/catalog.ts';
+import type { JobsStatus } from './jobs/summary.ts';
 import type { Kernel, KernelWait } from './kernels.ts';
 import type { QuorumLoss } from './quorum-advice.ts';
 import type { EtcdRestore, Snapshot } from './snapshots.ts';
@@ -54,6 +55,8 @@ export interface ClusterStatus {
   readonly management?: Management;
   /** Absent in earlier releases. */
   readonly backup?: BackupStatus;
+  /** Absent until the jobs have been read, and in earlier releases. */
+  readonly jobs?: JobsStatus;
   /** Present while the daemon cannot listen on `api-listen`. */
   readonly apiListenError?: string;
   /** One message for each container whose etcd is CPU-starved. */

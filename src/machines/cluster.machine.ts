@@ -113,6 +113,7 @@ export const clusterMachine = chart.createMachine({
           onError: exitOnFailure('gateway'),
         },
         { id: 'roster', src: 'roster', onError: exitOnFailure('roster') },
+        { id: 'jobs', src: 'jobs', onError: exitOnFailure('jobs') },
         { id: 'storage', src: 'storage', onError: exitOnFailure('storage') },
         { id: 'snapshots', src: 'snapshots', onError: exitOnFailure('snapshots') },
         { id: 'rollout', src: 'rollout', input: ({ context }) => ({ rollout: context.rollout }), onError: exitOnFailure('rollout') },

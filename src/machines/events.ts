@@ -128,6 +128,8 @@ type RosterChanged = { type: 'roster.changed'; roster: Roster };
 /** Cluster → roster. */
 export type ClusterToRoster = RosterChanged | { type: 'route.changed'; taskId: string | null };
 
+export type ClusterToJobs = RosterChanged;
+
 /** Evacuation → cluster: the labels of the busy kernels. */
 export type EvacuationToCluster = { type: 'kernels.awaited'; kernels: readonly string[] };
 

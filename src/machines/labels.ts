@@ -219,6 +219,16 @@ export const rosterLabels = {
   current: stable('current'),
 } as const satisfies LabelsByState;
 
+export const jobsLabels = {
+  noContainer: stable('no container yet', 'idle'),
+  loading: waiting('loading', "a container to read the jobs' ledger", seeStorage),
+  observing: waiting('observing', 'the containers to report their runs and free memory', seeContainer),
+  recording: waiting('recording', "the share to store a change to the jobs' ledger", seeStorage),
+  starting: waiting('starting runs', 'the containers to accept their runs', seeContainer),
+  waiting: stable('waiting for a due time'),
+  failed: waiting('failed', "the next attempt to read the jobs' ledger", seeStorage, 'bad'),
+} as const satisfies LabelsByState;
+
 export const evacuationLabels = {
   waiting: waiting('waiting for kernels', 'the running cells to finish', shortenWait),
   saving: waiting('saving variables', 'the kernels to save their variables', seeStorage),

@@ -148,6 +148,12 @@ export const limits = {
   /** Interval between audits of every container's hosts table. */
   namesAuditMs: 15_000,
 
+  /** Timeout for reading or committing the jobs' ledger, and for polling or starting runs. */
+  jobStepMs: 15_000,
+  /** After this many consecutive failures, the failure is reported, and retried only at this interval. */
+  jobQuickRetries: 5,
+  jobRetryMs: 5_000,
+
   /** The interval between etcd snapshots, and the delay after a failed one. */
   snapshotEveryMs: 600_000,
   snapshotAgainMs: 30_000,

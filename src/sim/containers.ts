@@ -42,6 +42,8 @@ export interface SimContainer {
   roster: VersionedRoster | null;
   epoch: RosterVersion | null;
   kernels: readonly SimKernel[];
+  /** The keys of the jobs' runs that have a process. */
+  runs: readonly string[];
   /** Whether its etcd was ever started. */
   isMember: boolean;
   /** Its etcd's revision before the last forced recovery. */
@@ -74,8 +76,10 @@ export interface ContainerRules {
   readonly kernelsSaved?: (container: SimContainer) => void;
 }
 
-const kernelsOf = ({ kernels }: SimContainer): readonly Kernel[] =>
-  kernels.map(({ id, busyUntilMs }) => ({ id, notebook: `${id}.ipynb`, busy: busyUntilMs !== null }));
+const kernelsOf = ({ kernels }: SimContainer, runs: readonly string[] = []): readonly Kernel[] => [
+  ...kernels.map(({ id, busyUntilMs }) => ({ id, notebook: `${id}.ipynb`, busy: busyUntilMs !== null })),
+  ...runs.map((id) => ({ id, notebook: 'a job', busy: true })),
+];
 
 const brokenJupyter = "ModuleNotFoundError: No module named 'jupyterlab'";
 
@@ -112,6 +116,8 @@ export class SimContainers {
   brokenJupyter: Place | null = null;
   /** Whether followers preload a standby Jupyter. */
   standby: 'warm' | 'cold' = 'warm';
+  /** Whether runs count as busy kernels, as in the product. If not, planned removals take less time and lose more runs. */
+  listsRuns = false;
   /** Mounted in every container. */
   readonly share: SimShare;
   readonly #clock: VirtualClock;
@@ -181,6 +187,7 @@ export class SimContainers {
       roster: null,
       epoch: null,
       kernels: [],
+      runs: [],
       isMember: false,
       lookAtRight: () => undefined,
       proveLease: () => null,
@@ -210,6 +217,7 @@ export class SimContainers {
     container.frozen = false;
     container.sshdRuns = false;
     container.kernels = [];
+    container.runs = [];
     container.jupyter = 'down';
     this.#etcd.frozen.delete(taskId);
     this.#network.end(taskId);
@@ -395,7 +403,8 @@ export class SimContainers {
           if (container.jupyter === 'up') this.#takeRoster(container, roster);
           return 'accepted' as const;
         }),
-      listKernels: (node, signal) => run(node, signal, [20, 100], kernelsOf),
+      listKernels: (node, signal) =>
+        run(node, signal, [20, 100], (container) => kernelsOf(container, this.listsRuns ? container.runs : [])),
       saveKernels: (node, _withinMs, signal) =>
         run(node, signal, [100, 900], (container) => {
           if (!this.share.isThere(container.agentId)) throw new RegentError('REGENT_NODE_FAILED', 'the shared storage does not answer');

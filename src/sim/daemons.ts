@@ -5,6 +5,7 @@ import { createEvent, type RegentEvent } from '../domain/events/catalog.ts';
 import type { KernelPlacement } from '../domain/kernels.ts';
 import type { OnQuorumLoss } from '../domain/quorum-recovery.ts';
 import type { ContainerSpec } from '../domain/container-spec.ts';
+import type { JobStore } from '../ports/job-store.ts';
 import type { Ports } from '../ports/ports.ts';
 import type { Network, Place } from './network.ts';
 import type { Random } from './random.ts';
@@ -17,6 +18,7 @@ export interface DaemonRules {
   readonly size: number;
   /** Creates the ports of the daemon at this place. */
   readonly ports: (place: Place) => Ports;
+  readonly jobs: (place: Place) => JobStore;
   readonly decided: (place: Place, event: RegentEvent) => void;
   readonly failed: (place: Place, error: unknown) => void;
   /** Called when a daemon has exited or was killed. */
@@ -86,6 +88,7 @@ export class SimDaemons {
         storagePath: undefined,
       },
       tuning: { heartbeatMs: 90, electionMs: 540, etcdFsync: 'auto' },
+      jobs: this.#rules.jobs(place),
       pause: (ms) => new Promise((resolve) => clock.setTimeout(() => resolve(null), ms)),
       now: () => this.#clock.now(),
     });

@@ -15,6 +15,7 @@ import type { SimEtcd, Truth } from './etcd.ts';
 import { SimEtcdClients } from './etcd-clients.ts';
 import { SimGateway } from './sim-gateway.ts';
 import { SimInfrastructure } from './infrastructure.ts';
+import { SimJobs } from './jobs.ts';
 import { SimKernels } from './kernels.ts';
 import { masterPlace, type SimMesos } from './mesos.ts';
 import type { Network, Place } from './network.ts';
@@ -75,6 +76,7 @@ export class SimWorld {
   readonly violations: string[] = [];
   readonly user: SimUser;
   readonly kernels: SimKernels;
+  readonly jobs: SimJobs;
   readonly etcdClients: SimEtcdClients;
   readonly safety = new SafetyChecker(this, (sentence) => this.#violated(sentence));
   /** The agents whose disk is full, each with the containers that filled it. */
@@ -164,6 +166,7 @@ export class SimWorld {
           memberChange: (what) => this.safety.beginChange(place, what),
         });
       },
+      jobs: (place) => this.jobs.store.port(place),
       decided: (place, event) => {
         this.log(place, event.sentence, { event });
         this.safety.said(place, event);
@@ -177,6 +180,7 @@ export class SimWorld {
       never: (sentence) => this.#violated(sentence),
     });
     this.kernels = new SimKernels(this, seed, (sentence) => this.#violated(sentence));
+    this.jobs = new SimJobs(this, seed, (sentence) => this.#violated(sentence));
     this.etcdClients = new SimEtcdClients(name, this.clock, this.network, this.containers, this.etcd);
   }
 

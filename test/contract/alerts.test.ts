@@ -72,6 +72,15 @@ const cases: Readonly<Record<string, Case>> = {
     },
     firesAtMinute: 151,
   },
+  RegentJobFailed: {
+    series: {
+      'regent_jobs_failing{cluster="bad"}': '0x61',
+      'regent_jobs_blocked{cluster="bad"}': '0x61',
+      'regent_job_last_failure_timestamp_seconds{cluster="bad"}': '-9999x59 3600 3600',
+      'regent_job_last_failure_timestamp_seconds{cluster="long ago"}': '-3600x61',
+    },
+    firesAtMinute: 61,
+  },
   RegentCertificateExpiring: {
     series: {
       'regent_certificate_expiry_timestamp_seconds{cluster="bad"}': `${13 * 86_400}x10`,

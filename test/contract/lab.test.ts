@@ -9,6 +9,7 @@ import { skipUnless } from '../prerequisites.ts';
 import { Fleet } from './kernels/fleet.ts';
 import { dashboardCases } from './lab/dashboards.ts';
 import { daskCases } from './lab/dask.ts';
+import { jobCases } from './lab/jobs.ts';
 import { statusCases } from './lab/status.ts';
 import { welcomeCases } from './lab/welcome.ts';
 import { isInNamespace, rerunInNamespace } from './namespace.ts';
@@ -27,7 +28,7 @@ function cases(): void {
   after(() => fleet.close());
   after(() => browser.close());
 
-  for (const register of [dashboardCases, statusCases, welcomeCases, daskCases]) register(() => ({ fleet, browser }));
+  for (const register of [jobCases, dashboardCases, statusCases, welcomeCases, daskCases]) register(() => ({ fleet, browser }));
 }
 
 if (isInNamespace) describe('JupyterLab', cases);

@@ -8,6 +8,7 @@ import { clusterMachine } from '../../src/machines/cluster.machine.ts';
 import { containerMachine } from '../../src/machines/container.machine.ts';
 import { evacuationMachine } from '../../src/machines/evacuation.machine.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
+import { jobsMachine } from '../../src/machines/jobs.machine.ts';
 import { leaderWatchMachine } from '../../src/machines/leader-watch.machine.ts';
 import { membershipMachine } from '../../src/machines/membership.machine.ts';
 import { nodeWatchMachine } from '../../src/machines/node-watch.machine.ts';
@@ -20,6 +21,7 @@ import type {
   SubscriptionCommand,
   SubscriptionEvent,
 } from '../../src/domain/observations.ts';
+import type { Ledger } from '../../src/domain/jobs/ledger.ts';
 import type { Kernel } from '../../src/domain/kernels.ts';
 import { rosterMachine } from '../../src/machines/roster.machine.ts';
 import { snapshotsMachine } from '../../src/machines/snapshots.machine.ts';
@@ -241,6 +243,7 @@ export class FakeWorld {
           storage,
           snapshots,
           roster: rosterMachine.provide({ actors: { sendRoster: slot('sendRoster', (): void => undefined) } }),
+          jobs: jobsMachine.provide({ actors: { loadLedger: fromPromise(() => new Promise<Ledger>(() => undefined)) } }),
           evacuation: evacuationMachine.provide({ actors: { listKernels: slot('listKernels', (): readonly Kernel[] => []) } }),
           takeCharge: slot('takeCharge', (): void => undefined),
           guardRoute: fromCallback(() => undefined),

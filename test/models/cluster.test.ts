@@ -307,6 +307,7 @@ describeStatechart(clusterMachine as unknown as AnyStateMachine, {
     handOver: () => [undefined],
     evacuation: () => [undefined],
     roster: () => [],
+    jobs: () => [],
     ...Object.fromEntries(
       ['container', 'mesosSession', 'leaderWatch', 'membership', 'gateway', 'storage', 'snapshots', 'certificates', 'rollout'].map(
         (slot) => [slot, () => []],

@@ -12,6 +12,7 @@ import { containerMachine } from '../../src/machines/container.machine.ts';
 import { deploymentMachine } from '../../src/machines/deployment.machine.ts';
 import { evacuationMachine } from '../../src/machines/evacuation.machine.ts';
 import { gatewayMachine } from '../../src/machines/gateway.machine.ts';
+import { jobsMachine } from '../../src/machines/jobs.machine.ts';
 import { leaderWatchMachine } from '../../src/machines/leader-watch.machine.ts';
 import { limits } from '../../src/machines/limits.ts';
 import { membershipMachine } from '../../src/machines/membership.machine.ts';
@@ -31,6 +32,7 @@ const machines: Readonly<Record<string, AnyStateMachine>> = {
   'deployment.machine.ts': deploymentMachine,
   'evacuation.machine.ts': evacuationMachine,
   'gateway.machine.ts': gatewayMachine,
+  'jobs.machine.ts': jobsMachine,
   'leader-watch.machine.ts': leaderWatchMachine,
   'membership.machine.ts': membershipMachine,
   'mesos-session.machine.ts': mesosSessionMachine,
@@ -55,12 +57,14 @@ const goesOn = [
   'gateway',
   'rollout',
   'roster',
+  'jobs',
   'snapshots',
   'storage',
 ];
 /** Actors that are exempt from having a deadline, each with the reason. */
 const waitsForEver = {
   evacuation: 'each of its states has a deadline',
+  awaitWork: 'it ends at the next due time, which may be a year away',
   takeCharge: 'the lease of the daemon in charge ends only when that daemon does',
 };
 

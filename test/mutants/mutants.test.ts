@@ -6,7 +6,15 @@ import { mutants } from './mutants.ts';
 import { testsOf } from './test-map.ts';
 
 /** One of each kind, of those that are caught within a second or two. */
-const quick = ['stale-leader', 'promote-unhealthy', 'name-twice', 'epoch-not-compared', 'one-table', 'deposed-unheard'];
+const quick = [
+  'stale-leader',
+  'promote-unhealthy',
+  'name-twice',
+  'epoch-not-compared',
+  'one-table',
+  'deposed-unheard',
+  'job-starts-unrecorded',
+];
 const withinMs = 240_000;
 
 describe('planted faults', { concurrency: 2 }, () => {

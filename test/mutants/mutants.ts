@@ -1361,4 +1361,26 @@ export const mutants: readonly Mutant[] = [
     'quietPolls: busy.length === 0 ? quietPolls + 1 : 0',
     'quietPolls: quietPolls + 1',
   ),
+  machine(
+    'jobs',
+    'job-starts-unrecorded',
+    'a run starts before its intent is recorded',
+    "{ guard: 'hasChanges', target: 'recording' },",
+    "{ guard: 'hasChanges', target: 'recording', actions: enqueueActions(({ context: { decision }, enqueue }) => " +
+      "enqueue.spawnChild('startRuns', { input: { decision } })) },",
+  ),
+  domain(
+    'jobs/decide',
+    'restored-job-made-up',
+    'a restored ledger makes up the times that its original may have run',
+    '(restoredThroughMs === undefined ? job : restored(job, Math.max(nowMs, restoredThroughMs)))',
+    'job',
+  ),
+  {
+    name: 'job-retried-unfenced',
+    file: 'src/actors/job.actors.ts',
+    what: 'a run counts as lost although its container is not fenced',
+    from: '!hosts.some((other) => other.taskId === taskId)',
+    to: 'true',
+  },
 ];

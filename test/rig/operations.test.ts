@@ -5,6 +5,7 @@ import { applyTests } from './operations/apply.ts';
 import { backupOptions, backupTests } from './operations/backup.ts';
 import { egressTests } from './operations/egress.ts';
 import { failsafeTests } from './operations/failsafe.ts';
+import { jobTests } from './operations/jobs.ts';
 import { kernelTests } from './operations/kernels.ts';
 import { modelPathTests } from './operations/model-paths.ts';
 import { monitoringOptions, monitoringTests } from './operations/monitoring.ts';
@@ -25,6 +26,7 @@ describe('operations', () => {
   topic('failsafe', options, failsafeTests);
   topic('egress', options, egressTests);
   topic('kernels', options, kernelTests);
+  topic('jobs', options, jobTests);
   topic('apply', options, applyTests);
   topic('backup', options, backupTests);
   topic('notebook folder', notebookDirOptions(), notebookDirTests);

@@ -90,6 +90,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
   };
   world.startDaemon();
   followAdvice(world);
+  world.jobs.begin({ hasFaults: true });
   for (const { strikes, overMs, endMs } of rounds) {
     for (const strike of strikes) {
       await until(strike.atMs);
@@ -115,6 +116,7 @@ export async function executeSchedule(schedule: Schedule, { compose, inspect, on
       world.failedCheck() ??
       (world.user.acknowledged === saved ? 'the user can no longer save a notebook' : null) ??
       (world.containers.hasCurrentSnapshot(world.leader ?? '') ? null : 'the running etcd cluster has no snapshot') ??
+      world.jobs.failedCheck() ??
       lateRestart(world, overMs) ??
       (world.service === before ? null : `"${before}" changed to "${world.service}" without a fault`);
     if (missing !== null) return finish(world.violations[0] ?? `unhealthy again after recovery: ${missing}`);

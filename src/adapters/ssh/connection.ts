@@ -28,9 +28,9 @@ export interface SshConnection {
   run(script: string, options: { stdin?: string; signal: AbortSignal }): Promise<SshResult>;
   /**
    * Sends one line to a UNIX socket in the container, and resolves to the reply line. A reply without a newline is returned when the socket
-   * closes. Resolves to `null` if nothing listens.
+   * closes. Resolves to `null` if nothing listens. A reply is cut off after `maxLength` characters, by default 16 Ki.
    */
-  ask(socketPath: string, line: string, signal: AbortSignal): Promise<string | null>;
+  ask(socketPath: string, line: string, signal: AbortSignal, maxLength?: number): Promise<string | null>;
   /** Streams a command's output line by line, until it exits or is stopped. */
   follow(script: string, onLine: (line: string) => void, onEnd: (why: string) => void): { stop(): void };
   /** Starts a command whose output is binary or unbounded. */
@@ -103,7 +103,7 @@ export function connect(options: SshOptions): Promise<SshConnection> {
         return isOpen;
       },
       run: (script, { stdin, signal: until }) => runOn(client, options.host, script, stdin, until),
-      ask: (socketPath, line, until) => askOn(client, options.host, socketPath, line, until),
+      ask: (socketPath, line, until, maxLength = maxLineLength) => askOn(client, options.host, socketPath, line, until, maxLength),
       follow: (script, onLine, onEnd) => followOn(client, script, onLine, onEnd),
       exec: (script) =>
         new Promise((opened, failed) => client.exec(script, (error, channel) => (error === undefined ? opened(channel) : failed(error)))),
@@ -173,7 +173,14 @@ function runOn(client: Client, host: string, script: string, stdin: string | und
 }
 
 /** Forwards a channel directly to the socket, so that no process has to start in the container. */
-function askOn(client: Client, host: string, socketPath: string, line: string, signal: AbortSignal): Promise<string | null> {
+function askOn(
+  client: Client,
+  host: string,
+  socketPath: string,
+  line: string,
+  signal: AbortSignal,
+  maxLength: number,
+): Promise<string | null> {
   return new Promise((resolve, reject) => {
     let channel: ClientChannel | undefined;
     const settle = (end: () => void): void => {
@@ -198,7 +205,7 @@ function askOn(client: Client, host: string, socketPath: string, line: string, s
         let reply = '';
         stream.setEncoding('utf8').on('data', (text: string) => {
           reply += text;
-          if (reply.length > maxLineLength) return void stream.destroy();
+          if (reply.length > maxLength) return void stream.destroy();
           const end = reply.indexOf('\n');
           if (end < 0) return;
           // Resolve without waiting for the channel to close, which takes several round trips.

@@ -5,6 +5,7 @@ import { createCredentials, type CredentialOptions } from './credentials.ts';
 import { egressFiles, type EgressOptions } from './egress-files.ts';
 import { etcdMemberCommands } from './etcd-member.ts';
 import { healthCommands, type HealthOptions } from './health.ts';
+import { jobCommands, type AskJobs } from './jobs.ts';
 import { checkJupyter } from './jupyter-check.ts';
 import { jupyterConfigFiles, type JupyterOptions } from './jupyter-config.ts';
 import { tokenCommands, type TokenCommands } from './jupyter-token.ts';
@@ -26,7 +27,7 @@ interface FileCommands {
   writeReport(node: Node, report: DaemonReport, signal: AbortSignal): Promise<void>;
 }
 
-export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands & FileCommands {
+export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCommands & FileCommands & { askJobs: AskJobs } {
   const pool = new ConnectionPool(options.authority, options.port);
   const trust = createTrust(options);
   const credentials = createCredentials(pool, trust, options, (node) => [
@@ -39,6 +40,7 @@ export function createNodeShell(options: NodeShellOptions): NodeShell & TokenCom
     ...etcdMemberCommands(pool, options.snapshotKey),
     ...jupyterCommands(pool, credentials, checkLogin),
     ...kernelCommands(pool),
+    ...jobCommands(pool),
     ...tokens,
     ...healthCommands(pool, credentials, options),
 

@@ -7,6 +7,7 @@ import { daemonEvents } from './daemon.ts';
 import type { FieldValues, Severity } from './define.ts';
 import { etcdEvents } from './etcd.ts';
 import { hostEvents } from './host.ts';
+import { jobEvents } from './job.ts';
 import { jupyterEvents } from './jupyter.ts';
 import { kernelEvents } from './kernel.ts';
 import { mesosEvents } from './mesos.ts';
@@ -22,6 +23,7 @@ export const catalog = {
   ...daemonEvents,
   ...etcdEvents,
   ...hostEvents,
+  ...jobEvents,
   ...jupyterEvents,
   ...kernelEvents,
   ...mesosEvents,

@@ -30,7 +30,7 @@ export const rosterActions = {
     const roster = rosterOf(context);
     if (isSameRoster(roster, context.roster)) return;
     enqueue.assign({ roster });
-    for (const child of ['gateway', 'roster']) enqueue.sendTo(child, { type: 'roster.changed', roster });
+    for (const child of ['gateway', 'roster', 'jobs']) enqueue.sendTo(child, { type: 'roster.changed', roster });
   }),
 
   shareRoute: cluster.enqueueActions(({ context, enqueue }) => {

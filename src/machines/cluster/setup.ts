@@ -12,6 +12,7 @@ import { containerMachine } from '../container.machine.ts';
 import { delaysOf } from '../delays.ts';
 import { evacuationMachine } from '../evacuation.machine.ts';
 import { gatewayMachine } from '../gateway.machine.ts';
+import { jobsMachine } from '../jobs.machine.ts';
 import { leaderWatchMachine } from '../leader-watch.machine.ts';
 import { membershipMachine } from '../membership.machine.ts';
 import { mesosSessionMachine } from '../mesos-session.machine.ts';
@@ -60,6 +61,7 @@ export const cluster = setup({
     snapshots: snapshotsMachine,
     rollout: rolloutMachine,
     roster: rosterMachine,
+    jobs: jobsMachine,
     evacuation: evacuationMachine,
     certificates: certificatesMachine,
     takeCharge: promiseSlot<void, Record<string, never>>('takeCharge'),

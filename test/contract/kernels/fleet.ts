@@ -107,6 +107,8 @@ export class Fleet {
     assert.equal(control(this.leader, `roster ${this.#roster()}`), 'ok');
   }
 
+  readonly askJobs: NodeShell['askJobs'] = (...call) => this.#shell.askJobs(...call);
+
   report(report: DaemonReport): Promise<void> {
     return this.#shell.writeReport(this.leader, report, never);
   }

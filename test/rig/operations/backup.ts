@@ -12,6 +12,7 @@ import { command, tryCommand } from '../../../src/util/process.ts';
 import { start } from '../../contract/servers.ts';
 import { until } from '../../deadline.ts';
 import { healthy, listen, main, name, regent, scratch, tryRegent } from '../test-cluster.ts';
+import { addJobForBackup, assertRestoredJobIsPaused } from './jobs.ts';
 
 const password = 'correct horse battery staple';
 const passwordFile = join(scratch, 'backup-password');
@@ -112,6 +113,7 @@ export function backupTests(): void {
   test('after a purge, an interrupted and repeated restore returns the same files, keys, token and settings', async () => {
     await asUser(sampleFiles, 'create');
     await asUser('etcdctl put backup/text hello; head -c 5000 /dev/urandom | etcdctl put backup/binary');
+    await addJobForBackup();
     const expected = await contents();
     const saved = JSON.parse(await regent('backup', '--json')) as Backup;
     assert.deepEqual(await listed(), [saved.id]);
@@ -136,6 +138,7 @@ export function backupTests(): void {
     assert.equal(await repeated.ended, 0, repeated.output());
 
     assert.deepEqual(await contents(), expected);
+    await assertRestoredJobIsPaused();
     const outside = new GatewayClient(listen, readClusterFiles(name).settings['tls-cert']);
     const response = await outside.ask('/files/sample/two%20words', { headers: { authorization: `token ${expected.token}` } });
     assert.equal(await response.text(), 'two words\n');

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { arrangeWorstHost } from '../../hosts/site/worst-host.ts';
 import type { Server } from '../../hosts/site/site.ts';
+import { until } from '../../deadline.ts';
+import { tickDuring } from '../../job-notebooks.ts';
 import type { Scenario, Stage } from './scenario.ts';
 
 async function assertServesWithout({ site, cluster, client, user, log }: Stage, lost: Server): Promise<void> {
@@ -63,5 +65,26 @@ export const delayed: Scenario = {
     assert.deepEqual(await cluster.instances(), original);
     await powerCycle(stage, await arrangeWorstHost(cluster));
     await site.network.setDelay(0);
+  },
+};
+
+/** The worst host loses power as a time becomes due, and later all hosts do while a run is going. */
+export const jobs: Scenario = {
+  async run(stage) {
+    const { site, cluster, log } = stage;
+    const afterDueTime = (ms: number): Promise<boolean> => {
+      const atMs = Math.ceil(Date.now() / 60_000) * 60_000 + ms;
+      return until('a time is due', () => Date.now() >= atMs, 90_000);
+    };
+    const faults = async (): Promise<void> => {
+      const worst = await arrangeWorstHost(cluster);
+      await afterDueTime(100);
+      await powerCycle(stage, worst);
+      await afterDueTime(12_000);
+      await site.cut(...site.servers);
+      for (const { host } of site.servers) await host.boot();
+      await cluster.healthy();
+    };
+    log(await tickDuring((...args) => cluster.run(...args), cluster.name, faults));
   },
 };

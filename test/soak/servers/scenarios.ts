@@ -4,7 +4,7 @@ import { addAndRemoveHost, interruptedSwap, operatorCommands, redeploy, replaceH
 import { debianPackages, egress } from './environment.ts';
 import { certificateRenewal, gatewayFaults, loadBalancer, lostData, unsyncedWrites } from './infrastructure.ts';
 import { mixedFaults, storageFaults } from './mixed-faults.ts';
-import { allHosts, delayed, eachHost, partition } from './outages.ts';
+import { allHosts, delayed, eachHost, jobs, partition } from './outages.ts';
 import type { Scenario, Stage } from './scenario.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
@@ -26,6 +26,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['egress', egress],
   ['packages', debianPackages],
   ['storage', storageFaults],
+  ['jobs', jobs],
   ['mixed', mixedFaults],
 ]);
 

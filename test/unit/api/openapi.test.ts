@@ -19,7 +19,9 @@ test('every declared route is in the table, with its own id and address', async 
   const modules = await Promise.all(
     globSync(join(root, 'src/api/routes/*.ts')).map((file) => import(pathToFileURL(file).href) as Promise<object>),
   );
-  const declared = modules.flatMap((module) => Object.values(module).flatMap(({ id }: { id?: string }) => id ?? []));
+  // A module exports routes, or a table of them.
+  const exported = modules.flatMap((module) => Object.values(module)).flatMap((value) => [value, ...Object.values(value)]);
+  const declared = exported.flatMap((value: { id?: string } | undefined) => value?.id ?? []);
   assert.deepEqual(routes.map(({ id }) => id).toSorted(), [...new Set(declared)].toSorted());
   assert.equal(new Set(routes.map(({ method, path }) => `${method} ${path}`)).size, routes.length);
 });

@@ -12,6 +12,7 @@ from regent_signatures import FolderSignatureStore
 STATE_PATHS = {
     "contents.atomic.STAGING": "staging",
     "contents.uploads.STAGING": "staging",
+    "jobs.files.FOLDER": "jobs",
     "outputs.ledger.PATH": "outputs/ledger.json",
     "outputs.store.FOLDER": "outputs",
     "versions.checkpoints.FOLDER": "versions",

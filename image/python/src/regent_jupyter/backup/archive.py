@@ -13,7 +13,7 @@ from .packages import MANIFEST, PACKAGES_CHANGED, PackageCheck
 # `regent restore` deletes it last: src/adapters/backup/restore-share.ts.
 RESTORE_FOLDER = ".regent/restore"
 # Earlier etcd snapshots, unfinished saves, and the files of health checks.
-EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./.jupyter/.probe-*", "./notebooks/.probe-*")
+EXCLUDED = ("./.regent", "./.jupyter/staging/*", "./.jupyter/jobs/staging/*", "./.jupyter/.probe-*", "./notebooks/.probe-*")
 TAR_OPTIONS = (
     "--create",
     "--file=-",
@@ -35,8 +35,9 @@ MAX_WARNINGS = 20
 CHANGED = re.compile(r"tar: (.*): (?:file changed as we read it|File shrank by .*)")
 REMOVED = re.compile(r"tar: (.*): File removed before we read it")
 # Jupyter appends to its history and expires parts of it at any time. The version store opens whatever such a copy holds.
+# The same goes for the files of jobs.
 HISTORY_CHANGED = re.compile(
-    r"tar: \./\.jupyter/versions/.*: "
+    r"tar: \./\.jupyter/(?:versions|jobs)/.*: "
     r"(?:file changed as we read it|(?<!/index\.jsonl: )(?P<gone>Cannot \w+: (?:Stale file handle|No such file or directory)))"
 )
 FAILURE_SUMMARY = "tar: Exiting with failure status due to previous errors"
@@ -89,11 +90,29 @@ def notebook_dir_arguments(folder: str) -> tuple[list[str], list[str]]:
     return ["--exclude=./notebooks", f"--transform=s,^{name},./notebooks,S"], ["--directory", parent, name]
 
 
+def jobs_arguments(scratch: str) -> tuple[list[str], list[str]]:
+    """
+    tar's further options, and its further members in SCRATCH. Jobs are archived only together with the marker by which the daemon knows
+    that they were restored (jobs/files.py).
+    """
+    try:
+        os.stat(".jupyter/jobs")
+    except (FileNotFoundError, NotADirectoryError):
+        return ["--exclude=./.jupyter/jobs"], []
+    if os.path.islink(".jupyter"):
+        return [], []
+    marker = Path(scratch, ".jupyter/jobs-restored")
+    marker.parent.mkdir(exist_ok=True)
+    marker.touch()
+    return [], [".jupyter/jobs-restored"]
+
+
 def write_archive(scratch: str, notebook_dir: str = NOTEBOOK_DIR) -> list[str]:
     """Writes the working directory and SCRATCH/.regent to standard output. Returns warnings, or exits if anything is unreadable."""
     options, members = notebook_dir_arguments(notebook_dir)
+    job_options, job_members = jobs_arguments(scratch)
     excluded = (f"--exclude={pattern}" for pattern in EXCLUDED)
-    command = ["tar", *TAR_OPTIONS, *options, *excluded, ".", *members, "--directory", scratch, ".regent"]
+    command = ["tar", *TAR_OPTIONS, *options, *job_options, *excluded, ".", *members, "--directory", scratch, ".regent", *job_members]
     # tar reports the names from before their transformation.
     own_name = re.compile(rf"^(tar: )?{re.escape(os.path.basename(notebook_dir))}(?=[/:])")
     warnings: list[str] = []

@@ -3,6 +3,7 @@ The cluster's settings that apply inside a container. Each is a local file, whic
 daemon installs it. A missing or empty file means the default: the daemon of an earlier release installs none.
 """
 
+import json
 from pathlib import Path
 
 FOLDER = Path("/etc/regent")
@@ -27,3 +28,8 @@ def versions_bytes() -> int:
 
 def timezone_environment() -> dict[str, str]:
     return {"TZ": zone} if (zone := _read("timezone")) else {}
+
+
+def notebook_root() -> Path:
+    """Jupyter's root folder. Only the notebook user can read its configuration."""
+    return Path(json.loads(_read("jupyter_server_config.json"))["ServerApp"]["root_dir"])

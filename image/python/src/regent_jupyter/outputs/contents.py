@@ -13,6 +13,7 @@ from tornado.web import HTTPError
 from regent_jupyter.container.settings import keeps_outputs
 from regent_jupyter.container.tasks import spawn
 from regent_jupyter.contents.manager import Model
+from regent_jupyter.jobs.relay import follow_rename
 
 from .ledger import Record
 from .merge import DROPPED, PARTIAL, Entry, File, positions, saved_entries
@@ -64,6 +65,7 @@ class OutputsContentsManager(MergeWritingContentsManager):
                 record, target = self._ledger.records.pop(path, Record()), new + path.removeprefix(old)
                 self._ledger.records[target] = replace(record, entries=self._ledger.of(target).entries | entries | record.entries)
                 self._journals.due.add(target)
+        await follow_rename(old, new)
 
     @override
     async def delete_file(self, path: str) -> None:

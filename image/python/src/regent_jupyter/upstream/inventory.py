@@ -40,6 +40,7 @@ PRIVATE = (
     Use("packages.lab", "jupyterlab_server.translation_utils:TranslationBundle", "_domain _translator"),
     Use("packages.lab_page", "jupyter_server.base.handlers:FileFindHandler", "_static_paths"),
     Use("server.status", "jupyter_server.base.handlers:APIHandler", "_track_activity"),
+    Use("jobs.handlers", "jupyter_server.base.handlers:APIHandler", "_track_activity"),
     Use("regent_pip.py", "pip._internal.configuration:Configuration", "_dictionary load"),
     Use("regent_pip.py", "pip._internal.models.index:PyPI", "simple_url"),
     Use("regent_standby.py", _SERVER, "_http_server"),

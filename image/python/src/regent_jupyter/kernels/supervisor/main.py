@@ -8,6 +8,7 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
+from regent_jupyter import jobs
 from regent_jupyter.container import remount
 from regent_jupyter.dashboards.links import link_environment
 from regent_jupyter.kernels.link import PORT, SOCKET, tls_context
@@ -32,7 +33,10 @@ async def serve() -> None:
     logging.basicConfig(format="kernels: %(message)s")
     service = Service()
     remount.watch_container(log)
-    async with await asyncio.start_unix_server(service.accept, SOCKET):
+    async with (
+        await asyncio.start_unix_server(service.accept, SOCKET),
+        await asyncio.start_unix_server(service.jobs.accept, jobs.SOCKET, limit=jobs.MAX_LINE_BYTES),
+    ):
         await (await listen_to_other_containers(service)).serve_forever()
 
 

@@ -12,6 +12,7 @@ from regent_jupyter.lease.kernels import LEASE_SOCKET, SESSIONS
 from ..link import Json
 from .children import Children
 from .hosted import Hosted
+from .job_runs import JobRuns
 from .kernel import Kernel
 from .launcher import Launcher
 from .terminal import Terminal
@@ -45,6 +46,7 @@ class Table:
         self._on_change = on_change
         self._children = Children()
         self.launcher = Launcher(self._children)
+        self.runs = JobRuns(self._children, _await_lease, self._write_files)
         self._sessions = self._listing = ""
         self._is_listing_due = False
         self._write_listing()
@@ -58,7 +60,9 @@ class Table:
             notebook = next((session[1] for session in kernel.record["sessions"]), None)
             return {"id": kernel.id, "notebook": notebook, "busy": kernel.activity == "busy"}
 
-        return {"kernels": [describe(kernel) for kernel in self.kernels]}
+        # A run counts as a busy kernel, so that the planned removal of this container waits for it.
+        runs = [{"id": key, "notebook": run.order and f"job {run.order['job']}", "busy": True} for key, run in self.runs.active.items()]
+        return {"kernels": [*map(describe, self.kernels), *runs]}
 
     async def start(self, request: Json) -> None:
         """Starts a process, unless its id already has one."""
@@ -106,7 +110,8 @@ class Table:
             self._is_listing_due = True
             asyncio.get_running_loop().call_later(LISTING_DELAY_S, self._write_listing)
         # A process that is still starting has an empty line, so that the lease is renewed for it.
-        sessions = "".join(f"{one.child.pid if one.child and not one.child.exited.done() else ''}\n" for one in self.hosted.values())
+        children = [one.child for one in (*self.hosted.values(), *self.runs.active.values())]
+        sessions = "".join(f"{child.pid if child and not child.exited.done() else ''}\n" for child in children)
         if sessions != self._sessions:
             _replace(SESSIONS, sessions)
             self._sessions = sessions

@@ -82,6 +82,9 @@ def _open_for_append(lines: str) -> int:
 
 
 def load_ipython_extension(shell, lines=LINES):
+    # A frequent job would push the user's own cells out of the history.
+    if "REGENT_JOB" in os.environ:
+        return
     session = uuid.uuid4().hex
 
     def keep(result):

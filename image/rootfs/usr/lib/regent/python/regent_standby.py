@@ -86,6 +86,7 @@ def main():
     from regent_dashboards import handler as dashboards
     from regent_jupyter.container import name_cache
     from regent_jupyter.server import visibility
+    from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_kernels.server import setup
     from regent_kernels.server.registry import registry
     from regent_outputs import handlers as outputs_handlers
@@ -120,6 +121,7 @@ def main():
             dashboards.install(self)
             setup.install(self)
             outputs_handlers.install(self)
+            jobs_handlers.install(self)
             lab.install()
             for path in ("/lab", "/api/me", "/api/contents?content=0"):
                 await self._ask_itself(path)

@@ -1,0 +1,132 @@
+/** Scheduled jobs on a local cluster: how late a run starts, what idle jobs cost, and a short notebook against papermill. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ApiClient } from '../src/api/client.ts';
+import { jobRoutes } from '../src/api/routes/jobs.ts';
+import { isActive, type JobRun } from '../src/domain/jobs/job.ts';
+import { readClusterFiles, socketPath } from '../src/targets/local/access/cluster-files.ts';
+import { command } from '../src/util/process.ts';
+import { provideWheels } from '../test/fixtures/wheels.ts';
+import { writeNotebook } from '../test/job-notebooks.ts';
+import { spread, withCluster } from './own-cluster.ts';
+import type { Row } from './run.ts';
+
+const rounds = Number(process.env['REGENT_ROUNDS'] ?? 5);
+const idleJobs = 1_000;
+const idleSampleMs = 12_000 * rounds;
+const cells = ['n = 1', 'import math', ...Array.from({ length: 8 }, (_, k) => `print(math.factorial(n + ${k}))`)];
+const asRun = ['/usr/lib/regent/expendable', 'env', 'HOME=/shared/home', 'REGENT_JOB=papermill', 'PYTHONPATH=/scratch/papermill'];
+
+export default async function measure(): Promise<readonly Row[]> {
+  const wheels = await provideWheels('papermill');
+  return withCluster(({ name }) => measureOn(name, wheels));
+}
+
+export async function measureOn(name: string, wheels: string): Promise<readonly Row[]> {
+  const api = new ApiClient({ socket: socketPath(name) });
+  const docker = (...args: string[]) =>
+    command('docker', ['-H', readClusterFiles(name).cluster.dockerHost, ...args], { timeoutMs: 300_000 });
+  const healthy = () => api.until(({ whole }) => whole);
+  const idOf = async (taskId: string | null) => (await healthy()).containers.find((each) => each.taskId === taskId)?.containerId ?? '';
+  const asUser = (id: string, ...args: string[]) => docker('exec', '-u', 'regent', '-w', '/shared/notebooks', id, ...args);
+  const add = (job: string, schedule: string | null) =>
+    api.call(jobRoutes.add, { name: job, notebook: 'short.ipynb', schedule, parameters: { n: '3' } }, { timeoutMs: 60_000 });
+
+  async function ended(job: string, isWanted: (run: JobRun) => boolean): Promise<JobRun> {
+    for (; ; await delay(500)) {
+      const run = (await api.call(jobRoutes.show, { job })).job.runs.find((each) => isWanted(each) && !isActive(each));
+      if (run?.status === 'succeeded') return run;
+      if (run !== undefined) throw new Error(`run ${run.number} is ${run.status}: ${run.reason}`);
+    }
+  }
+
+  async function againstPapermill(): Promise<readonly Row[]> {
+    const [own, theirs] = [[] as number[], [] as number[]];
+    const prepared = new Set<string>();
+    await add('short', null);
+    // The first round compiles bytecode and fills caches.
+    for (let round = -1; round < rounds; round += 1) {
+      const { number } = (await api.call(jobRoutes.run, { job: 'short' })).run;
+      const { taskId, startedMs, endedMs } = await ended('short', (run) => run.number === number);
+      const id = await idOf(taskId);
+      const papermill = async (): Promise<number> => {
+        const program = `/opt/jupyter/bin/python -m papermill short.ipynb papermill-${round}.ipynb -p n 3 --no-progress-bar 2>/dev/null`;
+        return Number(await asUser(id, ...asRun, 'sh', '-ec', `a=$(date +%s%3N); ${program}; echo $(($(date +%s%3N) - a))`));
+      };
+      if (!prepared.has(id)) {
+        await docker('cp', wheels, `${id}:/scratch/wheels`);
+        await docker(
+          'exec',
+          id,
+          'sh',
+          '-c',
+          '/opt/jupyter/bin/python -m pip install -q --no-index --no-deps -t /scratch/papermill /scratch/wheels/*',
+        );
+        prepared.add(id);
+      }
+      const papermillMs = await papermill();
+      if (round < 0) continue;
+      own.push((endedMs ?? NaN) - (startedMs ?? NaN));
+      theirs.push(papermillMs);
+    }
+    const [job, baseline] = [spread(own), spread(theirs)];
+    return [
+      { what: 'A short notebook under papermill', measured: baseline.text },
+      { what: 'The same as a job', measured: job.text, ratio: baseline.medianMs / job.medianMs, atLeast: 1 / 1.2 },
+    ];
+  }
+
+  async function lateness(what: string, targetMs: number, killsLeader: boolean): Promise<Row> {
+    const lateMs: number[] = [];
+    for (let round = 0; round < rounds; round += 1) {
+      const leader = await idOf((await healthy()).leader);
+      const dueMs = Math.ceil((Date.now() + 2_000) / 60_000) * 60_000;
+      await delay(dueMs - 500 - Date.now());
+      if (killsLeader) await docker('kill', leader);
+      lateMs.push(((await ended('minutely', (run) => run.dueMs === dueMs)).startedMs ?? NaN) - dueMs);
+    }
+    return { what, measured: spread(lateMs).text, ratio: targetMs / Math.max(...lateMs), atLeast: 1 };
+  }
+
+  /** Containers do nothing for an idle job, so only the daemon is sampled. */
+  async function daemonPercent(): Promise<number> {
+    const stat = join('/proc', String((await healthy()).pid), 'stat');
+    const ticks = (): number =>
+      (readFileSync(stat, 'utf8').split(') ')[1] ?? '')
+        .split(' ')
+        .slice(11, 13)
+        .map(Number)
+        .reduce((a, b) => a + b);
+    await delay(idleSampleMs / 4);
+    const before = ticks();
+    await delay(idleSampleMs);
+    return (1_000 * (ticks() - before)) / idleSampleMs;
+  }
+
+  await asUser(await idOf((await healthy()).leader), 'sh', '-c', writeNotebook('short.ipynb', ...cells));
+  const rows = [...(await againstPapermill())];
+  await add('minutely', '* * * * *');
+  rows.push(await lateness('From its due time to the start of a run; target 2 s', 2_000, false));
+  rows.push(await lateness('The same with the leader killed just before; target 5 s', 5_000, true));
+  await api.call(jobRoutes.remove, { job: 'minutely' });
+
+  const without = await daemonPercent();
+  await addIdleJobs(api, (script) => healthy().then(async ({ leader }) => asUser(await idOf(leader), 'python3', '-c', script)));
+  const added = (await daemonPercent()) - without;
+  const measured = `${added.toFixed(2)} % (without: ${without.toFixed(2)} %)`;
+  return [...rows, { what: `${idleJobs} idle jobs add; target 1 % of a core`, measured, ratio: Number(added < 1), atLeast: 1 }];
+}
+
+/** Each `add` starts a process that checks the notebook, so the copies of one job are committed directly. The daemon then reloads. */
+async function addIdleJobs(api: ApiClient, python: (script: string) => Promise<string>): Promise<void> {
+  await python(`import sys; sys.path.append("/usr/lib/regent/python")
+from regent_jupyter.jobs import files
+ledger = files.read_ledger()
+idle = ledger["jobs"][0] | {"schedule": "0 0 1 1 *", "nextMs": ${Date.UTC(new Date().getUTCFullYear() + 2, 0)}}
+jobs = [idle | {"id": f"idle{k}", "name": f"idle{k}"} for k in range(${idleJobs})]
+files.append_commit(ledger["head"] + 1, {"format": 1, "isFull": False, "jobs": jobs, "removed": [], "renames": []}, False)`);
+  await api.call(jobRoutes.pause, { job: 'short' });
+  const { jobs } = await api.call(jobRoutes.list, undefined);
+  if (jobs.length <= idleJobs) throw new Error(`the daemon has only ${jobs.length} jobs`);
+}

@@ -1,0 +1,201 @@
+"""
+The jobs' files on the share. All functions block. Safety rests on exclusive creation alone, so a stale read can only cause a retry.
+
+    ledger/N          the daemon's Nth commit. A full one lists every job, and any other those that changed
+    runs/KEY.claim    whether the run started, or never will
+    runs/KEY.outcome  how it ended
+    runs/KEY.log      its text output
+    renames/ID        a rename in Jupyter that the ledger may lack
+"""
+
+import json
+import os
+import stat
+import time
+import uuid
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from regent_jupyter.container.settings import notebook_root
+
+Json = dict[str, Any]
+
+FOLDER = Path("/shared/.jupyter/jobs")
+FORMAT = 1
+# A writer whose number was pruned could create it again. It would have to be this many commits behind, which the daemon lease rules out.
+SUPERSEDED_COMMITS = 50
+READ_ONLY = 0o444
+ABANDONED_AFTER_S = 3600
+MAX_RENAMES = 100
+LOG_PAGE_BYTES = 100_000
+
+
+def _restore_marker() -> Path:
+    """backup/archive.py puts this file into every backup that has jobs."""
+    return FOLDER.with_name("jobs-restored")
+
+
+def _names(folder: str) -> list[str]:
+    try:
+        return os.listdir(FOLDER / folder)
+    except FileNotFoundError:
+        # An unmounted share must not look like one without jobs.
+        os.stat(FOLDER.parent.parent / "home")
+        return []
+
+
+def _open_new(path: Path) -> int:
+    flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
+    try:
+        return os.open(path, flags, 0o600)
+    except FileNotFoundError:
+        for folder in ("", "staging", "ledger", "runs", "renames"):
+            (FOLDER / folder).mkdir(0o700, parents=True, exist_ok=True)
+        return os.open(path, flags, 0o600)
+
+
+def create(name: str, content: Json) -> bool:
+    """Creates a complete and durable file, or returns False if the name is taken."""
+    staged, target = FOLDER / "staging" / uuid.uuid4().hex, FOLDER / name
+    with open(_open_new(staged), "w") as file:
+        try:
+            file.write(json.dumps(content))
+            file.flush()
+            os.fsync(file.fileno())
+            try:
+                os.link(staged, target)
+            except FileNotFoundError:
+                target.parent.mkdir(0o700, exist_ok=True)
+                os.link(staged, target)
+            # GlusterFS makes a name durable with its file, and other file systems with its folder.
+            os.fsync(file.fileno())
+            folder = os.open(target.parent, os.O_RDONLY)
+            try:
+                os.fsync(folder)
+            finally:
+                os.close(folder)
+        except FileExistsError:
+            return False
+        finally:
+            with suppress(OSError):
+                staged.unlink()
+    return True
+
+
+def _read(name: str) -> Json:
+    return json.loads((FOLDER / name).read_bytes())
+
+
+def read_ledger() -> Json:
+    """Merges the commits since the last full one. Raises ValueError if they are damaged."""
+    head = max((int(name) for name in _names("ledger") if name.isdecimal()), default=0)
+    commits: list[Json] = []
+    jobs: Json = {}
+    number = head
+    try:
+        while number > 0:
+            commits.append(commit := _read(f"ledger/{number}"))
+            if commit["format"] != FORMAT:
+                return {"format": commit["format"]}
+            number = 0 if commit["isFull"] else number - 1
+        for commit in reversed(commits):
+            jobs |= {job["id"]: job for job in commit["jobs"]} | dict.fromkeys(commit["removed"])
+        renames = commits[0]["renames"] if commits else []
+    except (FileNotFoundError, LookupError, TypeError, ValueError) as error:
+        raise ValueError(f"cannot read {FOLDER}/ledger/{number or head}: {type(error).__name__}") from error
+    try:
+        is_restored = bool(_restore_marker().lstat())
+    except FileNotFoundError:
+        is_restored = False
+    return {"format": FORMAT, "head": head, "isRestored": is_restored, "renames": renames, "jobs": list(filter(None, jobs.values()))}
+
+
+def append_commit(number: int, commit: Json, clears_restore: bool) -> None:
+    """Raises OSError unless this is the next commit."""
+    if number > 1:
+        os.close(os.open(FOLDER / f"ledger/{number - 1}", os.O_RDONLY))
+    if not create(f"ledger/{number}", commit):
+        raise FileExistsError(f"commit {number} exists")
+    if clears_restore:
+        _restore_marker().unlink(missing_ok=True)
+
+
+def clean_up(number: int, commit: Json, expired: list[Json]) -> None:
+    """Deletes what a durable commit has made obsolete."""
+    paths = [FOLDER / "renames" / name for name in commit["renames"]]
+    for run in expired:
+        paths += [FOLDER / f"runs/{run['key']}.{kind}" for kind in ("claim", "outcome", "log")]
+        if run["result"] is not None:
+            result = notebook_root() / run["result"]
+            paths.append(partial_of(result))
+            # A result that the user has made writable or replaced is the user's.
+            with suppress(OSError):
+                paths += [result] if result.lstat().st_mode == stat.S_IFREG | READ_ONLY else []
+    if commit["isFull"]:
+        paths += [FOLDER / "ledger" / name for name in _names("ledger") if name.isdecimal() and int(name) < number - SUPERSEDED_COMMITS]
+        for staged in (FOLDER / "staging" / name for name in _names("staging")):
+            with suppress(OSError):
+                paths += [staged] if staged.stat().st_mtime < time.time() - ABANDONED_AFTER_S else []
+    for path in paths:
+        with suppress(OSError):
+            path.unlink()
+
+
+def partial_of(result: Path) -> Path:
+    """Where a result is written before it is renamed. Jupyter's root may be on another file system than the share."""
+    return result.with_name(f".{result.name}.partial")
+
+
+def has_result(result: str) -> bool:
+    return (notebook_root() / result).exists()
+
+
+def claim(key: str) -> bool:
+    """Whether the caller may start this run. It is true at most once, and never after `settle`."""
+    return create(f"runs/{key}.claim", {"isStarted": True})
+
+
+def settle(key: str) -> Json:
+    """The outcome of a run that has no process. One that has not started yet is `void`, and can no longer start."""
+    with suppress(FileNotFoundError, ValueError):
+        return _read(f"runs/{key}.outcome")
+    if create(f"runs/{key}.claim", {"isStarted": False}):
+        return {"status": "void"}
+    with suppress(ValueError, LookupError, TypeError):
+        if _read(f"runs/{key}.claim")["isStarted"] is False:
+            return {"status": "void"}
+    return {"status": "lost"}
+
+
+def log_path(key: str) -> Path:
+    return FOLDER / f"runs/{key}.log"
+
+
+def read_log(key: str, offset: int) -> Json:
+    """A page of the log, which ends at a character boundary, and the offset of the next one."""
+    try:
+        with open(log_path(key), "rb") as file:
+            file.seek(offset)
+            data = file.read(LOG_PAGE_BYTES)
+    except FileNotFoundError:
+        data = b""
+    try:
+        data.decode()
+    except UnicodeDecodeError as error:
+        data = data[: error.start] if error.end == len(data) else data
+    return {"text": data.decode(errors="replace"), "offset": offset + len(data)}
+
+
+def record_rename(source: str, target: str) -> bool:
+    """Returns False if the cluster has never had a job."""
+    return FOLDER.exists() and create(f"renames/{time.time_ns():x}", {"from": source, "to": target})
+
+
+def read_renames() -> list[Json]:
+    """The oldest ones, in order."""
+    renames: list[Json] = []
+    for name in sorted(_names("renames"))[:MAX_RENAMES]:
+        with suppress(FileNotFoundError, ValueError, TypeError):
+            renames.append(_read(f"renames/{name}") | {"id": name})
+    return renames

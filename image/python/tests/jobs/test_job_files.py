@@ -1,0 +1,104 @@
+"""The ledger and the claims, on which the at-most-once guarantee rests, and the injection of parameters."""
+
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from nbformat import v4
+
+from regent_jupyter.backup.archive import write_archive
+from regent_jupyter.jobs import files
+from regent_jupyter.jobs.parameters import JobError, inject
+
+pytestmark = pytest.mark.usefixtures("root")
+
+
+def commit(*jobs, removed=(), is_full=False):
+    return {"format": 1, "isFull": is_full, "jobs": [{"id": job} for job in jobs], "removed": list(removed), "renames": []}
+
+
+def test_a_commit_succeeds_only_as_the_next_one():
+    assert files.read_ledger()["head"] == 0
+    files.append_commit(1, commit("a", "b", is_full=True), False)
+    files.append_commit(2, commit("c", removed="a"), False)
+    for number in (1, 2, 4):
+        with pytest.raises((FileExistsError, FileNotFoundError)):
+            files.append_commit(number, commit("late"), False)
+    assert files.read_ledger() == {"format": 1, "head": 2, "isRestored": False, "renames": [], "jobs": [{"id": "b"}, {"id": "c"}]}
+
+
+def test_a_pruned_ledger_still_opens_and_a_damaged_one_does_not(monkeypatch):
+    monkeypatch.setattr(files, "SUPERSEDED_COMMITS", 1)
+    for number in range(1, 7):
+        files.append_commit(number, each := commit(str(number), is_full=number in (1, 5)), False)
+        files.clean_up(number, each, [])
+    assert sorted(path.name for path in (files.FOLDER / "ledger").iterdir()) == ["4", "5", "6"]
+    assert files.read_ledger()["jobs"] == [{"id": "5"}, {"id": "6"}]
+    (files.FOLDER / "ledger/5").write_text("{")
+    with pytest.raises(ValueError, match="ledger/5"):
+        files.read_ledger()
+
+
+def test_a_missing_share_is_not_an_empty_ledger():
+    shutil.rmtree(files.FOLDER.parents[1])
+    with pytest.raises(FileNotFoundError):
+        files.read_ledger()
+
+
+def test_a_run_is_either_claimed_once_or_void():
+    with ThreadPoolExecutor(6) as threads:
+        for key in map(str, range(10)):
+            calls = [threads.submit(call, key) for call in (files.claim, files.settle) * 3]
+            claims, statuses = [call.result() for call in calls[::2]], {call.result()["status"] for call in calls[1::2]}
+            assert (sum(claims), statuses) in ((1, {"lost"}), (0, {"void"}))
+
+
+def test_a_backup_marks_its_jobs_as_restored_until_the_next_commit(tmp_path, monkeypatch, capfdbinary):
+    files.append_commit(1, commit("a", is_full=True), False)
+    for folder in ("scratch/.regent", "copy"):
+        (tmp_path / folder).mkdir(parents=True)
+    monkeypatch.chdir(tmp_path / "share")
+    assert write_archive(str(tmp_path / "scratch")) == []
+    assert not files.read_ledger()["isRestored"]
+    subprocess.run(["tar", "-xC", tmp_path / "copy"], input=capfdbinary.readouterr().out, check=True)
+    monkeypatch.setattr(files, "FOLDER", tmp_path / "copy/.jupyter/jobs")
+    assert files.read_ledger() == {"format": 1, "head": 1, "isRestored": True, "renames": [], "jobs": [{"id": "a"}]}
+    files.append_commit(2, commit(), True)
+    assert not files.read_ledger()["isRestored"]
+
+
+def test_retention_spares_a_result_that_the_user_has_made_writable(root):
+    for name, mode in (("ours.ipynb", 0o444), ("theirs.ipynb", 0o644)):
+        (root / name).touch(mode)
+        files.clean_up(2, commit(), [{"key": "k", "result": name}])
+    assert [path.name for path in root.iterdir()] == ["theirs.ipynb"]
+
+
+def test_the_files_of_release_0_5_0_open(monkeypatch):
+    monkeypatch.setattr(files, "FOLDER", Path(__file__).parents[4] / "test/fixtures/jobs-0.5.0")
+    [job] = files.read_ledger()["jobs"]
+    assert files.settle(job["runs"][0]["key"])["status"] == "succeeded"
+    assert [(rename["from"], rename["to"]) for rename in files.read_renames()] == [("reports", "sales")]
+
+
+def injected(source, **parameters):
+    notebook = v4.new_notebook(cells=[v4.new_code_cell(source, metadata={"tags": ["parameters"]})])
+    warnings, names = inject(notebook, parameters, "python"), {}
+    exec(notebook.cells[1].source, None, names)
+    return names, warnings
+
+
+def test_a_value_stays_data_and_takes_the_type_of_its_default():
+    text = "\"'''\\n\n%time 北方 {x} $HOME\u2028\0"
+    source = "%env A=1\nn: int = 1\nf = .5\nb = True\nl = []\nzip = ''"
+    names, warnings = injected(source, n="3", f="2", b="False", l="[1]", zip="012", t=text)
+    assert repr(names) == repr({"n": 3, "f": 2.0, "b": False, "l": [1], "zip": "012", "t": text})
+    assert len(warnings) == 1
+
+
+@pytest.mark.parametrize("parameters", [{"n": "x"}, {"n": "NaN"}, {"n": "true"}, {"class": ""}, {"a=1;b": ""}])
+def test_an_invalid_parameter_is_refused(parameters):
+    with pytest.raises(JobError):
+        injected("n = 1", **parameters)

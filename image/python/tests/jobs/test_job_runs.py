@@ -1,0 +1,100 @@
+"""Runs under a real supervisor's job service, with the real runner and kernel."""
+
+import asyncio
+import sys
+
+import nbformat
+import psutil
+import pytest
+from nbformat import v4
+
+from regent_jupyter.container import settings
+from regent_jupyter.jobs import files
+from regent_jupyter.kernels.supervisor import job_runs
+from regent_jupyter.kernels.supervisor.children import Children
+
+SLEEP = "import subprocess, time; print(subprocess.Popen(['sleep', '600'], start_new_session=True).pid, flush=True); time.sleep(600)"
+ORDER = {"key": "k", "job": "j", "number": 1, "due": "2026-01-01T06:00:00Z", "notebook": "a/n.ipynb", "result": "results/r.ipynb"}
+
+
+@pytest.fixture
+def run(root, monkeypatch, tmp_path):
+    """Runs a notebook of these cells. `meanwhile` is called once it has logged something. Returns the outcome."""
+    program = (
+        "from pathlib import Path; from regent_jupyter.jobs import files, runner; from regent_jupyter.container import settings;"
+        f"files.FOLDER, settings.FOLDER = Path({str(files.FOLDER)!r}), Path({str(settings.FOLDER)!r}); runner.main()"
+    )
+    monkeypatch.setattr(job_runs, "RUNNER", [sys.executable, "-c", program])
+    monkeypatch.setenv("HOME", str(tmp_path))
+    (root / "a").mkdir()
+
+    async def supervise(order, meanwhile):
+        runs = job_runs.JobRuns(Children(), lambda: asyncio.sleep(0), lambda: None)
+        runs.start(order)
+        runs.start(order)
+        while runs.active:
+            if meanwhile and (root / ORDER["result"]).exists() and files.read_log("k", 0)["text"]:
+                await meanwhile(runs)
+            await asyncio.sleep(0.05)
+        return (await runs.report(["k"], []))["k"]
+
+    def execute(*sources, meanwhile=None, parameters=None, timeout_ms=300_000):
+        if sources:
+            cells = [v4.new_code_cell(source, metadata={"tags": [] if index else ["parameters"]}) for index, source in enumerate(sources)]
+            nbformat.write(v4.new_notebook(cells=cells), root / ORDER["notebook"])
+        return asyncio.run(supervise(ORDER | {"parameters": parameters or {}, "timeoutMs": timeout_ms}, meanwhile))
+
+    return execute
+
+
+def outputs(root):
+    return [cell.outputs for cell in nbformat.read(root / ORDER["result"], 4).cells]
+
+
+def test_a_run_writes_a_copy_and_is_not_repeated_by_another_supervisor(run, root):
+    append = "import os; print(region); open('log', 'a').write(os.environ['REGENT_JOB_DUE'])"
+    outcome = run("region = ''", append, parameters={"region": '北方 "a"\nb'})
+    assert (outcome["status"], outcome["hasResult"]) == ("succeeded", True)
+    assert outputs(root)[2][0].text == '北方 "a"\nb\n'
+    assert files.read_log("k", 0)["text"].startswith('北方 "a"\nb\n')
+    assert [cell.outputs for cell in nbformat.read(root / ORDER["notebook"], 4).cells] == [[], []]
+    assert run() == outcome
+    assert (root / "a/log").read_text() == ORDER["due"]
+
+
+def test_input_fails_at_once_and_the_failure_names_the_cell(run, root):
+    outcome = run("x = ''", "input()", "print('never')", parameters={"x": "1"})
+    assert outcome["status"] == "failed"
+    assert outcome["reason"].startswith("cell 2: StdinNotImplementedError: ")
+    assert [len(each) for each in outputs(root)] == [0, 0, 1, 0]
+
+
+def test_a_cancelled_run_keeps_its_output_and_leaves_no_process(run, root):
+    outcome = run(SLEEP, meanwhile=lambda runs: runs.report(["k"], ["k"]))
+    assert (outcome["status"], outcome["reason"]) == ("cancelled", "cell 1: it was cancelled")
+    pid = int(outputs(root)[0][0].text)
+    assert not psutil.pid_exists(pid) or psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
+
+
+@pytest.mark.slow
+def test_a_missing_notebook_fails(run):
+    outcome = run()
+    assert (outcome["status"], outcome["reason"]) == ("failed", 'cannot read "a/n.ipynb": No such file or directory')
+    assert not outcome["hasResult"]
+
+
+@pytest.mark.slow
+def test_a_run_has_a_timeout(run):
+    outcome = run(SLEEP, timeout_ms=3000)
+    assert outcome["status"] == "failed"
+    assert outcome["reason"].endswith("it exceeded its timeout of 3 s")
+
+
+@pytest.mark.slow
+def test_a_run_is_killed_when_memory_runs_out(run, monkeypatch):
+    async def exhaust(_runs):
+        monkeypatch.setattr(job_runs, "available_bytes", lambda: 0)
+
+    outcome = run(SLEEP, meanwhile=exhaust)
+    assert (outcome["status"], outcome["reason"]) == ("failed", "it was killed because its container ran out of memory")
+    assert outcome["hasResult"]

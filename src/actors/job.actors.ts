@@ -1,0 +1,121 @@
+/** The effects of the jobs statechart. */
+import { RegentError } from '../domain/errors.ts';
+import { fence } from '../domain/fence.ts';
+import type { Decision, Observation, RunReport } from '../domain/jobs/decide.ts';
+import { formatInstant } from '../domain/jobs/job.ts';
+import { Ledger } from '../domain/jobs/ledger.ts';
+import type { KernelHost } from '../domain/kernel-lease.ts';
+import type { JobStore, Poll } from '../ports/job-store.ts';
+import { effect } from './effect.ts';
+import type { Pause } from './etcd.actors.ts';
+
+/** How long the containers that have responded wait for the others. */
+const stragglerMs = 1_000;
+const pollRunsEveryMs = 500;
+const retryQueuedMs = 1_000;
+/** Timers ignore a step of the clock, so it is read at least this often. */
+const readClockEveryMs = 5_000;
+
+interface View {
+  readonly ledger: Ledger;
+  /** Every container that may run something. */
+  readonly hosts: readonly KernelHost[];
+}
+
+function usableOf(hosts: readonly KernelHost[]): readonly KernelHost[] {
+  return hosts.some(({ accepts }) => accepts) ? hosts.filter(({ accepts }) => accepts) : hosts;
+}
+
+/** A container is asked about its own runs, and those of fenced containers. A restored ledger's runs belong to its original. */
+function pollOf({ ledger, hosts }: View, host: KernelHost, isProbe: boolean): Poll {
+  const isAsked = (taskId: string | null): boolean =>
+    taskId === host.taskId || (host.accepts && !hosts.some((other) => other.taskId === taskId));
+  const runs = ledger.isRestored ? [] : ledger.runsThatAre('running').flatMap(({ run }) => (isAsked(run.taskId) ? run : []));
+  return {
+    keys: runs.flatMap(({ key }) => key ?? []),
+    cancelled: runs.flatMap(({ key, isCancelling }) => (isCancelling ? (key ?? []) : [])),
+    isProbe,
+  };
+}
+
+export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }, pause: Pause) {
+  const store = fence(port, lease, ['nowMs', 'read', 'readMark', 'readRenames']);
+
+  async function observe(view: View, signal: AbortSignal): Promise<Observation> {
+    const usable = usableOf(view.hosts);
+    const reports = new Map<string, RunReport>();
+    const hosts: Observation['hosts'][number][] = [];
+    const probes = view.hosts.map(async (host) => {
+      const [node, poll] = [{ taskId: host.taskId, address: host.address }, pollOf(view, host, usable.includes(host))];
+      if (!poll.isProbe && poll.keys.length === 0) throw unwritable();
+      const { freeBytes, ...result } = await store.poll(node, poll, signal);
+      for (const [key, report] of result.reports) reports.set(key, report);
+      if (freeBytes === null) throw unwritable();
+      if (host.accepts) hosts.push({ ...node, freeBytes });
+      return node;
+    });
+    const first = await Promise.any(probes).catch(() => Promise.reject(unwritable()));
+    const stragglers = Promise.race([Promise.allSettled(probes), pause(stragglerMs, signal)]);
+    const [renames] = await Promise.all([store.readRenames(first, signal), stragglers]);
+    return { nowMs: store.nowMs(), writer: first, hosts: [...hosts], reports: new Map(reports), renames };
+  }
+
+  async function awaitDueTime(ledger: Ledger, signal: AbortSignal): Promise<void> {
+    const { nextMs } = ledger;
+    if (nextMs === Infinity) return never();
+    while (!signal.aborted && store.nowMs() < nextMs) await pause(Math.min(nextMs - store.nowMs(), readClockEveryMs), signal);
+  }
+
+  async function awaitEnd(view: View, host: KernelHost, signal: AbortSignal): Promise<void> {
+    const poll = pollOf(view, host, false);
+    if (poll.keys.length === 0) return never();
+    for (await pause(pollRunsEveryMs, signal); !signal.aborted; await pause(pollRunsEveryMs, signal)) {
+      // An unreachable container either returns or leaves the roster.
+      const result = await store.poll(host, poll, signal).catch(() => null);
+      if ([...(result?.reports.values() ?? [])].some(({ status }) => status !== 'running')) return;
+    }
+  }
+
+  return {
+    loadLedger: effect<Ledger, { hosts: readonly KernelHost[]; failures: number }>(async ({ hosts, failures }, signal) => {
+      const usable = usableOf(hosts);
+      const node = usable[failures % usable.length];
+      if (node === undefined) throw unwritable();
+      const mark = await store.readMark();
+      const ledger = await store.read(node, signal);
+      if (!ledger.isRestored && ledger.state.head >= (mark?.head ?? 0)) return ledger;
+      return new Ledger({ ...ledger.state, restoredThroughMs: mark?.throughMs ?? 0 }, ledger.jobs);
+    }),
+
+    observe: effect<Observation, View>(observe),
+
+    commit: effect<void, { before: Ledger; decision: Decision }>(async ({ before, decision: { writer, ledger } }, signal) => {
+      await store.append(writer, ledger.appendTo(before), signal);
+      signal.throwIfAborted();
+      await store.saveMark(ledger.mark);
+    }),
+
+    /** A start is never repeated. If it does not arrive, the next poll voids the run, which is then placed again. */
+    startRuns: effect<void, { decision: Decision }>(async ({ decision: { ledger, starts } }, signal) => {
+      const sent = ledger.runsThatAre('running').flatMap(({ job: { name, notebook, parameters, timeoutMs }, run }) => {
+        const start = starts.find(({ key }) => key === run.key);
+        if (start === undefined) return [];
+        const about = { key: start.key, job: name, number: run.number, due: formatInstant(run.dueMs), result: run.result ?? '' };
+        return store.start(start.node, { ...about, notebook, parameters, timeoutMs }, signal);
+      });
+      await Promise.all(sent);
+    }),
+
+    /** Resolves when a time is due, a run has ended, or a queued run may fit. Unchanged poll results stay in here. */
+    awaitWork: effect<void, View>(async (view, signal) => {
+      await Promise.race([
+        awaitDueTime(view.ledger, signal),
+        ...view.hosts.map((host) => awaitEnd(view, host, signal)),
+        ...(view.ledger.runsThatAre('queued').length > 0 ? [pause(retryQueuedMs, signal)] : []),
+      ]);
+    }),
+  };
+}
+
+const never = (): Promise<never> => new Promise(() => undefined);
+const unwritable = (): RegentError => new RegentError('REGENT_NODE_FAILED', 'no container can write to the share');

@@ -1,0 +1,116 @@
+/** The jobs' side of a container's kernel supervisor (kernels/supervisor/job_service.py). The notebook user controls its replies. */
+import { RegentError } from '../../domain/errors.ts';
+import { requireKnownFormat } from '../../domain/formats.ts';
+import type { Rename, RunReport } from '../../domain/jobs/decide.ts';
+import { idRule, jobLimits, pathRule, timeRule, type Job } from '../../domain/jobs/job.ts';
+import { Ledger, damagedLedger, excessOf, parseJob, type LedgerMark } from '../../domain/jobs/ledger.ts';
+import type { ClusterStore } from '../../ports/cluster-store.ts';
+import type { JobStore } from '../../ports/job-store.ts';
+import type { Node } from '../../ports/node-shell.ts';
+import { isRecord, tryJson } from '../../util/json.ts';
+import { printable } from './output.ts';
+import type { ConnectionPool } from './pool.ts';
+
+const socket = '/run/regent/kernels/jobs';
+const maxReplyLength = 1024 * 1024;
+const pollTimeoutMs = 5_000;
+/** Stored like a secret, because only secrets outlive `down` in the infra etcd. */
+const markSecret = 'job-ledger-mark';
+
+type Fields = Readonly<Record<string, unknown>>;
+export type AskJobs = (node: Node, call: Fields & { readonly op: string }, signal: AbortSignal) => Promise<unknown>;
+
+export const fieldsOf = (value: unknown): Fields => (isRecord(value) ? value : {});
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+const isTime = (value: unknown): value is number => timeRule[0](value);
+const isId = (value: unknown): value is string => idRule[0](value);
+const isPath = (value: unknown): value is string => pathRule[0](value);
+/** A container remembers and lists at most this many renames at a time. */
+const renamesIn = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value.slice(0, 100) : []);
+
+/** One printable line of bounded length. */
+export const lineOf = (text: string): string =>
+  printable(text.replaceAll(/\s+/g, ' ').trim().slice(0, jobLimits.reasonCharacters), jobLimits.reasonCharacters);
+
+export function jobCommands(pool: ConnectionPool): { askJobs: AskJobs } {
+  return {
+    async askJobs(node, call, signal) {
+      const line = await (await pool.connection(node, signal)).ask(socket, JSON.stringify(call), signal, maxReplyLength);
+      if (line === null)
+        throw new RegentError('REGENT_OLDER_CONTAINERS', `the job service in ${node.taskId} does not listen`, {
+          next: 'If the image is of an earlier release, run `./regent upgrade`.',
+        });
+      const reply = fieldsOf(tryJson(line));
+      if ('result' in reply) return reply['result'];
+      const why = typeof reply['error'] === 'string' ? lineOf(reply['error']) : 'invalid response';
+      if (call.op === 'read' && reply['isDamaged'] === true) throw damagedLedger(why);
+      throw new RegentError('REGENT_NODE_FAILED', `the job service in ${node.taskId} failed: ${why}`);
+    },
+  };
+}
+
+export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret' | 'replaceSecret'>): JobStore {
+  return {
+    nowMs: Date.now,
+    read: (node, signal) => readLedger((offset) => ask(node, { op: 'read', offset }, signal)),
+    append: async (node, append, signal) => void (await ask(node, { op: 'append', ...append }, signal)),
+    start: async (node, order, signal) => void (await ask(node, { op: 'start', order }, signal)),
+    saveMark: (mark) => secrets.replaceSecret(markSecret, JSON.stringify(mark)),
+
+    async readMark() {
+      const absent = new Error('no mark');
+      const text = await secrets
+        .secret(markSecret, () => Promise.reject(absent))
+        .catch((error) => error === absent || Promise.reject(error));
+      return text === true ? null : (JSON.parse(text) as LedgerMark);
+    },
+
+    async readRenames(node, signal) {
+      return renamesIn(await ask(node, { op: 'renames' }, signal)).flatMap((each): Rename | [] => {
+        const { id, from, to } = fieldsOf(each);
+        // An invalid path matches no job, and its record is deleted like any other.
+        return isId(id) ? { id, ...(isPath(from) && isPath(to) ? { from, to } : { from: '', to: '' }) } : [];
+      });
+    },
+
+    async poll(node, poll, signal) {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(pollTimeoutMs)]);
+      const { runs, freeBytes } = fieldsOf(await ask(node, { op: 'poll', ...poll }, deadline));
+      const reports = poll.keys.flatMap((key) =>
+        Object.hasOwn(fieldsOf(runs), key) ? [[key, reportOf(fieldsOf(runs)[key])] as const] : [],
+      );
+      return { reports: new Map(reports), freeBytes: typeof freeBytes === 'number' ? freeBytes : null };
+    },
+  };
+}
+
+async function readLedger(readPage: (offset: number) => Promise<unknown>): Promise<Ledger> {
+  const first = fieldsOf(await readPage(0));
+  const { format, head, count, isRestored } = first;
+  requireKnownFormat('jobs', typeof format === 'number' ? format : null, 'the ledger in /shared/.jupyter/jobs');
+  if (!isCount(head) || !isCount(count)) throw damagedLedger('invalid head');
+  const jobs: Job[] = [];
+  for (let page = first; jobs.length < count;) {
+    const listed = page['jobs'];
+    if (page['head'] !== head || !Array.isArray(listed) || listed.length === 0)
+      throw new RegentError('REGENT_NODE_FAILED', 'the ledger changed while it was read');
+    jobs.push(...listed.slice(0, jobLimits.jobs + 1).map(parseJob));
+    const excess = excessOf(jobs);
+    if (excess !== null) throw damagedLedger(excess);
+    if (jobs.length < count) page = fieldsOf(await readPage(jobs.length));
+  }
+  if (new Set(jobs.map(({ id }) => id)).size < jobs.length) throw damagedLedger('two jobs have one id');
+  return new Ledger(
+    { head, renames: renamesIn(first['renames']).filter(isId), ...(isRestored === true && { restoredThroughMs: 0 }) },
+    jobs,
+  );
+}
+
+/** An outcome that cannot be understood counts as lost. */
+function reportOf(value: unknown): RunReport {
+  const { status, reason, startedMs, endedMs, hasResult } = fieldsOf(value);
+  if (status === 'running' || status === 'void') return { status };
+  if ((status !== 'succeeded' && status !== 'failed' && status !== 'cancelled') || !isTime(startedMs) || !isTime(endedMs))
+    return { status: 'lost' };
+  return { status, reason: (typeof reason === 'string' && lineOf(reason)) || null, startedMs, endedMs, hasResult: hasResult === true };
+}

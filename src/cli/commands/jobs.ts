@@ -1,0 +1,179 @@
+/** The subcommands of `jobs`. Each export is one of them. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ApiClient } from '../../api/client.ts';
+import { jobRoutes, type DescribedJob } from '../../api/routes/jobs.ts';
+import type { Options } from '../../config/options.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
+import { isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
+import { durationMs } from '../../domain/settings/units.ts';
+import { findCluster } from '../../targets/find-target.ts';
+import { printResult, table, warn, type Output } from '../../util/output.ts';
+import { integerOption } from '../integer-option.ts';
+
+type JobOptions = Options & Partial<Record<'schedule' | 'timezone' | 'as' | 'timeout' | 'deadline' | 'retries' | 'keep', string>>;
+type Command = (options: JobOptions, output: Output, args: readonly string[]) => Promise<number>;
+
+/** Adding a job starts a process in a container. */
+const requestTimeoutMs = 60_000;
+const followEveryMs = 500;
+/** A run survives the daemon, so following it does too. */
+const followOutageMs = 120_000;
+
+async function connect(options: Options): Promise<ApiClient> {
+  const { api, requireOperatorApi } = await findCluster(options);
+  requireOperatorApi();
+  return api;
+}
+
+function timeIn({ timezone }: Pick<Job, 'timezone'>, atMs: number): string {
+  const zoned = Temporal.Instant.fromEpochMilliseconds(atMs).toZonedDateTimeISO(timezone);
+  return zoned.toString({ smallestUnit: 'second', timeZoneName: 'never' }).replace('T', ' ');
+}
+
+function parseDuration(flag: string, text: string): number {
+  const ms = durationMs(text);
+  if (ms === null) throw new UsageError(`--${flag}: invalid value "${text}"`, { next: 'Use a duration such as 90s or 2h.' });
+  return ms;
+}
+
+function parseParameters(given: readonly string[]): Record<string, string> {
+  const pairs = given.map((each) => {
+    if (each.indexOf('=') < 1) throw new UsageError(`--param: "${each}" is not NAME=VALUE`);
+    return [each.slice(0, each.indexOf('=')), each.slice(each.indexOf('=') + 1)] as const;
+  });
+  const repeated = pairs.find(([name], k) => pairs.findIndex(([other]) => other === name) < k);
+  if (repeated !== undefined) throw new UsageError(`--param: "${repeated[0]}" is given twice`);
+  return Object.fromEntries(pairs);
+}
+
+function parseRun(text: string | undefined): { run?: number } {
+  if (text !== undefined && !/^\d{1,15}$/.test(text)) throw new UsageError(`"${text}" is not the number of a run`);
+  return text === undefined ? {} : { run: Number(text) };
+}
+
+const describeRun = ({ number, status, reason }: JobRun): string => `run ${number} ${status}${reason === null ? '' : `: ${reason}`}`;
+const nextOf = (job: Job): string => (job.isPaused ? 'paused' : job.nextMs === null ? '-' : timeIn(job, job.nextMs));
+
+export const add: Command = async (options, output, [notebook = '']) => {
+  const { schedule, timezone, as: name, timeout, deadline, retries, keep } = options;
+  const request = {
+    notebook,
+    parameters: parseParameters((options['param'] ?? []) as readonly string[]),
+    overlap: options['overlap'] as Job['overlap'],
+    requestId: randomUUID(),
+    ...(schedule !== undefined && { schedule }),
+    ...(timezone !== undefined && { timezone }),
+    ...(name !== undefined && { name }),
+    ...(timeout !== undefined && { timeoutMs: parseDuration('timeout', timeout) }),
+    ...(deadline !== undefined && { deadlineMs: parseDuration('deadline', deadline) }),
+    ...(retries !== undefined && { retries: integerOption('retries', retries, 0, jobLimits.retries) }),
+    ...(keep !== undefined && { keep: integerOption('keep', keep, 1, jobLimits.keep) }),
+  };
+  const added = await (await connect(options)).call(jobRoutes.add, request, { timeoutMs: requestTimeoutMs });
+  const { job, nextTimesMs, warnings } = added;
+  for (const warning of warnings) warn(output, warning);
+  const next = nextTimesMs.map((atMs, k) => `${k === 0 ? 'Next:' : '     '} ${timeIn(job, atMs)}`);
+  printResult(output, added, [`Added the job "${job.name}". ${job.description}.`, ...next].join('\n'));
+  return 0;
+};
+
+export const list: Command = async (options, output) => {
+  const { jobs } = await (await connect(options)).call(jobRoutes.list, undefined);
+  const rows = jobs.map((job) => [job.name, job.notebook, job.schedule ?? '-', nextOf(job), job.runs.map(describeRun)[0] ?? '-']);
+  printResult(output, { jobs }, jobs.length === 0 ? 'No jobs.' : table([['NAME', 'NOTEBOOK', 'SCHEDULE', 'NEXT', 'LATEST'], ...rows]));
+  return 0;
+};
+
+function jobText(job: DescribedJob): string {
+  const settings = table([
+    ['Notebook', job.notebook],
+    ['Schedule', job.schedule === null ? job.description : `${job.schedule}: ${job.description}`],
+    ['Next', nextOf(job)],
+    ...Object.entries(job.parameters).map(([name, value]) => ['Parameter', `${name}=${JSON.stringify(value)}`]),
+    ['Limits', `timeout ${job.timeoutMs / 1000} s, deadline ${job.deadlineMs / 1000} s, retries ${job.retries}, keep ${job.keep}`],
+    ['Overlap', job.overlap],
+    ...(job.owner === null ? [] : [['Owner', job.owner]]),
+  ]);
+  const rows = job.runs.map(({ number, status, attempt, dueMs, lastDueMs, startedMs, endedMs, result, reason }) => [
+    String(number),
+    timeIn(job, dueMs),
+    attempt === 1 ? status : `${status} (attempt ${attempt})`,
+    startedMs === null || endedMs === null ? '-' : `${Math.round((endedMs - startedMs) / 1000)} s`,
+    result ?? '-',
+    `${reason ?? ''}${lastDueMs > dueMs ? `, through ${timeIn(job, lastDueMs)}` : ''}`,
+  ]);
+  return `${settings}\n\n${rows.length === 0 ? 'No runs.' : table([['RUN', 'DUE', 'STATUS', 'TOOK', 'RESULT', 'REASON'], ...rows])}`;
+}
+
+export const show: Command = async (options, output, [name = '']) => {
+  const { job } = await (await connect(options)).call(jobRoutes.show, { job: name });
+  printResult(output, { job }, jobText(job));
+  return 0;
+};
+
+/** Prints a run's output up to its end so far, or with `follows` until the run ends. With --json it only collects the text. */
+async function printLog(api: ApiClient, output: Output, wanted: { job: string; run?: number }, follows: boolean) {
+  let [query, text, answeredMs] = [{ ...wanted, offset: 0 }, '', performance.now()];
+  for (;;) {
+    const page = await api.call(jobRoutes.logs, query).catch((error: unknown) => {
+      if (!follows || (error instanceof RegentError && error.code === 'REGENT_USAGE')) throw error;
+      return performance.now() - answeredMs < followOutageMs ? null : Promise.reject(error);
+    });
+    if (page !== null) {
+      [query, answeredMs] = [{ ...wanted, run: page.run.number, offset: page.offset }, performance.now()];
+      if (output.json) text += page.text;
+      else output.out(page.text.replaceAll(/\r(?!\n)/g, '\n'));
+      if (page.text !== '') continue;
+      if (!follows || !isActive(page.run)) return { run: page.run, text };
+    }
+    await delay(followEveryMs);
+  }
+}
+
+export const logs: Command = async (options, output, [job = '', number]) => {
+  const wanted = { job, ...parseRun(number) };
+  const log = await printLog(await connect(options), output, wanted, false);
+  if (output.json) printResult(output, log, '');
+  else if (log.run.reason !== null) output.err(`${describeRun(log.run)}\n`);
+  return 0;
+};
+
+export const run: Command = async (options, output, [job = '']) => {
+  const api = await connect(options);
+  const queued = await api.call(jobRoutes.run, { job, requestId: randomUUID() });
+  if (options['wait'] !== true) {
+    printResult(output, queued, `Run ${queued.run.number} of "${job}" is ${queued.run.status}.`);
+    return 0;
+  }
+  for (let { number } = queued.run; ;) {
+    const log = await printLog(api, output, { job, run: number }, true);
+    const { requestId, attempt, status, result } = log.run;
+    const runs = status === 'lost' ? (await api.call(jobRoutes.show, { job })).job.runs : [];
+    const retry = runs.find((each) => each.requestId === requestId && each.attempt > attempt);
+    if (retry === undefined) {
+      printResult(output, log, `"${job}" ${describeRun(log.run)}${result === null ? '' : `\nResult: ${result}`}`);
+      return status === 'succeeded' ? 0 : 1;
+    }
+    warn(output, `${describeRun(log.run)}; run ${retry.number} retries it`);
+    number = retry.number;
+  }
+};
+
+export const cancel: Command = async (options, output, [job = '', number]) => {
+  const wanted = { job, ...parseRun(number) };
+  printResult(output, await (await connect(options)).call(jobRoutes.cancel, wanted), `Cancelling "${job}".`);
+  return 0;
+};
+
+function change(action: 'pause' | 'resume' | 'remove', describe: (job: Job) => string): Command {
+  return async (options, output, [name = '']) => {
+    const { job } = await (await connect(options)).call(jobRoutes[action], { job: name });
+    printResult(output, { job }, describe(job));
+    return 0;
+  };
+}
+
+export const pause: Command = change('pause', ({ name }) => `Paused "${name}".`);
+export const resume: Command = change('resume', (job) => `Resumed "${job.name}". Next: ${nextOf(job)}`);
+export const remove: Command = change('remove', ({ name }) => `Removed "${name}". Its results stay in job-results/${name}.`);

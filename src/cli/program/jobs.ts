@@ -1,0 +1,41 @@
+import { Option, type Command } from 'commander';
+import { jobDefaults, overlapPolicies } from '../../domain/jobs/job.ts';
+import type * as commands from '../commands/jobs.ts';
+import type { Act } from './action.ts';
+import { common, withCluster } from './options.ts';
+
+const argumentHelp = { '<notebook>': 'a path in /shared/notebooks', '<job>': 'its name', '[run]': 'its number' };
+
+export function addJobCommands(program: Command, act: Act): void {
+  program.commandsGroup('Run notebooks on a schedule:');
+  const jobs = program.command('jobs').description('add, run and inspect scheduled notebooks');
+  const define = (usage: `${keyof typeof commands}${string}`, description: string, example: string): Command => {
+    const [action, ...names] = usage.split(' ') as [keyof typeof commands, ...(keyof typeof argumentHelp)[]];
+    const command = jobs.command(action);
+    for (const name of names) command.argument(name, argumentHelp[name]);
+    return common(withCluster(command))
+      .description(description)
+      .addHelpText('after', `\nExample:\n  ./regent jobs ${action} ${example}`)
+      .action(act(async () => (await import('../commands/jobs.ts'))[action]));
+  };
+  const collect = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
+
+  define('add <notebook>', 'schedule a notebook', 'report.ipynb --schedule "0 6 * * 1-5" --param region=north')
+    .option('--schedule <CRON>', 'five fields, or @daily and the like (default: on request only)')
+    .option('--timezone <ZONE>', "of the schedule (default: the cluster's)")
+    .option('--param <NAME=VALUE>', 'a parameter; repeatable', collect)
+    .option('--as <JOB>', "the job's name (default: the notebook's)")
+    .option('--timeout <DURATION>', 'stop a run after this long (default: 12h)')
+    .option('--deadline <DURATION>', 'start a run at most this late (default: 1h)')
+    .option('--retries <N>', 'further attempts after a lost run (default: 0)')
+    .addOption(new Option('--overlap <POLICY>', 'if the last run has not ended').choices(overlapPolicies).default(jobDefaults.overlap))
+    .option('--keep <N>', `results to keep (default: ${jobDefaults.keep})`);
+  define('list', 'list the jobs', '--json');
+  define('show <job>', "list a job's settings and runs", 'report');
+  define('run <job>', 'run a job now', 'report --wait').option('--wait', 'print its output, and exit with 1 unless it succeeds');
+  define('logs <job> [run]', "print a run's output (default: the latest)", 'report 12');
+  define('cancel <job> [run]', 'stop a run (default: all)', 'report');
+  define('pause <job>', 'skip its due times', 'report');
+  define('resume <job>', 'follow its schedule again', 'report');
+  define('remove <job>', 'remove a job; its results stay', 'report');
+}

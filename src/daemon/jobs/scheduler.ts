@@ -1,0 +1,74 @@
+/** Access to the jobs statechart, which exists only while the cluster statechart serves, and is created again when that reloads. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ActorRefFrom, SnapshotFrom } from 'xstate';
+import { RegentError } from '../../domain/errors.ts';
+import type { Ledger } from '../../domain/jobs/ledger.ts';
+import type { JobRequest } from '../../domain/jobs/requests.ts';
+import type { jobsMachine } from '../../machines/jobs.machine.ts';
+import type { ClusterActor } from '../cluster-logic.ts';
+
+type JobsActor = ActorRefFrom<typeof jobsMachine>;
+
+/** Twice this is below the deadline of the API's client. */
+const waitMs = 7_000;
+const checkEveryMs = 20;
+
+export class Scheduler {
+  readonly #cluster: ClusterActor;
+  #ledger: Ledger | null = null;
+
+  constructor(cluster: ClusterActor) {
+    this.#cluster = cluster;
+  }
+
+  get #actor(): JobsActor | undefined {
+    return this.#cluster.getSnapshot().children['jobs'] as JobsActor | undefined;
+  }
+
+  get context(): SnapshotFrom<typeof jobsMachine>['context'] | undefined {
+    return this.#actor?.getSnapshot().context;
+  }
+
+  /** The latest that this daemon has seen, also during a pause. */
+  get lastLedger(): Ledger | null {
+    const ledger = this.context?.ledger;
+    if (ledger?.isRestored === false) this.#ledger = ledger;
+    return this.#ledger;
+  }
+
+  /** Waits for the first load. */
+  ledger(): Promise<Ledger> {
+    return this.#until(() => this.lastLedger, '');
+  }
+
+  /** Resolves to the ledger once the request is durable in it. */
+  async submit(request: JobRequest): Promise<Ledger> {
+    let [asked, answer] = [undefined as JobsActor | undefined, null as { readonly error: RegentError | null } | null];
+    using listeners = new DisposableStack();
+    const { error } = await this.#until(() => {
+      const actor = this.#actor;
+      if (answer !== null || actor === undefined || actor === asked) return answer;
+      asked = actor;
+      const subscription = actor.on('job.answered', (event) => void (event.id === request.id && (answer = event)));
+      listeners.defer(() => {
+        subscription.unsubscribe();
+        if (answer === null && actor === this.#actor) actor.send({ type: 'job.withdraw', id: request.id });
+      });
+      actor.send({ type: 'job.request', request });
+      return answer;
+    }, ' The change may still take effect.');
+    if (error !== null) throw error;
+    return this.ledger();
+  }
+
+  async #until<T>(found: () => T | null, caveat: string): Promise<T> {
+    for (const endMs = performance.now() + waitMs; performance.now() < endMs; await delay(checkEveryMs)) {
+      const value = found();
+      if (value !== null) return value;
+      if (this.#cluster.getSnapshot().hasTag('paused'))
+        throw new RegentError('REGENT_NOT_NOW', 'the cluster is paused, and so are its jobs', { next: 'Run `./regent resume`.' });
+    }
+    const reason = this.context?.failure?.reason ?? 'no container has responded yet';
+    throw new RegentError('REGENT_NOT_NOW', `the jobs are unavailable: ${reason}`, { next: `Check \`./regent status\`.${caveat}` });
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * The decisions about jobs, as one pure step from a ledger and an observation to the next ledger. Nothing in a decision may take effect
+ * before that ledger is committed.
+ *
+ * A due time starts at most once because the commit that gives it a run also moves `nextMs` past it. A run is placed again only if its
+ * claim on the share proves that it never started. A lost run is retried only after its container has left the roster or has killed it.
+ */
+import { RegentError } from '../errors.ts';
+import { createEvent, type RegentEvent } from '../events/catalog.ts';
+import type { ReachableNode } from '../observations.ts';
+import { formatInstant, isActive, isProblem, jobLimits, pathRule, type Job, type JobRun } from './job.ts';
+import { Ledger } from './ledger.ts';
+import { applyRequest, type JobRequest } from './requests.ts';
+import { compacted, mapRuns, withRun } from './runs.ts';
+import { lastDueMs, nextDueMs } from './schedule.ts';
+
+/** A container's word on a run. `void` means that it has not started, and no longer can. */
+export type RunReport =
+  | { readonly status: 'running' | 'void' | 'lost' }
+  | {
+      readonly status: 'succeeded' | 'failed' | 'cancelled';
+      readonly reason: string | null;
+      readonly startedMs: number;
+      readonly endedMs: number;
+      readonly hasResult: boolean;
+    };
+
+export interface Rename {
+  readonly id: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+export interface Observation {
+  readonly nowMs: number;
+  /** A container that has just reached the share. The commit goes through it. */
+  readonly writer: ReachableNode;
+  /** The containers that accept new runs. */
+  readonly hosts: readonly (ReachableNode & { readonly freeBytes: number })[];
+  /** By key. A run whose container did not respond has none. */
+  readonly reports: ReadonlyMap<string, RunReport>;
+  readonly renames: readonly Rename[];
+}
+
+export interface Answer {
+  readonly id: string;
+  readonly error: RegentError | null;
+}
+
+export interface Decision {
+  /** The same object as before if there is nothing to commit. */
+  readonly ledger: Ledger;
+  readonly writer: ReachableNode;
+  readonly starts: readonly { readonly node: ReachableNode; readonly key: string }[];
+  readonly answers: readonly Answer[];
+  readonly events: readonly RegentEvent[];
+}
+
+/** About what a runner and an idle kernel need. */
+const runBytes = 160 * 2 ** 20;
+/** Computing due times can take milliseconds, and a long step would cost the daemon its lease. The next decision follows at once. */
+const dueJobsPerDecision = 10;
+
+export function decide(before: Ledger, observation: Observation, requests: readonly JobRequest[]): Decision {
+  const { nowMs, writer, reports, renames } = observation;
+  const { head, restoredThroughMs } = before.state;
+  const newRenames = renames.filter(({ id }) => !before.state.renames.includes(id));
+  const observed = before.jobs
+    .map((job) => (restoredThroughMs === undefined ? job : restored(job, Math.max(nowMs, restoredThroughMs))))
+    .map((job) => withReports(newRenames.reduce(renamed, job), observation));
+  const due = observed.filter(({ nextMs }) => (nextMs ?? Infinity) <= nowMs).slice(0, dueJobsPerDecision);
+  let jobs: readonly Job[] = observed.map((job) => (due.includes(job) ? withDueRuns(job, nowMs) : job));
+  const answers = requests.map((request): Answer => {
+    try {
+      jobs = applyRequest(jobs, request, nowMs);
+      return { id: request.id, error: null };
+    } catch (error) {
+      if (!(error instanceof RegentError)) throw error;
+      return { id: request.id, error };
+    }
+  });
+  const { placed, starts } = place(
+    jobs.map((job) => withoutStaleRuns(job, reports, nowMs)),
+    observation,
+  );
+  const earlier = new Map(before.jobs.map((job) => [job.id, job]));
+  const changed = new Set(placed.filter((job) => job !== earlier.get(job.id)));
+  if (changed.size === 0 && placed.length === before.size && newRenames.length === 0 && !before.isRestored)
+    return { ledger: before, writer, starts, answers, events: [] };
+  const events = [
+    ...(before.isRestored && before.size > 0 ? [createEvent('job.restored', { jobs: before.size })] : []),
+    ...[...changed].flatMap((job) => problemsOf(job, earlier.get(job.id))),
+  ];
+  const after = placed.map((job) => (changed.has(job) ? compacted(job) : job));
+  return { ledger: new Ledger({ head: head + 1, renames: renames.map(({ id }) => id) }, after), writer, starts, answers, events };
+}
+
+/** The original cluster may have run anything since the copy was made, and may still be running. */
+function restored(job: Job, throughMs: number): Job {
+  const unknown = { status: 'unknown', reason: 'the jobs were restored from an earlier copy', endedMs: throughMs } as const;
+  const paused = { ...mapRuns(job, (run) => (isActive(run) ? unknown : null)), isPaused: true };
+  if (job.nextMs === null || job.nextMs > throughMs) return paused;
+  return { ...withRun(paused, { ...unknown, dueMs: job.nextMs, lastDueMs: throughMs }), nextMs: throughMs + 1 };
+}
+
+function renamed(job: Job, { from, to }: Rename): Job {
+  const notebook = to + job.notebook.slice(from.length);
+  return `${job.notebook}/`.startsWith(`${from}/`) && pathRule[0](notebook) ? { ...job, notebook } : job;
+}
+
+function withReports(job: Job, { reports, nowMs }: Observation): Job {
+  const retries: JobRun[] = [];
+  const updated = mapRuns(job, (run) => {
+    const report = run.status === 'running' ? reports.get(run.key ?? '') : undefined;
+    if (report === undefined || report.status === 'running') return null;
+    if ('endedMs' in report) {
+      const { hasResult, ...outcome } = report;
+      return { ...outcome, result: hasResult ? run.result : null };
+    }
+    if (run.isCancelling) return { status: 'cancelled', reason: 'it was cancelled', endedMs: nowMs };
+    if (report.status === 'void') return { status: 'queued', startedMs: null, taskId: null, key: null, result: null };
+    if (run.attempt <= job.retries) retries.push(run);
+    return { status: 'lost', reason: 'its container or its kernel supervisor died', endedMs: nowMs };
+  });
+  return retries.reduce(
+    (each, { trigger, dueMs, attempt, requestId }) => withRun(each, { status: 'queued', trigger, dueMs, attempt: attempt + 1, requestId }),
+    updated,
+  );
+}
+
+const isAwaitingFirstStart = ({ status, trigger, attempt }: JobRun): boolean =>
+  status === 'queued' && trigger === 'schedule' && attempt === 1;
+
+/** Queues the latest time that has become due, and records the earlier ones. */
+function withDueRuns(job: Job, nowMs: number): Job {
+  // After a restore or a change of the zone's rules, the stored time is only a lower bound.
+  const nextMs = nextDueMs(job, (job.nextMs ?? nowMs) - 1);
+  if (nextMs === null || nextMs > nowMs) return { ...job, nextMs };
+  const dueMs = lastDueMs(job, nextMs, nowMs);
+  const advanced = { ...job, nextMs: nextDueMs(job, nowMs) };
+  if (job.isPaused) return withRun(advanced, { ...pausedRun, dueMs: nextMs, lastDueMs: dueMs, endedMs: nowMs });
+  const superseded = mapRuns(advanced, (run) => (isAwaitingFirstStart(run) ? { ...unplacedRun, endedMs: nowMs } : null));
+  const missed = { status: 'missed', reason: 'the cluster was stopped, paused or unavailable', endedMs: nowMs } as const;
+  const recorded = dueMs > nextMs ? withRun(superseded, { ...missed, dueMs: nextMs, lastDueMs: lastDueMs(job, nextMs, dueMs - 1) }) : null;
+  return withRun(recorded ?? superseded, nowMs > dueMs + job.deadlineMs ? { ...missed, dueMs } : { status: 'queued', dueMs });
+}
+
+const pausedRun = { status: 'skipped', reason: 'the job was paused' } as const;
+const unplacedRun = { status: 'missed', reason: 'no container could take it in time' } as const;
+
+/** Ends the scheduled runs that must no longer start. One whose predecessor's fate is unknown stays queued until it is known. */
+function withoutStaleRuns(job: Job, reports: Observation['reports'], nowMs: number): Job {
+  const isBusy = job.overlap === 'skip' && job.runs.some(({ status, key }) => status === 'running' && reports.has(key ?? ''));
+  return mapRuns(job, (run) => {
+    if (run.status === 'queued' && run.trigger === 'schedule' && job.isPaused) return { ...pausedRun, endedMs: nowMs };
+    if (!isAwaitingFirstStart(run)) return null;
+    if (isBusy) return { status: 'skipped', reason: 'the previous run had not ended', endedMs: nowMs };
+    return nowMs > run.dueMs + job.deadlineMs ? { ...unplacedRun, endedMs: nowMs } : null;
+  });
+}
+
+/** Gives the queued runs, oldest first, to the containers with the most free memory. */
+function place(jobs: readonly Job[], { hosts, nowMs }: Observation): { placed: readonly Job[]; starts: Decision['starts'] } {
+  const runningOf = (job: Job): readonly JobRun[] => job.runs.filter(({ status }) => status === 'running');
+  const running = jobs.flatMap(runningOf);
+  const room = hosts.map(({ freeBytes, ...node }) => {
+    const own = running.filter(({ taskId }) => taskId === node.taskId);
+    return { node, freeBytes, slots: jobLimits.runsPerContainer - own.length };
+  });
+  const placed = new Map(jobs.map((job) => [job.id, job]));
+  const starts: Decision['starts'][number][] = [];
+  const queue = jobs.flatMap((job) => job.runs.filter(({ status }) => status === 'queued').map((run) => ({ job, run })));
+  for (const { job: queued, run } of queue.toSorted((a, b) => a.run.dueMs - b.run.dueMs)) {
+    const job = placed.get(queued.id) ?? queued;
+    const [host] = room.filter(({ slots, freeBytes }) => slots > 0 && freeBytes >= runBytes).toSorted((a, b) => b.freeBytes - a.freeBytes);
+    if (host === undefined) break;
+    if (runningOf(job).length >= (job.overlap === 'skip' ? 1 : jobLimits.activeRuns)) continue;
+    host.slots -= 1;
+    host.freeBytes -= runBytes;
+    const key = `${job.id}-${run.number}-${nowMs}`;
+    const result = `job-results/${job.name}/${formatInstant(run.dueMs).replaceAll(':', '')}-${run.number}.ipynb`;
+    const started = { status: 'running', startedMs: nowMs, taskId: host.node.taskId, key, result } as const;
+    placed.set(job.id, { ...job, runs: job.runs.map((each) => (each === run ? { ...run, ...started } : each)) });
+    starts.push({ node: host.node, key });
+  }
+  return { placed: [...placed.values()], starts };
+}
+
+function problemsOf({ name, runs }: Job, earlier: Job | undefined): readonly RegentEvent[] {
+  const known = new Set(earlier?.runs);
+  return runs
+    .filter((run) => isProblem(run) && !known.has(run))
+    .map(({ status, number, dueMs, reason }) => {
+      const code = `job.${status as 'failed' | 'lost' | 'missed' | 'unknown'}` as const;
+      return createEvent(code, { job: name, run: number, due: formatInstant(dueMs), reason: reason ?? 'no reason is known' });
+    });
+}

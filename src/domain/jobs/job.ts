@@ -1,0 +1,156 @@
+/** Jobs and their runs. The field names are a released interface, and the stored format of the ledger. */
+
+export const overlapPolicies = ['skip', 'allow'] as const;
+export const runTriggers = ['schedule', 'manual'] as const;
+export const runStatuses = ['queued', 'running', 'succeeded', 'failed', 'cancelled', 'lost', 'missed', 'skipped', 'unknown'] as const;
+export type RunStatus = (typeof runStatuses)[number];
+
+export interface JobDefinition {
+  readonly name: string;
+  /** Relative to Jupyter's root. */
+  readonly notebook: string;
+  /** `null` for a job that runs only on request. */
+  readonly schedule: string | null;
+  readonly timezone: string;
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly timeoutMs: number;
+  /** How late a scheduled run may start. */
+  readonly deadlineMs: number;
+  /** Further attempts after a lost run. */
+  readonly retries: number;
+  readonly overlap: (typeof overlapPolicies)[number];
+  /** The number of results to keep. As many records of runs that did not start are kept. */
+  readonly keep: number;
+  readonly owner: string | null;
+}
+
+export interface Job extends JobDefinition {
+  readonly id: string;
+  readonly isPaused: boolean;
+  /** The first due time that has no record. It never decreases, so no time is due twice. */
+  readonly nextMs: number | null;
+  /** Oldest first. */
+  readonly runs: readonly JobRun[];
+}
+
+export interface JobRun {
+  readonly number: number;
+  readonly status: RunStatus;
+  readonly trigger: (typeof runTriggers)[number];
+  readonly dueMs: number;
+  /** A record of runs that did not start stands for every due time from `dueMs` to this one. */
+  readonly lastDueMs: number;
+  /** Counts from 1. */
+  readonly attempt: number;
+  readonly reason: string | null;
+  readonly startedMs: number | null;
+  readonly endedMs: number | null;
+  readonly taskId: string | null;
+  /** Names the run's claim on the share, which lets it start once. */
+  readonly key: string | null;
+  /** The executed notebook, relative to Jupyter's root. */
+  readonly result: string | null;
+  readonly isCancelling: boolean;
+  /** The request that created a manual run. Repeating it creates no other. */
+  readonly requestId: string | null;
+}
+
+const minuteMs = 60_000;
+const dayMs = 24 * 60 * minuteMs;
+
+export const jobDefaults = { timeoutMs: 12 * 60 * minuteMs, deadlineMs: 60 * minuteMs, retries: 0, overlap: 'skip', keep: 20 } as const;
+
+export const jobLimits = {
+  jobs: 1_500,
+  /** The sum of `keep` over all jobs, which bounds the daemon's memory. */
+  keptRuns: 30_000,
+  keep: 500,
+  retries: 10,
+  /** Of one job, queued or running. */
+  activeRuns: 10,
+  runsPerContainer: 2,
+  /** Of a job's parameters as JSON. */
+  parameterCharacters: 8_192,
+  reasonCharacters: 300,
+} as const;
+
+export const isActive = ({ status }: JobRun): boolean => status === 'queued' || status === 'running';
+export const isProblem = ({ status }: JobRun): boolean => ['failed', 'lost', 'missed', 'unknown'].includes(status);
+
+export const formatInstant = (atMs: number): string => Temporal.Instant.fromEpochMilliseconds(atMs).toString({ smallestUnit: 'second' });
+
+/** For each field, a test and a description of the valid values. */
+export type Rules<Shape> = { readonly [Field in keyof Shape]: readonly [isValid: (value: unknown) => boolean, expected: string] };
+type Rule = Rules<{ field: unknown }>['field'];
+
+const matches = (pattern: RegExp, expected = 'a text'): Rule => [(value) => typeof value === 'string' && pattern.test(value), expected];
+const between = (min: number, max: number, expected = `an integer from ${min} to ${max}`): Rule => [
+  (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max,
+  expected,
+];
+const oneOf = (...values: readonly unknown[]): Rule => [(value) => values.includes(value), values.join(' or ')];
+const orNull = ([isValid, expected]: Rule): Rule => [(value) => value === null || isValid(value), expected];
+const line = (maxLength: number): Rule => matches(new RegExp(String.raw`^[^\p{Cc}\p{Cs}]{1,${maxLength}}$`, 'u'), 'one short line');
+
+export const idRule: Rule = matches(/^[\w-]{1,80}$/, 'up to 80 letters, digits and hyphens');
+export const timeRule: Rule = between(0, Number('9'.repeat(14)), 'a time');
+export const pathRule: Rule = matches(
+  /^(?!\/|(?:.*\/)?\.\.?(?:\/|$))[^\p{Cc}\p{Cs}\u2028\u2029]{1,1024}$/u,
+  "a path within Jupyter's root folder",
+);
+
+function areParameters(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  const isValid = ([name, text]: [string, unknown]): boolean =>
+    /^[\p{ID_Start}_]\p{ID_Continue}*$/u.test(name) && typeof text === 'string' && text.isWellFormed();
+  return Object.entries(value).every(isValid) && JSON.stringify(value).length <= jobLimits.parameterCharacters;
+}
+
+export const definitionRules: Rules<JobDefinition> = {
+  name: matches(/^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.-]{0,59}$/u, 'up to 60 letters, digits, dots, hyphens and underscores'),
+  notebook: pathRule,
+  schedule: orNull(line(200)),
+  timezone: matches(/^[A-Za-z][\w/+-]{0,60}$/, 'a named time zone, such as UTC or Europe/Berlin'),
+  parameters: [areParameters, `names of variables with text values, ${jobLimits.parameterCharacters} characters in all`],
+  timeoutMs: between(1_000, 30 * dayMs, 'from 1s to 30d'),
+  deadlineMs: between(10_000, 366 * dayMs, 'from 10s to 366d'),
+  retries: between(0, jobLimits.retries),
+  overlap: oneOf(...overlapPolicies),
+  keep: between(1, jobLimits.keep),
+  owner: orNull(line(200)),
+};
+
+export const runRules: Rules<JobRun> = {
+  number: between(1, 2 ** 48),
+  status: oneOf(...runStatuses),
+  trigger: oneOf(...runTriggers),
+  dueMs: timeRule,
+  lastDueMs: timeRule,
+  attempt: between(1, jobLimits.retries + 1),
+  reason: orNull(line(jobLimits.reasonCharacters)),
+  startedMs: orNull(timeRule),
+  endedMs: orNull(timeRule),
+  taskId: orNull(line(200)),
+  key: orNull(matches(/^[\w-]{1,120}$/)),
+  result: orNull(matches(/^job-results\/[^\p{C}/.][^\p{C}/]{0,59}\/[\w-]{1,60}\.ipynb$/u)),
+  isCancelling: oneOf(true, false),
+  requestId: orNull(idRule),
+};
+
+export const jobRules: Rules<Job> = {
+  ...definitionRules,
+  id: idRule,
+  isPaused: oneOf(true, false),
+  nextMs: orNull(timeRule),
+  runs: [Array.isArray, 'a list'],
+};
+
+/** Copies the fields that have rules. `fail` gets the first invalid one. */
+export function validated<Shape>(value: unknown, rules: Rules<Shape>, fail: (field: string, expected: string) => never): Shape {
+  const given = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const fields = Object.entries<Rule>(rules).map(([field, [isValid, expected]]) => [
+    field,
+    isValid(given[field]) ? given[field] : fail(field, expected),
+  ]);
+  return Object.fromEntries(fields) as Shape;
+}

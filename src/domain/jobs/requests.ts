@@ -1,0 +1,53 @@
+/** What users ask of jobs. A request may be applied twice, because the outcome of a failed commit is unknown. */
+import { RegentError, UsageError } from '../errors.ts';
+import { isActive, jobLimits, type Job, type JobDefinition } from './job.ts';
+import { excessOf } from './ledger.ts';
+import { mapRuns, withRun } from './runs.ts';
+import { nextDueMs } from './schedule.ts';
+
+export type JobCommand =
+  | { readonly kind: 'add'; readonly definition: JobDefinition }
+  | { readonly kind: 'run' | 'pause' | 'resume' | 'remove'; readonly jobId: string }
+  /** Without a number, it cancels all of the job's runs. */
+  | { readonly kind: 'cancel'; readonly jobId: string; readonly number?: number | undefined }
+  /** Changes nothing itself, but makes the daemon read the renames. */
+  | { readonly kind: 'refresh' };
+
+/** `id` becomes the id of an added job, or the `requestId` of a run. */
+export type JobRequest = JobCommand & { readonly id: string };
+
+/** @throws {RegentError} if the request is refused */
+export function applyRequest(jobs: readonly Job[], request: JobRequest, nowMs: number): readonly Job[] {
+  if (request.kind === 'refresh') return jobs;
+  if (request.kind === 'add') return jobs.some(({ id }) => id === request.id) ? jobs : added(jobs, request.id, request.definition, nowMs);
+  const job = jobs.find(({ id }) => id === request.jobId);
+  if (request.kind === 'remove') {
+    if (job?.runs.some(isActive) !== true) return jobs.filter((each) => each !== job);
+    throw new RegentError('REGENT_NOT_NOW', `"${job.name}" is running`, { next: 'Wait for the run, or cancel it first.' });
+  }
+  if (job === undefined) throw new UsageError('the job has been removed');
+  return jobs.with(jobs.indexOf(job), changed(job, request, nowMs));
+}
+
+function added(jobs: readonly Job[], id: string, definition: JobDefinition, nowMs: number): readonly Job[] {
+  if (jobs.some(({ name }) => name === definition.name))
+    throw new UsageError(`there is already a job "${definition.name}"`, { next: 'Choose another name, or remove that job.' });
+  const all = [...jobs, { ...definition, id, isPaused: false, nextMs: nextDueMs(definition, nowMs), runs: [] }];
+  const excess = excessOf(all);
+  if (excess !== null) throw new UsageError(excess, { next: 'Remove a job, or keep fewer runs.' });
+  return all;
+}
+
+function changed(job: Job, request: JobRequest, nowMs: number): Job {
+  if (request.kind === 'cancel')
+    return mapRuns(job, ({ status, number, isCancelling }) => {
+      if (isCancelling || number !== (request.number ?? number)) return null;
+      if (status === 'queued') return { status: 'cancelled', reason: 'it was cancelled', endedMs: nowMs };
+      return status === 'running' ? { isCancelling: true } : null;
+    });
+  if (request.kind !== 'run') return job.isPaused === (request.kind === 'pause') ? job : { ...job, isPaused: !job.isPaused };
+  if (job.runs.some(({ requestId }) => requestId === request.id)) return job;
+  if (job.runs.filter(isActive).length >= jobLimits.activeRuns)
+    throw new RegentError('REGENT_NOT_NOW', `"${job.name}" already has ${jobLimits.activeRuns} runs that have not ended`);
+  return withRun(job, { status: 'queued', trigger: 'manual', dueMs: nowMs, requestId: request.id });
+}

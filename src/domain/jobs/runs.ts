@@ -1,0 +1,43 @@
+/** Changes to the runs of one job. Each function returns the same object if nothing changes. */
+import { isActive, type Job, type JobRun } from './job.ts';
+
+type NewRun = Pick<JobRun, 'status' | 'dueMs'> & Partial<Omit<JobRun, 'number'>>;
+
+export function withRun(job: Job, run: NewRun): Job {
+  const number = (job.runs.at(-1)?.number ?? 0) + 1;
+  const unstarted = { reason: null, startedMs: null, endedMs: null, taskId: null, key: null, result: null, isCancelling: false };
+  const added: JobRun = { number, trigger: 'schedule', lastDueMs: run.dueMs, attempt: 1, ...unstarted, requestId: null, ...run };
+  return { ...job, runs: [...job.runs, added] };
+}
+
+/** @param change returns `null` for a run that stays as it is */
+export function mapRuns(job: Job, change: (run: JobRun) => Partial<JobRun> | null): Job {
+  const runs = job.runs.map((run) => {
+    const changed = change(run);
+    return changed === null ? run : { ...run, ...changed };
+  });
+  return runs.every((run, k) => run === job.runs[k]) ? job : { ...job, runs };
+}
+
+/** Merges adjacent records of due times that did not start for the same reason, and applies the retention. The last number stays. */
+export function compacted(job: Job): Job {
+  const continues = (run: JobRun, next: JobRun | undefined): boolean =>
+    (run.status === 'missed' || run.status === 'skipped') &&
+    run.status === next?.status &&
+    run.reason === next.reason &&
+    run.attempt === 1 &&
+    next.attempt === 1 &&
+    run.number + 1 === next.number;
+  const merged: JobRun[] = [];
+  for (const run of job.runs) {
+    const previous = merged.at(-1);
+    if (previous !== undefined && continues(previous, run)) merged[merged.length - 1] = { ...run, dueMs: previous.dueMs };
+    else merged.push(run);
+  }
+  const ended = Map.groupBy(
+    merged.filter((run) => !isActive(run)),
+    ({ key }) => key === null,
+  );
+  const expired = new Set([...ended.values()].flatMap((runs) => runs.slice(0, -job.keep)));
+  return { ...job, runs: merged.filter((run) => !expired.has(run)) };
+}

@@ -1,0 +1,83 @@
+/**
+ * Due times. Croner matches the pattern against wall-clock time, and the zone's offsets are applied here: its own conversion drops a fixed
+ * time from a gap that ends at midnight.
+ */
+import { Cron } from 'croner';
+import { UsageError, errorMessageOf } from '../errors.ts';
+
+export interface Schedule {
+  readonly schedule: string | null;
+  readonly timezone: string;
+}
+
+const nicknames = new Map([
+  ['@hourly', '0 * * * *'],
+  ['@daily', '0 0 * * *'],
+  ['@midnight', '0 0 * * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@monthly', '0 0 1 * *'],
+  ['@yearly', '0 0 1 1 *'],
+  ['@annually', '0 0 1 1 *'],
+]);
+const example = { next: 'Give minute, hour, day of month, month and day of week, as in "0 6 * * 1-5", or a name such as @daily.' };
+
+export const patternOf = (schedule: string): string => nicknames.get(schedule.toLowerCase()) ?? schedule;
+
+const cronOf = (schedule: string): Cron => new Cron(patternOf(schedule), { utcOffset: 0, mode: '5-part' });
+const offsetMsOf = ({ offsetNanoseconds }: Temporal.ZonedDateTime): number => offsetNanoseconds / 1e6;
+
+/** The time zone database's spelling of a name. @throws {UsageError} */
+export function zoneNamed(name: string): string {
+  try {
+    return new Temporal.ZonedDateTime(0n, name).timeZoneId;
+  } catch {
+    throw new UsageError(`"${name}" is not a time zone`, { next: 'Use a name such as UTC or Europe/Berlin.' });
+  }
+}
+
+/** @throws {UsageError} unless `nextDueMs` can use the schedule */
+export function checkSchedule({ schedule, timezone }: Schedule): void {
+  zoneNamed(timezone);
+  if (schedule === null) return;
+  // Croner would take a text with a colon for a date, and "?" for the current time. With "#" its search can be slow.
+  if (!/^[\w*,/-]+( [\w*,/-]+){4}$/.test(patternOf(schedule))) throw new UsageError(`"${schedule}" is not a cron schedule`, example);
+  try {
+    cronOf(schedule);
+  } catch (error) {
+    throw new UsageError(`invalid schedule "${schedule}": ${errorMessageOf(error).replace('CronPattern: ', '')}`, example);
+  }
+}
+
+/**
+ * The first due time after `afterMs`; `null` if there is none. As in Vixie cron, a schedule is fixed unless its minute or hour starts with
+ * `*`. A fixed time that daylight saving skips is due at the change, and one that it repeats is due only the first time.
+ */
+export function nextDueMs({ schedule, timezone }: Schedule, afterMs: number): number | null {
+  if (schedule === null) return null;
+  const cron = cronOf(schedule);
+  const isFixed = !/^(\S+ )?\*/.test(patternOf(schedule));
+  const zoned = (atMs: number): Temporal.ZonedDateTime => Temporal.Instant.fromEpochMilliseconds(atMs).toZonedDateTimeISO(timezone);
+  for (let fromMs = afterMs, period = zoned(afterMs); ;) {
+    // oxlint-disable-next-line no-restricted-globals -- the library takes a Date, and this one does not read the clock
+    const wallMs = cron.nextRun(new Date(fromMs + offsetMsOf(period)))?.getTime();
+    if (wallMs === undefined) return null;
+    const dueMs = wallMs - offsetMsOf(period);
+    const change = period.getTimeZoneTransition('next');
+    if (change !== null && dueMs >= change.epochMilliseconds) {
+      if (isFixed && wallMs < change.epochMilliseconds + offsetMsOf(change)) return change.epochMilliseconds;
+      [fromMs, period] = [change.epochMilliseconds - 1, change];
+    } else if (isFixed && zoned(dueMs).toPlainDateTime().toZonedDateTime(timezone).epochMilliseconds < dueMs) fromMs = dueMs;
+    else return dueMs;
+  }
+}
+
+/** The last due time up to `untilMs`, given an earlier one. A bisection, because a clock step can put years between them. */
+export function lastDueMs(schedule: Schedule, knownMs: number, untilMs: number): number {
+  for (let [foundMs, endMs] = [knownMs, untilMs]; ;) {
+    if ((nextDueMs(schedule, foundMs) ?? Infinity) > endMs) return foundMs;
+    const middleMs = Math.floor((foundMs + endMs) / 2);
+    const laterMs = nextDueMs(schedule, middleMs) ?? Infinity;
+    if (laterMs <= endMs) foundMs = laterMs;
+    else endMs = middleMs;
+  }
+}

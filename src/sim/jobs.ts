@@ -1,0 +1,139 @@
+/** A user with scheduled jobs, the faults that concern only jobs, and their invariants. */
+import { formatInstant, isActive, jobDefaults, type Job, type JobDefinition } from '../domain/jobs/job.ts';
+import type { JobRequest } from '../domain/jobs/requests.ts';
+import type { RunOrder } from '../ports/job-store.ts';
+import type { SimContainer } from './containers.ts';
+import { SimJobStore, type JobFiles } from './job-store.ts';
+import { Random } from './random.ts';
+import type { SimWorld } from './world.ts';
+
+const minuteMs = 60_000;
+const tickMs = 5_000;
+/** The faults of jobs occur for this long after any other fault. */
+const faultsForMs = 15_000;
+/** Longer than a run and its retry. */
+const overdueMs = 4 * minuteMs;
+
+const everyMinute = { ...jobDefaults, schedule: '* * * * *', timezone: 'UTC', parameters: {}, owner: null, keep: 100 };
+const definitions: readonly JobDefinition[] = [
+  { ...everyMinute, name: 'report', notebook: 'report.ipynb' },
+  { ...everyMinute, name: 'import', notebook: 'import.ipynb', retries: 1, deadlineMs: 20_000 },
+];
+
+export class SimJobs {
+  readonly store: SimJobStore;
+  /** Every process that has begun, oldest first. */
+  readonly starts: { readonly order: RunOrder; readonly host: SimContainer; readonly attempt: number; readonly atMs: number }[] = [];
+  readonly #world: SimWorld;
+  readonly #random: Random;
+  readonly #violated: (sentence: string) => void;
+  /** The attempt of each key that was ever committed. */
+  readonly #recorded = new Map<string, number>();
+  #backups: JobFiles[] = [];
+  #hasFaults = false;
+
+  constructor(world: SimWorld, seed: number, violated: (sentence: string) => void) {
+    this.#world = world;
+    this.#violated = violated;
+    this.#random = new Random(seed ^ 0x10b5);
+    this.store = new SimJobStore(world, this.#random, {
+      committed: (files) => {
+        for (const { key, attempt } of files.jobs.flatMap(({ runs }) => runs)) if (key !== null) this.#recorded.set(key, attempt);
+        if (this.#hasFaults && files.jobs.length === definitions.length) this.#backups.push(files);
+      },
+      ordered: ({ key, job, due }) => {
+        if (!this.#recorded.has(key)) violated(`the job ${job} is started for ${due} before that is recorded`);
+      },
+      started: (order, host) => this.#started(order, host),
+    });
+  }
+
+  /** Adds the jobs, and resumes them whenever they are paused. */
+  begin({ hasFaults = false } = {}): void {
+    this.#hasFaults = hasFaults;
+    if (hasFaults) this.store.durationsMs = [1_000, this.#random.pick([8_000, 40_000, 90_000])];
+    // A restore trusts the clock to say how long the original may have run, so a simulation run has only one of the two faults.
+    const strike = this.#random.chance(0.5) ? () => this.#stepClock() : () => this.#restore();
+    const tick = (): void => {
+      const { clock, lastFaultMs } = this.#world;
+      for (const definition of definitions) {
+        const job = this.store.files.jobs.find(({ id }) => id === definition.name);
+        // An addition that no daemon confirmed may be stored but unknown to the next one, so the user repeats it.
+        if (job === undefined || this.starts.length === 0) this.#request({ kind: 'add', id: definition.name, definition });
+        if (job?.isPaused === true) this.#request({ kind: 'resume', id: `resume ${job.id}`, jobId: job.id });
+      }
+      const isFaulty = hasFaults && lastFaultMs > 0 && clock.now() - lastFaultMs < faultsForMs;
+      this.store.loss = isFaulty ? 0.2 : 0;
+      if (isFaulty && this.#random.chance(0.1)) this.#random.pick([strike, strike, () => this.#rollBack(), () => this.#forgetMark()])();
+      clock.setTimeout(tick, tickMs);
+    };
+    this.#world.clock.setTimeout(tick, tickMs);
+  }
+
+  #request(request: JobRequest): void {
+    const { daemons, daemonPlace, network } = this.#world;
+    if (daemonPlace === null || network.isFrozen(daemonPlace)) return;
+    daemons.actorOf(daemonPlace)?.getSnapshot().children['jobs']?.send({ type: 'job.request', request });
+  }
+
+  /** Returns the share to an earlier state, which only the mark in the infra etcd reveals. */
+  #rollBack(): boolean {
+    const earlier = this.#backups.filter(({ head }) => head < Math.min(this.store.mark?.head ?? 0, this.store.files.head));
+    if (earlier.length === 0) return false;
+    this.store.revert(this.#random.pick(earlier));
+    this.#backups = [];
+    return true;
+  }
+
+  /** Restores a backup, which carries a marker, with an empty infra etcd. */
+  #restore(): void {
+    if (!this.#rollBack()) return;
+    this.store.revert({ ...this.store.files, isRestored: true });
+    this.store.mark = null;
+  }
+
+  /** Describes a due time without its record, or a record that is wrong; `null` if there is none. Call it well after the last fault. */
+  failedCheck(): string | null {
+    const { jobs } = this.store.files;
+    if (jobs.length < definitions.length) return 'a job could not be added';
+    return jobs.map((job) => this.#failedCheckOf(job)).find((why) => why !== null) ?? null;
+  }
+
+  #failedCheckOf({ name, nextMs, runs }: Job): string | null {
+    const { nowMs } = this.store;
+    if (nextMs === null || nextMs < nowMs - tickMs) return `the job ${name} is overdue`;
+    const stuck = runs.find((run) => isActive(run) && (run.startedMs ?? run.dueMs) < nowMs - overdueMs);
+    if (stuck !== undefined) return `run ${stuck.number} of ${name} is still ${stuck.status}`;
+    for (let dueMs = runs[0]?.dueMs ?? nextMs; dueMs < nextMs; dueMs += minuteMs) {
+      const due = formatInstant(dueMs);
+      const [record, ...others] = runs.filter((run) => run.attempt === 1 && run.dueMs <= dueMs && dueMs <= run.lastDueMs);
+      if (record === undefined || others.length > 0) return `the job ${name} has no single record for ${due}`;
+      const hasStarted = this.starts.some(({ order }) => order.job === name && order.due === due);
+      const isWrong = (hasStarted ? ['missed', 'skipped', 'queued'] : ['succeeded', 'lost']).includes(record.status);
+      if (isWrong) return `the job ${name} is recorded as ${record.status} for ${due}, but it has ${hasStarted ? '' : 'not '}started`;
+    }
+    return null;
+  }
+
+  #started(order: RunOrder, host: SimContainer): void {
+    const attempt = this.#recorded.get(order.key) ?? 1;
+    const earlier = this.starts.filter((start) => start.order.job === order.job && start.order.due === order.due);
+    const retries = definitions.find(({ name }) => name === order.job)?.retries ?? 0;
+    if (earlier.length > retries || earlier.some((start) => start.attempt === attempt))
+      this.#violated(`the job ${order.job} starts twice for ${order.due}`);
+    const members = this.#world.truth()?.members ?? [];
+    for (const { host: other, order: before } of earlier)
+      if (other.runs.includes(before.key) && members.some(({ name }) => name === other.taskId))
+        this.#violated(`the job ${order.job} is retried although ${other.taskId} is neither dead nor fenced`);
+    this.starts.push({ order, host, attempt, atMs: this.store.nowMs });
+  }
+
+  #stepClock(): void {
+    this.store.epochMs += this.#random.int(-150_000, 150_000);
+  }
+
+  /** As after a power loss, if the infra etcd does not sync. The share is not rolled back too, which nothing could reveal. */
+  #forgetMark(): void {
+    if (this.#backups.length > 1) this.store.mark = null;
+  }
+}
