@@ -82,16 +82,16 @@ const harmlessAdapters = [
   'backup/{access,host-files,stored-secrets}',
   'calico/{collector,inventory,isolation}',
   'etcd/measure',
-  '{gateway-client,heal-backlog,host-probe,local-addresses,readiness}',
+  '{gateway-client,heal-backlog,host-probe,local-addresses,oidc-settings,readiness}',
   'mesos/{access,operator}',
   'ssh/{jobs,operator-login,renewal,scripts}',
-  'store/{infra-etcd,key-file,route-key}',
+  'store/{infra-etcd,key-file,login-key,route-key}',
   'tls/authority',
 ];
 /** The daemon's files that open a further adapter. Each fences it, or only reads through it. */
 const opensAdapters: Record<string, readonly string[]> = {
   'backup/take-backup': ['backup/{node-archive,repository}'],
-  'feature-ports': ['clients/etcd-json'],
+  'feature-ports': ['clients/{etcd-json,login-store}'],
   'features/apply': ['etcd/clients'],
   'features/disk-guard': ['ssh/pool'],
   'features/egress': ['egress/reconciler', 'ssh/pool'],

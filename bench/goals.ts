@@ -25,6 +25,10 @@ export const limits = {
   'release.failover': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.3 },
   'release.idle': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.3 },
   'release.memory': { unit: '× release 0.4.0', released: 1, goal: 1.05, guard: 1.1 },
+  // 0.4.0 had only the token.
+  'logins.request': { unit: '× the token', released: 1, goal: 1.05, guard: 1.2 },
+  'logins.guessing': { unit: '× the token', released: 1, goal: 1.05, guard: 1.3 },
+  'logins.failover': { unit: '× the token', released: 1, goal: 1.05, guard: 1.3 },
   // The baseline takes only 4 to 9 ms, so this ratio is the noisiest.
   'everyday.save': { unit: '× plain', released: 5, goal: 3, guard: 8 },
   'everyday.open': { unit: '× plain', released: 2, goal: 3, guard: 3.5 },

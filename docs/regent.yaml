@@ -89,6 +89,30 @@ insecure: false
 # (IPv4 addresses, separated by commas)
 #trusted-proxy: ADDRESS[,ADDRESS]
 
+# users log in, instead of sharing the token
+# (true or false)
+#logins: true
+
+# OpenID Connect issuer
+# (an HTTPS URL)
+#oidc-issuer: URL
+
+# client id at that provider
+# (any text)
+#oidc-client-id: TEXT
+
+# its client secret (mode 0600)
+# (a path)
+#oidc-secret-file: FILE
+
+# who signs on as an editor
+# (EMAIL, @DOMAIN or group:NAME)
+#oidc-editors: RULES
+
+# who signs on as a viewer
+# (EMAIL, @DOMAIN or group:NAME)
+#oidc-viewers: RULES
+
 # what notebooks may reach (`run` defaults to direct)
 # (none, direct, or a list of internet and hosts such as pypi.org, *.example.org, git.example.org:22 or 10.1.0.0/16; no paths, loopback or link-local addresses)
 egress: [none]

@@ -10,6 +10,7 @@ import { jobRoutes } from './routes/jobs.ts';
 import { rotateKeys, rotateTokens } from './routes/keys.ts';
 import { getMetrics, getReadiness } from './routes/monitoring.ts';
 import { abortRollout, applyChange } from './routes/rollout.ts';
+import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole } from './routes/users.ts';
 
 export const routes: readonly AnyRoute[] = [
   getDescription,
@@ -37,6 +38,12 @@ export const routes: readonly AnyRoute[] = [
   ...Object.values(jobRoutes),
   rotateKeys,
   rotateTokens,
+  listUsers,
+  addUser,
+  setUserRole,
+  resetUser,
+  removeUser,
+  forgetGateway,
   getMetrics,
   getReadiness,
 ];

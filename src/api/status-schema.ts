@@ -57,6 +57,7 @@ export const statusSchema = s.object<ClusterStatus>({
   whole: s.boolean('Whether the cluster is healthy'),
   url: s.optional(s.string("JupyterLab's URL, without the token")),
   isLocal: s.optional(s.boolean('Whether this is a local cluster')),
+  hasLogins: s.optional(s.boolean('Present while logins are on')),
   host: s.optional(s.string("The daemon's host, if the cluster was installed with deploy")),
   frameworkId: s.nullable(s.string()),
   leader: s.nullable(s.string('Task id of the etcd leader')),

@@ -8,6 +8,7 @@ import { createNodeShell } from '../adapters/ssh/node-shell.ts';
 import { createClusterStore } from '../adapters/store/cluster-store.ts';
 import { infraEtcdFrom } from '../adapters/store/infra-etcd.ts';
 import { snapshotKey } from '../adapters/store/key-file.ts';
+import { identityKeyOf } from '../adapters/store/login-key.ts';
 import type { ClusterContext } from '../machines/cluster/context.ts';
 import { egressInEffect, type DaemonSettings } from './settings.ts';
 import { openTokens, type Secrets, type Tokens } from './tokens.ts';
@@ -37,6 +38,7 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
     endpoints: infraEtcdFrom(settings.infraEtcd, settings),
     clusterName,
     keyFile,
+    hasLogins: settings.logins === true,
     ...(settings.standbys > 0 && { leaseTtlSeconds: shortLeaseSeconds }),
   });
   const [authority, etcdAuthority, tokens] = await Promise.all([
@@ -55,6 +57,7 @@ export async function openAdapters(settings: DaemonSettings, context: () => Pick
       return secrets.jupyterToken;
     },
     cookieSecret: secrets.cookieSecret,
+    identityKey: settings.logins === true ? identityKeyOf(settings) : undefined,
     isActive: () => store.holdsLease(),
     snapshotKey: snapshotKey(keyFile),
     allowedOrigins: settings.allowOrigin ?? [],

@@ -1,6 +1,7 @@
 import type { ClusterStatus } from '../domain/status.ts';
 import type { Node } from '../ports/node-shell.ts';
 import type { Scrape } from '../util/metrics-registry.ts';
+import type { Accounts } from './accounts.ts';
 import type { ApiServer } from './api-server.ts';
 import type { ClusterActor } from './cluster-logic.ts';
 import type { EventLog } from './event-log.ts';
@@ -14,6 +15,7 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly settings: DaemonSettings;
   readonly actor: ClusterActor;
   readonly api: ApiServer;
+  readonly accounts: Accounts;
   /** The containers that have an address. */
   readonly nodes: () => readonly Node[];
   readonly status: () => ClusterStatus;

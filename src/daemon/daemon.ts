@@ -4,12 +4,13 @@ import { routeSignerOf } from '../adapters/store/route-key.ts';
 import { createEvent } from '../domain/events/catalog.ts';
 import { restoreEvents, type EtcdRestore } from '../domain/snapshots.ts';
 import type { ClusterStatus } from '../domain/status.ts';
+import { Accounts } from './accounts.ts';
 import { openAdapters } from './adapters.ts';
 import { ApiServer } from './api-server.ts';
 import { createClusterActor, type ClusterActor } from './cluster-logic.ts';
 import type { DaemonContext, Feature } from './context.ts';
 import { createEventLog } from './event-log.ts';
-import { featurePorts } from './feature-ports.ts';
+import { featurePorts, fencedLoginStore } from './feature-ports.ts';
 import { features, listeners } from './features.ts';
 import { createInspection } from './inspector.ts';
 import { createLog } from './log.ts';
@@ -55,6 +56,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     settings,
     actor,
     api: new ApiServer(settings.name, log),
+    accounts: new Accounts(fencedLoginStore(settings, adapters.store), settings, adapters.secrets),
     nodes: () => Object.values(daemon.facts().containers).flatMap(({ taskId, address }) => (address === null ? [] : { taskId, address })),
     status: () => statusFields.reduce<ClusterStatus>((status, fields) => ({ ...status, ...fields() }), statusOf(daemon)),
     extendStatus: (fields) => void statusFields.push(fields),

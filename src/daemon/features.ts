@@ -9,6 +9,7 @@ import { gatewayProbe } from './features/gateway-probe.ts';
 import { history } from './features/history.ts';
 import { inspectorListener } from './features/inspector-listener.ts';
 import { jobs } from './features/jobs.ts';
+import { logins } from './features/logins.ts';
 import { monitoring } from './features/monitoring.ts';
 import { socketListener } from './features/socket-listener.ts';
 import { switchover } from './features/switchover.ts';
@@ -27,6 +28,7 @@ export const features: readonly Feature[] = [
   backups,
   jobs,
   tokenRotation,
+  logins,
   tlsRenewal,
   monitoring,
   gatewayProbe,

@@ -7,7 +7,10 @@ export function labUrl({ listen, tlsCert, hostNames, baseUrl }: Pick<Settings, '
   return `${tlsCert === undefined ? 'http' : 'https'}://${shownHost(address, hostNames)}:${port}${baseUrl}lab`;
 }
 
-/** The same for the daemon's configuration of a local cluster, whose keys are flags. */
+/** @param token `null` while logins are on */
+export const withToken = (url: string, token: string | null): string => (token === null ? url : `${url}?token=${token}`);
+
+/** `labUrl` for the daemon's configuration of a local cluster, whose keys are flags. */
 export function labUrlOfConfig(config: Readonly<Record<string, string | undefined>>): string {
   const { listen = '', 'tls-cert': tlsCert, 'host-names': hostNames, 'base-url': baseUrl = '/' } = config;
   return labUrl({ listen, tlsCert, hostNames: hostNames?.split(','), baseUrl });

@@ -11,6 +11,7 @@ const messages = {
   gateway_unreachable: 'the gateway is not responding',
   certificate_expired: "the gateway's TLS certificate has expired",
   no_route: 'the gateway has no route to Jupyter',
+  no_accounts: 'logins are on, but the gateway has not received the accounts',
   jupyter_unresponsive: 'Jupyter is not responding',
   storage_unwritable: 'the shared storage is not writable',
 } as const;

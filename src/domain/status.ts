@@ -20,6 +20,8 @@ export interface ClusterStatus {
   readonly url?: string;
   /** Whether `up` started the daemon. Absent in earlier releases. */
   readonly isLocal?: boolean;
+  /** Present while logins are on. */
+  readonly hasLogins?: boolean;
   /** The daemon's host, if `deploy` installed it. */
   readonly host?: string;
   readonly frameworkId: string | null;

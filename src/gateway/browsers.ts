@@ -37,7 +37,7 @@ function originOf(url: string | undefined): string | undefined {
 }
 
 /** HSTS lasts as long as a login, so that a host that turns TLS off becomes reachable again after that time. */
-const strictTransport = ['Strict-Transport-Security', `max-age=${30 * 24 * 3600}`] as const;
+export const strictTransport = ['Strict-Transport-Security', `max-age=${30 * 24 * 3600}`] as const;
 
 /** Returns the headers of Jupyter's response to forward. Cookies default to `SameSite=Strict`; over TLS, `Secure` and HSTS are added. */
 export function headersToBrowser(response: IncomingMessage, { protocol }: OriginalRequest): string[] {
@@ -53,11 +53,15 @@ function hardenedCookie(cookie: string, isSecure: boolean): string {
   return `${cookie}${lacks(/;\s*samesite\s*=/i) ? '; SameSite=Strict' : ''}${isSecure && lacks(/;\s*secure\s*(;|$)/i) ? '; Secure' : ''}`;
 }
 
-/** Whether a browser is navigating to a URL that contains a token. Other clients get Jupyter's response unchanged. */
-export function isLogin({ method, url = '', headers }: IncomingMessage): boolean {
+export function isNavigation({ method, headers }: IncomingMessage): boolean {
   // Browsers send Sec-Fetch-* headers only over TLS or to localhost, so `Accept` is the fallback.
   const mode = headers['sec-fetch-mode'] ?? (headers.accept?.startsWith('text/html') === true ? 'navigate' : 'none');
-  return method === 'GET' && mode === 'navigate' && /\?(.*&)?token=/.test(url);
+  return method === 'GET' && mode === 'navigate';
+}
+
+/** Whether a browser is navigating to a URL that contains a token. Other clients get Jupyter's response unchanged. */
+export function isLogin(incoming: IncomingMessage): boolean {
+  return isNavigation(incoming) && /\?(.*&)?token=/.test(incoming.url ?? '');
 }
 
 /** Returns the headers for the `withoutToken` page. Of Jupyter's response, only the cookies and HSTS are kept. */
@@ -75,10 +79,7 @@ export function loginHeaders(headers: readonly string[]): string[] {
  */
 export function withoutToken(url: string): string {
   const [path = '', ...rest] = url.split('?');
-  const query = rest
-    .join('?')
-    .split('&')
-    .filter((part) => !part.startsWith('token='));
+  const query = (rest.length === 0 ? [] : rest.join('?').split('&')).filter((part) => !part.startsWith('token='));
   // A path with two leading slashes would be read as a URL of another host.
   const address = `${path.replace(/^[/\\]*/, '/')}${query.length === 0 ? '' : `?${query.join('&')}`}`;
   const escaped = address.replaceAll(/[^\w/?=%.~:@!$*+,-]/g, (character) => `&#${character.codePointAt(0)};`);

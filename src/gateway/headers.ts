@@ -13,6 +13,15 @@ const indispensable = new Set(['host', 'content-length']);
 const isProxyHeader = (name: string): boolean =>
   name.startsWith('x-forwarded-') || name === 'forwarded' || name === 'x-real-ip' || name === 'x-scheme';
 
+/** Only a gateway may set this header. Its prefix makes the gateways of earlier releases strip it too. */
+export const identityHeader = 'x-forwarded-regent-identity';
+
+/** What Jupyter gets of a request while logins are on. */
+export interface Admission {
+  readonly url: string;
+  readonly headers: (headers: readonly string[]) => string[];
+}
+
 type Headers = Pick<IncomingMessage, 'rawHeaders' | 'headersDistinct'>;
 
 /** Returns alternating names and values, without the standard hop-by-hop headers and those that `Connection` lists. */
@@ -33,6 +42,7 @@ export interface OriginalRequest {
   readonly host: string | undefined;
   /** Whether the request came through a trusted proxy, whose other forwarding headers are then passed on too. */
   readonly isFromTrustedProxy: boolean;
+  readonly admission?: Admission;
 }
 
 /**
@@ -53,7 +63,7 @@ export function originalRequestOf(
 
 /** Returns the headers to send to Jupyter. `Host` and one each of `X-Forwarded-For`, `-Proto` and `-Host` describe the original request. */
 export function headersToJupyter(incoming: IncomingMessage, { protocol, host, isFromTrustedProxy }: OriginalRequest): string[] {
-  const replaced = new Set(['host', 'x-forwarded-for', 'x-forwarded-proto', 'x-forwarded-host']);
+  const replaced = new Set(['host', 'x-forwarded-for', 'x-forwarded-proto', 'x-forwarded-host', identityHeader]);
   const headers = endToEnd(incoming, (name) => replaced.has(name) || (!isFromTrustedProxy && isProxyHeader(name)));
   const before = isFromTrustedProxy ? (incoming.headersDistinct['x-forwarded-for'] ?? []) : [];
   headers.push('X-Forwarded-For', [...before, incoming.socket.remoteAddress ?? ''].join(', '), 'X-Forwarded-Proto', protocol);

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { isClusterName } from '../domain/settings.ts';
 
-const inheritedOptions = ['etcd', 'etcd-ca', 'etcd-cert', 'etcd-key', 'etcd-login', 'signer', 'pool'] as const;
+const inheritedOptions = ['etcd', 'etcd-ca', 'etcd-cert', 'etcd-key', 'etcd-login', 'signer', 'pool', 'login-key'] as const;
 
 export interface InheritedOptions {
   readonly options: Partial<Record<(typeof inheritedOptions)[number], string>>;

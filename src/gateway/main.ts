@@ -1,13 +1,16 @@
 /** The gateway is a separate process, so that it keeps serving without a daemon. */
 import { randomUUID, type KeyObject } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { parseArgs } from 'node:util';
 import { restartIfCompiled } from '../util/compile-cache.ts';
 import { parseListen, whyTlsIsRequired } from '../domain/settings.ts';
+import { attempt } from '../util/attempt.ts';
 import { createLogger } from '../util/logger.ts';
 import { publicKeyOf } from '../protocols/signed-json.ts';
 import { serveMetrics } from '../util/metrics-server.ts';
 import { TlsFiles } from '../util/tls-files.ts';
+import type { Gate } from './logins/gate.ts';
 import { RouteFollower } from './route-follower.ts';
 import { listenForHandover, prepareRetirement } from './handover.ts';
 import { findLocalCluster } from './local-cluster.ts';
@@ -24,7 +27,7 @@ const usage = `usage: gateway --name NAME --etcd URL[,URL] --listen ADDRESS:PORT
   [--etcd-ca FILE] [--etcd-cert FILE --etcd-key FILE] [--etcd-login FILE]
   [--tls-cert FILE --tls-key FILE | --insecure] [--allow-origin ORIGIN[,ORIGIN]] [--trusted-proxy ADDRESS[,ADDRESS]] [--wait-ms 15000]
   [--relay ADDRESS:PORT=PATH] [--max-waiting 1000] [--idle-ms 60000] [--max-of-address 1024] [--max-connections 3072] [--id ID]
-  [--metrics-listen ADDRESS:PORT]`;
+  [--metrics-listen ADDRESS:PORT] [--login-key FILE]`;
 
 /** The length of the accept queue. If it overflows, clients retry after a second or more. */
 const backlog = 2_048;
@@ -53,6 +56,7 @@ function parse() {
         'allow-origin': { type: 'string' },
         'trusted-proxy': { type: 'string' },
         'metrics-listen': { type: 'string' },
+        'login-key': { type: 'string' },
         relay: { type: 'string' },
         'wait-ms': { type: 'string', default: '15000' },
         'max-waiting': { type: 'string', default: '1000' },
@@ -135,6 +139,25 @@ function readTls(): TlsFiles | null {
 }
 
 const tls = readTls();
+const endpoints = {
+  endpoints: (local?.options.etcd ?? etcd).split(','),
+  ca: access['etcd-ca'],
+  cert: access['etcd-cert'],
+  key: access['etcd-key'],
+  login: access['etcd-login'],
+};
+
+/** Logins are on if there is a key. `regent gateway` passes it in the environment, because it has no folder for a file. */
+async function openGate(): Promise<Gate | undefined> {
+  const file = access['login-key'];
+  const key = file === undefined ? process.env['GATEWAY_LOGIN_KEY'] : (attempt(() => readFileSync(file, 'utf8').trim()) ?? '');
+  if (key === undefined) return undefined;
+  if (!/^[0-9a-f]{64}$/.test(key)) refuse('--login-key: the file is unreadable, or does not contain a key');
+  const { Gate } = await import('./logins/gate.ts');
+  return new Gate({ endpoints, clusterName: name, key, id: values.id, port, waitMs: wholeNumber('wait-ms'), log });
+}
+
+const gate = await openGate();
 const trusted = new Set(values['trusted-proxy']?.split(','));
 const proxy: Proxy = new Proxy({
   waitMs: wholeNumber('wait-ms'),
@@ -146,15 +169,10 @@ const proxy: Proxy = new Proxy({
   isTrustedProxy: (client) => trusted.has(client),
   route: () => follower.route,
   isFailsafe: () => follower.isFailsafe,
+  gate,
 });
 const follower = new RouteFollower({
-  endpoints: {
-    endpoints: (local?.options.etcd ?? etcd).split(','),
-    ca: access['etcd-ca'],
-    cert: access['etcd-cert'],
-    key: access['etcd-key'],
-    login: access['etcd-login'],
-  },
+  endpoints,
   clusterName: name,
   signer: signer === undefined ? 'unsigned' : signerOf(signer),
   pool: networksOf(pool),
@@ -185,6 +203,7 @@ listenForHandover(proxy.server, { port, host: address, backlog }, process.env['G
   log('listening', { listen });
   if (signer === undefined) log(`this cluster does not sign its routes; run ${hint('upgrade', name)}`);
   follower.start();
+  void gate?.directory.start();
 });
 if (relay !== null) startRelay({ ...relay, path: relayPath, log });
 if (metrics !== null)
@@ -199,5 +218,5 @@ const retire = prepareRetirement(proxy.server);
 process.on('SIGUSR2', () => void retire().then(() => process.kill(process.pid, 'SIGTERM')));
 process.on('SIGTERM', () => {
   proxy.server.close();
-  void follower.stop().then(() => process.exit(0));
+  void Promise.all([follower.stop(), gate?.directory.stop()]).then(() => process.exit(0));
 });

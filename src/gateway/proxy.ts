@@ -17,7 +17,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { Transform, type Duplex } from 'node:stream';
 import type { JupyterRoute, OpenRoute as Target } from '../domain/jupyter-route.ts';
 import { isProofFor } from '../domain/lease-proof.ts';
-import { readinessPath, type Readiness } from '../domain/readiness.ts';
+import { readinessPath, unready, type Readiness } from '../domain/readiness.ts';
 import type { TlsFiles, TlsPair } from '../util/tls-files.ts';
 import { crossOriginMessage, headersToBrowser, isForeign, isHandshake, isLogin, loginHeaders, withoutToken } from './browsers.ts';
 import { Connections, isBufferFull, type ConnectionLimits } from './connections.ts';
@@ -37,6 +37,7 @@ import {
   type OriginalRequest,
 } from './headers.ts';
 import { requestLeaseProof } from './lease-proof.ts';
+import type { Gate } from './logins/gate.ts';
 import { createReadinessProbe } from './readiness.ts';
 
 export interface ProxyOptions {
@@ -52,6 +53,8 @@ export interface ProxyOptions {
   readonly isTrustedProxy: (address: string) => boolean;
   readonly route: () => JupyterRoute;
   readonly isFailsafe: () => boolean;
+  /** Absent while logins are off. */
+  readonly gate?: Pick<Gate, 'admit' | 'hasAccounts'> | undefined;
 }
 
 const connectTimeoutMs = 1_000;
@@ -75,7 +78,8 @@ export class Proxy {
 
   constructor(options: ProxyOptions) {
     this.#options = options;
-    this.readiness = createReadinessProbe(options.route, () => options.tls?.expiresMs);
+    const probe = createReadinessProbe(options.route, () => options.tls?.expiresMs);
+    this.readiness = async () => (options.gate?.hasAccounts === false ? unready('no_accounts') : probe());
     this.#connections = new Connections({ ...options.connections, isExempt: options.isTrustedProxy });
     const serverOptions: ServerOptions = {
       maxHeaderSize: maxHeadBytes,
@@ -191,9 +195,14 @@ export class Proxy {
       const statusClass = `${Math.floor(outgoing.statusCode / 100)}xx`;
       this.responses[statusClass] = (this.responses[statusClass] ?? 0) + 1;
     });
-    const original = originalRequestOf(incoming, this.#options.isTrustedProxy);
+    let original = originalRequestOf(incoming, this.#options.isTrustedProxy);
     const rejection = rejectionOf(incoming, original, this.#options.origins);
     if (rejection !== null) return refuse(incoming, outgoing, ...rejection);
+    if (this.#options.gate !== undefined) {
+      const admission = await this.#options.gate.admit(incoming, outgoing, original);
+      if (admission === null) return;
+      original = { ...original, admission };
+    }
     const hasBody =
       incoming.headers['content-length'] !== undefined
         ? incoming.headers['content-length'] !== '0'
@@ -234,7 +243,7 @@ export class Proxy {
         port: target.port,
         maxHeaderSize: maxHeadBytes,
         method: incoming.method,
-        path: incoming.url,
+        path: original.admission?.url ?? incoming.url,
         headers: sentHeaders(incoming, original),
         agent: this.#agent,
       });
@@ -404,7 +413,7 @@ function sentHeaders(incoming: IncomingMessage, original: OriginalRequest): stri
   if (isHandshake(incoming)) headers.push('Connection', 'Upgrade', 'Upgrade', 'websocket');
   else if (incoming.headers['content-length'] === undefined && incoming.headers['transfer-encoding'] !== undefined)
     headers.push('Transfer-Encoding', 'chunked');
-  return headers;
+  return original.admission?.headers(headers) ?? headers;
 }
 
 function refuse(incoming: IncomingMessage, outgoing: ServerResponse, status: number, message: string): void {

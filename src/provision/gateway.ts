@@ -11,6 +11,8 @@ export interface Gateway
   readonly pool: string;
   /** The public key that routes are signed with. */
   readonly signer: string;
+  /** Set while logins are on. */
+  readonly loginKeyFile?: string | undefined;
   /** A TCP address that the gateway forwards to a UNIX socket. */
   readonly relay?: { readonly listen: string; readonly socket: string };
 }
@@ -29,6 +31,7 @@ export function gatewayProgram(runtime: Runtime, gateway: Gateway): Program {
     ...flags({ 'tls-cert': gateway.tlsCert, 'tls-key': gateway.tlsKey }),
     ...(gateway.insecure === true ? ['--insecure'] : []),
     ...flags({ 'allow-origin': gateway.allowOrigin?.join(','), 'trusted-proxy': gateway.trustedProxy?.join(',') }),
+    ...flags({ 'login-key': gateway.loginKeyFile }),
     ...gatewayMetricsFlags(gateway.metrics),
   ]);
 }

@@ -13,6 +13,7 @@ export function permissionsOf(clusterName: string): Readonly<Record<Exclude<Infr
     gateway: [
       { prefix: `${own}exposure`, type: 'READ' },
       { prefix: `${own}gateway/`, type: 'READWRITE' },
+      { prefix: `${own}logins/`, type: 'READWRITE' },
     ],
     calico: [{ prefix: '/calico/', type: 'READWRITE' }],
   };

@@ -28,7 +28,10 @@ export function apiCluster(name: string, api: ApiClient): Cluster {
     agents: () => agentsOf(api, async () => []),
     containers: async () => (await api.status()).containers,
     tokens,
-    jupyterLogin: async () => ({ token: (await tokens()).jupyter, url: (await api.status()).url }),
+    async jupyterLogin() {
+      const [{ jupyter }, { url, hasLogins }] = [await tokens(), await api.status()];
+      return { token: hasLogins === true ? null : jupyter, url };
+    },
     signSshKey: (publicKey, user) => api.call(signSshKey, { publicKey, user }),
     apiAddresses: async () => undefined,
     saveSize: () => {},

@@ -62,8 +62,8 @@ export interface Cluster {
   readonly agents: () => Promise<readonly string[] | null>;
   readonly containers: () => Promise<readonly NamedContainer[]>;
   readonly tokens: () => Promise<Infer<typeof getTokens.response>>;
-  /** Jupyter's token, and its URL without the token. */
-  readonly jupyterLogin: () => Promise<{ readonly token: string; readonly url: string | undefined }>;
+  /** Jupyter's token, which is `null` while logins are on, and its URL without the token. */
+  readonly jupyterLogin: () => Promise<{ readonly token: string | null; readonly url: string | undefined }>;
   readonly signSshKey: (publicKey: string, user: 'regent' | 'root') => Promise<LoginGrant>;
   /** The `host:port` of each daemon's TLS listener; `undefined` if only the active daemon knows its own. */
   readonly apiAddresses: () => Promise<readonly string[] | undefined>;

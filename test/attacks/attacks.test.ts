@@ -4,10 +4,11 @@ import { removeCluster, topic } from '../rig/test-cluster.ts';
 import { containerAttacks } from './containers.ts';
 import { etcdAttacks } from './etcd.ts';
 import { limitTests } from './limits.ts';
+import { loginOptions, loginTests } from './logins-cluster.ts';
 import { networkAttacks } from './network.ts';
 
 describe('attacks', () => {
-  // No test here fails over, so preloading Jupyter would only cost CPU time.
+  // Only the last topic fails over. For the others, preloading Jupyter would only cost CPU time.
   const options = ['--standby', 'cold'];
   after(removeCluster);
 
@@ -15,4 +16,5 @@ describe('attacks', () => {
   topic('beyond the limits', options, limitTests);
   topic('on etcd', options, etcdAttacks);
   topic('over the network', options, networkAttacks);
+  topic('with logins', loginOptions, loginTests);
 });

@@ -12,6 +12,8 @@ export interface Version {
   /** A server of release 0.4.0 sends neither of these. */
   readonly isSameAsFile?: boolean;
   readonly isDeletedOutside?: boolean;
+  /** Present if a user who was logged in made it. */
+  readonly author?: string;
 }
 
 /** Without `sections`, `diff` is a unified diff, a sentence, or empty for equal contents. */

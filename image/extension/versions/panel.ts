@@ -119,9 +119,9 @@ export class VersionsPanel extends Widget {
     }
   }
 
-  #describe({ path, type, kind, atMs, bytes, isSameAsFile }: Version): string {
+  #describe({ path, type, kind, atMs, bytes, isSameAsFile, author }: Version): string {
     const name = this.#isFolder || path !== this.path ? path + (type === 'directory' ? '/' : '') : kindLabels[kind];
-    return `${formatTime(atMs)} · ${name} · ${isSameAsFile === true ? 'same as now' : formatSize(bytes)}`;
+    return `${formatTime(atMs)} · ${name}${author === undefined ? '' : ` by ${author}`} · ${isSameAsFile === true ? 'same as now' : formatSize(bytes)}`;
   }
 
   async #showSelected(): Promise<void> {

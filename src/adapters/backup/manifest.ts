@@ -4,6 +4,9 @@ import { requireKnownFormat } from '../../domain/formats.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
+/** The name under which the accounts are among the secrets. */
+export const accountsSecret = 'accounts';
+
 export interface ClusterState {
   /** The command that started the cluster. */
   readonly deployment: 'up' | 'run';
@@ -22,7 +25,7 @@ export interface ClusterState {
 }
 
 export interface Manifest extends ClusterState {
-  readonly format: number;
+  readonly format: number | string;
   readonly regentVersion: string;
   /** The location at the time of the backup. */
   readonly repository: string;

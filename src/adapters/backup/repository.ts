@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expiredBackups, isSameCluster, newestFirst, type Backup, type ClusterIdentity } from '../../domain/backups.ts';
 import { RegentError, UsageError } from '../../domain/errors.ts';
-import { formats } from '../../domain/formats.ts';
+import { formats, withLogins } from '../../domain/formats.ts';
 import { isClusterName } from '../../domain/settings.ts';
 import { version } from '../../util/installation.ts';
 import type { RepositoryAccess } from './access.ts';
@@ -67,7 +67,9 @@ export class BackupRepository {
     );
     const { backup, archiveSha256 } = await this.#retry(() => this.#saveArchive(cluster, archive));
     const repository = this.#access.location;
-    const manifest: Manifest = { format: formats.backup, regentVersion: version, repository, archiveSha256, ...(await readState()) };
+    const state = await readState();
+    const format = state.settings['logins'] === 'true' ? withLogins(formats.backup) : formats.backup;
+    const manifest: Manifest = { format, regentVersion: version, repository, archiveSha256, ...state };
     await this.#retry(() => this.#upload(backup, manifestPath, () => [Buffer.from(JSON.stringify(manifest))]));
     if (!(await this.list()).some(({ id }) => id === backup.id))
       throw new RegentError('REGENT_BACKUP_REPOSITORY', `the new backup is missing from ${repository}`);

@@ -1,4 +1,4 @@
-/** Copies a cluster's secrets out of the infra etcd and back. */
+/** Copies a cluster's secrets and accounts out of the infra etcd and back. */
 import { createEtcdJsonClient, type EtcdServers, type KeyValue } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
 import { storeFailure } from '../store/failure.ts';
@@ -6,6 +6,10 @@ import { readKeyFile } from '../store/key-file.ts';
 import { listState } from '../store/list-state.ts';
 import { openSecret, sealSecret } from '../store/secrets.ts';
 import { formatKey, requireStoreFormat } from '../store/store-format.ts';
+import { seal, unseal } from '../../protocols/sealed-json.ts';
+import { accountsKey } from '../clients/login-store.ts';
+import { loginKeyOf } from '../store/login-key.ts';
+import { accountsSecret } from './manifest.ts';
 
 export interface SecretStore {
   readonly servers: EtcdServers;
@@ -30,7 +34,14 @@ export async function importSecrets(store: SecretStore, secrets: Secrets): Promi
   const key = readKeyFile(keyFile);
   const puts = Object.entries(secrets)
     .filter(([name]) => !Object.hasOwn(existing, name))
-    .map(([name, secret]) => ({ put: `/regent/${clusterName}/secrets/${name}`, value: sealSecret(key, secret, { clusterName, name }) }));
+    .map(([name, secret]) =>
+      name === accountsSecret
+        ? {
+            put: accountsKey(clusterName),
+            value: seal(loginKeyOf({ name: clusterName, keyFile }), 'accounts', JSON.parse(secret) as object),
+          }
+        : { put: `/regent/${clusterName}/secrets/${name}`, value: sealSecret(key, secret, { clusterName, name }) },
+    );
   const absent = [`/regent/${clusterName}/daemon`, ...puts.map(({ put }) => put)].map((path) => ({ key: path, absent: true as const }));
   const isWritten = await createEtcdJsonClient(servers)
     .transaction(absent, puts)
@@ -53,5 +64,10 @@ function decrypt({ clusterName, keyFile }: SecretStore, keys: readonly KeyValue[
   const prefix = `/regent/${clusterName}/secrets/`;
   const sealing = readKeyFile(keyFile);
   const stored = keys.filter(({ key }) => key.startsWith(prefix)).map(({ key, value }) => ({ name: key.slice(prefix.length), value }));
-  return Object.fromEntries(stored.map(({ name, value }) => [name, openSecret(sealing, value, { clusterName, name })]));
+  const secrets = Object.fromEntries(stored.map(({ name, value }) => [name, openSecret(sealing, value, { clusterName, name })]));
+  const sealed = keys.find(({ key }) => key === accountsKey(clusterName));
+  if (sealed === undefined) return secrets;
+  const accounts = unseal<object>(loginKeyOf({ name: clusterName, keyFile }), 'accounts', sealed.value);
+  if (accounts === null) throw new RegentError('REGENT_STORE_CORRUPT', `${sealed.key} in the infra etcd is damaged`);
+  return { ...secrets, [accountsSecret]: JSON.stringify(accounts) };
 }

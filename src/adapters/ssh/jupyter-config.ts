@@ -11,6 +11,8 @@ export interface JupyterOptions {
   readonly isActive?: () => boolean;
   /** The same in all containers, so that a browser's session survives a failover. */
   readonly cookieSecret: string;
+  /** Set while logins are on. Jupyter then takes the user of a gateway's request from a header that this key authenticates. */
+  readonly identityKey?: string | undefined;
   /** Other origins whose pages may use Jupyter. Default: none. */
   readonly allowedOrigins?: readonly string[];
   /** Starts and ends with a slash. Default: `/`. */
@@ -40,6 +42,7 @@ export function jupyterConfigFiles(node: Node, options: JupyterOptions): readonl
     { path: '/etc/regent/keep-outputs', text: keepOutputs, mode: '644' },
     { path: '/etc/regent/versions-size', text: String(versionsSizeMib), mode: '644' },
     { path: '/etc/regent/timezone', text: timezone, mode: '644' },
+    { path: '/etc/regent/identity-key', text: options.identityKey ?? '', mode: '600', owner: 'regent' },
     { path: jupyterFiles.cookieSecret, text: cookieSecret, mode: '600', owner: 'regent' },
     { path: jupyterFiles.config, text: jupyterConfig(node.address, options), mode: '600', owner: 'regent' },
   ];

@@ -14,6 +14,8 @@ export interface ClusterStoreOptions {
   readonly leaseTtlSeconds?: number;
   /** Never creates or migrates the key file or a secret: a daemon of an earlier release may be using them. */
   readonly readOnly?: boolean;
+  /** The daemon that becomes active records this in the store's format. */
+  readonly hasLogins?: boolean;
 }
 
 export interface StoreConnection extends Required<ClusterStoreOptions> {
@@ -30,7 +32,7 @@ export interface StoreConnection extends Required<ClusterStoreOptions> {
 }
 
 export function connect(options: ClusterStoreOptions): StoreConnection {
-  const { endpoints, clusterName, leaseTtlSeconds = 5, readOnly = false } = options;
+  const { endpoints, clusterName, leaseTtlSeconds = 5, readOnly = false, hasLogins = false } = options;
   const prefix = `/regent/${clusterName}/`;
   const key = {
     format: formatKey(clusterName),
@@ -52,7 +54,7 @@ export function connect(options: ClusterStoreOptions): StoreConnection {
   const checkFormat = async (): Promise<void> => requireStoreFormat(await etcd.get(key.format).catch(unreachable));
   const readKey = readOnly ? readKeyFile : ensureKeyFile;
 
-  return { ...options, leaseTtlSeconds, readOnly, etcd, prefix, key, mirror: new Mirror(), unreachable, checkFormat, readKey };
+  return { ...options, leaseTtlSeconds, readOnly, hasLogins, etcd, prefix, key, mirror: new Mirror(), unreachable, checkFormat, readKey };
 }
 
 /** A transaction guard that holds if the key has not been written since this read. */

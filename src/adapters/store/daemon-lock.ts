@@ -4,7 +4,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createEtcdJsonClient, type EtcdJsonClient } from '../clients/etcd-json.ts';
 import { RegentError } from '../../domain/errors.ts';
-import { formats } from '../../domain/formats.ts';
+import { formats, withLogins } from '../../domain/formats.ts';
 import type { ClusterStore } from '../../ports/cluster-store.ts';
 import { tryRead } from '../../util/files.ts';
 import type { StoreConnection } from './connection.ts';
@@ -35,7 +35,16 @@ export interface DaemonLock {
   readonly release: () => Promise<void>;
 }
 
-export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror, checkFormat, unreachable }: StoreConnection): DaemonLock {
+export function createDaemonLock({
+  endpoints,
+  etcd,
+  key,
+  leaseTtlSeconds,
+  mirror,
+  hasLogins,
+  checkFormat,
+  unreachable,
+}: StoreConnection): DaemonLock {
   /** A renewal that takes longer than this is not cancelled, because it may only be slow. Attempts with this timeout run alongside it. */
   const slowMs = (leaseTtlSeconds * 1000) / 5;
   const shortTimeoutClient = createEtcdJsonClient(endpoints, slowMs);
@@ -53,7 +62,7 @@ export function createDaemonLock({ endpoints, etcd, key, leaseTtlSeconds, mirror
       [{ key: key.daemon, absent: true }],
       [
         { put: key.daemon, value: holder, lease },
-        { put: key.format, value: String(formats.store) },
+        { put: key.format, value: hasLogins ? withLogins(formats.store) : String(formats.store) },
       ],
     );
     if (!taken) {

@@ -11,7 +11,8 @@ import { isCorrupt } from './values.ts';
 
 /**
  * Deletes the hostnames, intents, lock and other daemon state from the infra etcd, and closes the route. Unreadable values are deleted too,
- * so that corruption by another client or a full disk cannot block the next start. Secrets and incidents are kept.
+ * so that corruption by another client or a full disk cannot block the next start.
+ * Secrets, accounts and incidents are kept.
  *
  * @param keyFile provides the key that signs routes
  * @param keepsFramework whether to keep the framework id, because its Mesos master is still running
@@ -28,7 +29,7 @@ export async function deleteContainerState(
   const etcd = createEtcdJsonClient(endpoints);
   const forget = (entry: { readonly key: string; readonly value: string }): readonly Operation[] => {
     const name = entry.key.slice(prefix.length);
-    if (name.startsWith('secrets/') || entry.key === formatKey(clusterName)) return [];
+    if (/^(secrets\/|logins\/(accounts|events\/))/.test(name) || entry.key === formatKey(clusterName)) return [];
     if (name === 'framework-id' && keepsFramework && !isCorrupt(entry)) return [];
     // The epoch must increase, because a gateway may have seen this one. The last container is not recorded, since a dead one needs no
     // fencing.

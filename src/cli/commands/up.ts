@@ -10,7 +10,7 @@ import type { Options } from '../../config/options.ts';
 import { deferToRunningVersion } from '../../targets/local/versions/defer.ts';
 import { readInspectorUrl } from '../../targets/operations/inspector-url.ts';
 import { localCluster } from '../../targets/local/cluster.ts';
-import { labUrl } from '../../daemon/lab-url.ts';
+import { labUrl, withToken } from '../../daemon/lab-url.ts';
 
 export async function up(options: Options, output: Output): Promise<number> {
   const startedMs = performance.now();
@@ -38,7 +38,7 @@ function report(
   inspector: string | null,
   tookMs: number,
 ): void {
-  const jupyterUrl = `${labUrl(settings)}?token=${token}`;
+  const jupyterUrl = withToken(labUrl(settings), token);
   const authorityFile = authorityFileOf(settings);
   const nodes = status.containers
     .map(({ name, address, agent, containerId, taskId }) => ({ name, address, agent, containerId, leader: taskId === status.leader }))
@@ -65,6 +65,7 @@ function report(
     ...(authorityFile === null ? [] : [`CA file    ${authorityFile} (import it into your browser, or pass it to curl --cacert)`]),
     '',
     'Try next:',
+    ...(token === null ? [`  ./regent users${name} add NAME --role editor`] : []),
     `  ./regent status${name}`,
     `  ./regent verify${name}`,
     `  ./regent ssh${name} ${settings.name}-1`,

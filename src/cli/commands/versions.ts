@@ -57,15 +57,18 @@ function formatFileSize(bytes: number): string {
 async function list(leader: Login, { path }: Request, output: Output): Promise<void> {
   const history = await listVersions(leader, path);
   if (!history.enabled) warn(output, 'history is off, because versions-size is 0');
+  const hasAuthors = history.versions.some(({ author }) => author !== undefined);
   const rows = history.versions.map((version) => [
     version.id,
     formatTime(version.atMs),
     version.kind,
     formatFileSize(version.bytes),
+    ...(hasAuthors ? [version.author?.replace(/\s/g, '�') ?? '-'] : []),
     version.path.replace(/[\n\t]/g, '�') + (version.type === 'directory' ? '/' : ''),
   ]);
   const none = path === '.' ? 'No deleted files.' : `"${path}" has no earlier versions.`;
-  printResult(output, { path, ...history }, rows.length === 0 ? none : table([['ID', 'TIME', 'KIND', 'SIZE', 'PATH'], ...rows]));
+  const heading = ['ID', 'TIME', 'KIND', 'SIZE', ...(hasAuthors ? ['BY'] : []), 'PATH'];
+  printResult(output, { path, ...history }, rows.length === 0 ? none : table([heading, ...rows]));
 }
 
 async function diff(leader: Login, request: Request, output: Output): Promise<void> {

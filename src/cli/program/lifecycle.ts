@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 import type { Act } from './action.ts';
 import { common, withCluster, withSettings, withName } from './options.ts';
 
@@ -30,6 +30,16 @@ export function addLifecycleCommands(program: Command, act: Act): void {
     .option('--url', 'print the login URL, which contains the token')
     .addHelpText('after', '\nExample:\n  ./regent token --url')
     .action(act(async () => (await import('../commands/token.ts')).token));
+
+  common(withCluster(program.command('users')))
+    .description('manage the users of a cluster with logins')
+    .addArgument(new Argument('[action]', 'what to do').choices(['list', 'add', 'set-role', 'reset', 'remove', 'forget-gateway']))
+    .argument('[name]', 'a name or an email')
+    .argument('[role]', 'the same as --role')
+    .option('--role <ROLE>', 'add, set-role: editor or viewer')
+    .option('--expires <DURATION>', "add, reset: the link's lifetime (default: 3d)")
+    .addHelpText('after', '\nExample:\n  ./regent users add alice --role editor')
+    .action(act(async () => (await import('../commands/users.ts')).users));
 
   withCluster(program.command('ssh'))
     .description('open a shell or run a command in a container, as the user regent')

@@ -1,12 +1,15 @@
 import { rotateTokens, rotateKeys } from '../../api/routes/keys.ts';
 import { createEvent, type ReportEvent } from '../../domain/events/catalog.ts';
+import { unconfirmedError } from '../../domain/logins/unconfirmed.ts';
 import { Queues } from '../../domain/queues.ts';
 import type { Feature } from '../context.ts';
+import { withToken } from '../lab-url.ts';
 import { revokeLogins } from '../revoke-logins.ts';
 import { storedNodesReader } from '../stored-nodes.ts';
 import { renewKeys } from '../../adapters/ssh/renewal.ts';
 
-export const tokenRotation: Feature = ({ api, settings, tokens, secrets, shell, inspector, authority, emit, onEvent, status }) => {
+export const tokenRotation: Feature = (daemon) => {
+  const { api, settings, tokens, secrets, accounts, shell, inspector, authority, emit, onEvent, status } = daemon;
   tokens.onUpdate(() => {
     inspector.addSecrets([secrets.jupyterToken, ...authority.secrets]);
     inspector.setTokens(secrets.inspectorToken, secrets.controlToken);
@@ -21,10 +24,14 @@ export const tokenRotation: Feature = ({ api, settings, tokens, secrets, shell, 
     rotations.add('tokens', async () => {
       await revokeLogins({ tokens, shell, readNodes });
       emit(createEvent('token.rotated', {}));
+      if (settings.logins === true) {
+        const unconfirmed = await accounts.change().then(() => accounts.unconfirmed());
+        if (unconfirmed.length > 0) throw unconfirmedError(unconfirmed);
+      }
       const { url = '', inspector: address } = status();
       return {
         token: secrets.jupyterToken,
-        jupyterUrl: `${url}?token=${secrets.jupyterToken}`,
+        jupyterUrl: withToken(url, settings.logins === true ? null : secrets.jupyterToken),
         inspectorUrl: address === null || settings.isInspectorTunnelled === true ? null : `${address}?token=${secrets.inspectorToken}`,
       };
     }),

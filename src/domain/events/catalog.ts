@@ -10,6 +10,7 @@ import { hostEvents } from './host.ts';
 import { jobEvents } from './job.ts';
 import { jupyterEvents } from './jupyter.ts';
 import { kernelEvents } from './kernel.ts';
+import { loginEvents } from './login.ts';
 import { mesosEvents } from './mesos.ts';
 import { rolloutEvents } from './rollout.ts';
 import { securityEvents } from './security.ts';
@@ -26,6 +27,7 @@ export const catalog = {
   ...jobEvents,
   ...jupyterEvents,
   ...kernelEvents,
+  ...loginEvents,
   ...mesosEvents,
   ...rolloutEvents,
   ...securityEvents,

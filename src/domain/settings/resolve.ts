@@ -4,6 +4,7 @@ import { whyTlsIsRequired } from './addresses.ts';
 import { excerpt } from './messages.ts';
 import { requireDistinctPorts } from './port-conflicts.ts';
 import { settingSpecs, type Settings, type SettingSpec } from './table.ts';
+import { requireCompleteSso } from './topics/logins.ts';
 
 /** One place that settings come from; later ones override earlier ones. */
 export interface SettingSource {
@@ -63,6 +64,7 @@ export function readSettings(sources: readonly SettingSource[]): Settings {
 export function requireSafeAddresses(settings: Settings): void {
   const { listen, inspect, tls, tlsCert, tlsKey, insecure } = settings;
   requireDistinctPorts(settings);
+  requireCompleteSso(settings);
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new UsageError('tls-cert and tls-key must be set together', { next: 'Give both, or --tls alone.' });
   if (tls || tlsCert !== undefined || insecure) return;

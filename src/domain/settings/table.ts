@@ -7,6 +7,7 @@ import { backupSettings } from './topics/backup.ts';
 import { clusterSettings } from './topics/cluster.ts';
 import { egressSettings } from './topics/egress.ts';
 import { infrastructureSettings } from './topics/infrastructure.ts';
+import { loginSettings } from './topics/logins.ts';
 import { monitoringSettings } from './topics/monitoring.ts';
 import { notebookSettings } from './topics/notebooks.ts';
 import { serverSettings } from './topics/servers.ts';
@@ -15,6 +16,7 @@ const table = [
   ...clusterSettings,
   ...notebookSettings,
   ...accessSettings,
+  ...loginSettings,
   ...egressSettings,
   ...infrastructureSettings,
   ...availabilitySettings,

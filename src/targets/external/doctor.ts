@@ -14,6 +14,8 @@ import { error, ok, runChecks, skipped, warning, type Checks, type Finding, type
 import { examineAgents } from '../../provision/checks/agents.ts';
 import { addressChecks, checkKeyPair, sharedChecks } from '../../provision/checks/settings.ts';
 import { missingSettings } from '../../daemon/settings.ts';
+import { labUrl } from '../../daemon/lab-url.ts';
+import { checkSso } from '../../provision/checks/sso.ts';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -48,6 +50,7 @@ function deploymentChecks(settings: Settings, options: Options): Checks {
     // A busy address is only a warning: the cluster's own daemon or gateway may hold it, or it may belong to another host.
     ...addressChecks(settings, () => warning),
     ...sharedChecks(settings),
+    sso: () => checkSso(settings, labUrl(settings)),
     'infra-etcd-cert': () => checkKeyPair('infra-etcd', settings.infraEtcdCert, settings.infraEtcdKey),
     'infra-etcd': async () => {
       if (infraEtcd === undefined) return null;

@@ -12,6 +12,7 @@ import { publicKeyText } from '../../protocols/signed-json.ts';
 import { gatewayProgram } from '../../provision/gateway.ts';
 import type { Output } from '../../util/output.ts';
 import { waitUntil } from '../../util/wait.ts';
+import { loginKeyOf } from '../../adapters/store/login-key.ts';
 
 /** How long to wait for a daemon that starts at the same time to create the key file. */
 const keyFileTimeoutMs = 60_000;
@@ -36,8 +37,9 @@ export async function runGateway(settings: Settings, output: Output): Promise<ne
         parseListen(inspect) !== null && { relay: { listen: inspect, socket: inspectorPath(socket) } }),
     },
   );
+  const loginKey = settings.logins === true ? { GATEWAY_LOGIN_KEY: loginKeyOf({ name: settings.name, keyFile }) } : {};
   // The process that faces the network then holds neither the key nor the code of the command line.
-  process.execve?.(process.execPath, command, process.env);
+  process.execve?.(process.execPath, command, { ...process.env, ...loginKey });
   throw new MachineError('the gateway needs a platform with execve');
 }
 

@@ -40,7 +40,10 @@ export function localCluster(name: string): Cluster {
         (store) => store.storedContainers(name),
       ),
     tokens,
-    jupyterLogin: async () => ({ token: (await tokens()).jupyter, url: labUrlOfConfig(readClusterFiles(name).settings) }),
+    async jupyterLogin() {
+      const [{ jupyter }, { settings }] = [await tokens(), readClusterFiles(name)];
+      return { token: settings['logins'] === 'true' ? null : jupyter, url: labUrlOfConfig(settings) };
+    },
     signSshKey: (publicKey, user) =>
       orFromStore(api.call(signSshKey, { publicKey, user }, deadline), (store) => store.grantLoginFromStore(name, publicKey, user)),
     saveSize: (size) => recordSize(name, size),

@@ -29,10 +29,11 @@ export function serversCluster(connection: Connection): Cluster {
         const { mesos, hosts } = await servers.deployment();
         return mesos.kind === 'external' ? [] : hosts.map((host) => host.name);
       }),
-    jupyterLogin: async () =>
-      (await statusIfActive(connection)) === null
-        ? { token: await askControlHost(servers, 'token'), url: jupyterUrl(await servers.deployment()) }
-        : base.jupyterLogin(),
+    async jupyterLogin() {
+      if ((await statusIfActive(connection)) !== null) return base.jupyterLogin();
+      const [token, deployment] = [await askControlHost(servers, 'token'), await servers.deployment()];
+      return { token: deployment.values['logins'] === 'true' ? null : token, url: jupyterUrl(deployment) };
+    },
     async apiAddresses() {
       const deployment = await servers.deployment();
       return controlHosts(deployment).map(({ address }) => `${address}:${deployment.ports.api}`);

@@ -18,6 +18,8 @@ export interface FileVersion {
   readonly isSameAsFile?: boolean;
   /** Whether another program removed the file or folder, so that only what Jupyter had kept can be restored. */
   readonly isDeletedOutside?: boolean;
+  /** Present if a user who was logged in made it. */
+  readonly author?: string;
 }
 
 interface FileHistory {
@@ -81,8 +83,10 @@ function parseResponse(text: string): Fields {
 }
 
 function isVersion(value: unknown): value is FileVersion {
-  const { id, path, kind, type, atMs, bytes, omittedFiles } = fieldsOf(value);
-  return [id, path, kind, type].every((text) => typeof text === 'string') && [atMs, bytes, omittedFiles].every(Number.isSafeInteger);
+  const { id, path, kind, type, atMs, bytes, omittedFiles, author = '' } = fieldsOf(value);
+  return (
+    [id, path, kind, type, author].every((text) => typeof text === 'string') && [atMs, bytes, omittedFiles].every(Number.isSafeInteger)
+  );
 }
 
 const fieldsOf = (value: unknown): Fields => (typeof value === 'object' ? { ...value } : {});

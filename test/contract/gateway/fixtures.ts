@@ -28,6 +28,7 @@ export function ask(
     /** A CA certificate to trust. If it is set, the request uses TLS. */
     readonly ca?: Buffer;
     readonly localAddress?: string;
+    readonly timeoutMs?: number;
   } = {},
 ): Promise<Answer> {
   const { ca, localAddress } = options;
@@ -43,7 +44,7 @@ export function ask(
         method: options.method ?? 'GET',
         headers: options.headers ?? {},
         agent: false,
-        signal: AbortSignal.timeout(8_000),
+        signal: AbortSignal.timeout(options.timeoutMs ?? 8_000),
       },
       (response) => {
         let body = '';

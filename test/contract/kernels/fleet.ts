@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { controlSocket } from '../../../src/adapters/ssh/jupyter-config.ts';
+import { controlSocket, type JupyterOptions } from '../../../src/adapters/ssh/jupyter-config.ts';
 import type { DaemonReport } from '../../../src/domain/daemon-report.ts';
 import { etcdLimits } from '../../../src/domain/etcd-limits.ts';
 import { initialCluster } from '../../../src/domain/membership.ts';
@@ -41,8 +41,8 @@ export class Fleet {
   }
 
   /** @param archive another image than the default one */
-  static async create(archive?: string): Promise<Fleet> {
-    const { shell, daemonKey } = await openNotebookShell({ jupyterToken: token });
+  static async create(archive?: string, options: Partial<JupyterOptions> = {}): Promise<Fleet> {
+    const { shell, daemonKey } = await openNotebookShell({ ...options, jupyterToken: token });
     return new Fleet(shell, daemonKey, new NodeRoot(archive));
   }
 

@@ -150,6 +150,10 @@ const good: Readonly<Record<string, readonly string[]>> = {
   'mesos-principal': ['a', 'regent', 'x@y', 'p-1'],
   'mesos-roles': ['*', 'a', 'a,b/c', '*,web'],
   'infra-etcd': ['http://a:2379', 'https://b', 'http://c,http://d', 'http://d'],
+  logins: ['true', 'false', 'true', 'false'],
+  'oidc-issuer': ['https://a', 'https://b/c', 'http://localhost:1', 'https://d/'],
+  'oidc-editors': ['a@a.org', '@b.org', 'group:c', 'd@d.org,group:d'],
+  'oidc-viewers': ['a@a.org', '@b.org', 'group:c', 'd@d.org,group:d'],
 };
 const valuesOf = (flag: string): readonly string[] => good[flag] ?? ['/a', '/b', '/c', '/d'];
 /** Up to two typos to apply to a valid value. Each inserts, deletes or replaces a character. */

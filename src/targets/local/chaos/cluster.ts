@@ -21,6 +21,7 @@ import { openReadOnlyStore, readAuthority, readEtcdAuthority } from '../access/s
 import type { ChaosCluster } from '../../../verify/chaos/cluster.ts';
 import { rootCommandTimeoutMs } from '../../../verify/cluster-view.ts';
 import { sendCommand, readStatus } from '../access/api.ts';
+import { gatewayTokenOf } from '../../../adapters/store/login-key.ts';
 
 /** A short timeout, because a frozen daemon never responds. */
 const daemonTimeoutMs = 300;
@@ -54,7 +55,7 @@ export async function openChaosCluster(name: string): Promise<ChaosCluster> {
     size: Number(settings['nodes']),
     pool: cluster.pool,
     outside,
-    token: await readToken(cluster, keyPath(name)),
+    token: gatewayTokenOf({ name, keyFile: keyPath(name), logins: settings['logins'] === 'true' }, await readToken(cluster, keyPath(name))),
     engine,
     etcd,
     registers,

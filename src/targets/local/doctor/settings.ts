@@ -16,6 +16,8 @@ import { hostCgroupVersion } from '../../../provision/apache-mesos.ts';
 import { examineAgents } from '../../../provision/checks/agents.ts';
 import { runTrial } from './trial.ts';
 import type { Options } from '../../../config/options.ts';
+import { labUrl } from '../../../daemon/lab-url.ts';
+import { checkSso } from '../../../provision/checks/sso.ts';
 
 /** A failed `up` also leaves processes, so check for the configuration too. Only root can see that file. */
 const isStarted = (name: string): boolean => clusterPids(name).length > 0 && (!isRoot || existsSync(configPath(name)));
@@ -45,10 +47,13 @@ function localClusterChecks(given: Settings, options: Options, output: Output): 
   } catch (cause) {
     result = failure(cause);
   }
+  // With --tls, the certificate may not exist yet.
+  const url = labUrl({ ...settings, tlsCert: settings.tls ? '' : settings.tlsCert });
   const checks = {
     settings: () => result,
     ...hostChecks(settings),
     ...sharedChecks(settings),
+    sso: () => checkSso(settings, url),
     'notebook-dir': () => checkFolder(settings, isFolderNamed),
   };
   if (isStarted(settings.name))

@@ -84,7 +84,8 @@ function isInEffect({ flag, read, fallback }: SettingSpec, wanted: string | unde
   const inspector = flag === 'inspect' ? parseInspect(wanted ?? String(fallback)) : null;
   // Port 0 matches whichever port was picked.
   if (inspector?.port === 0) return inspector.address === parseInspect(running ?? '')?.address;
-  return normalized(wanted) === normalized(running);
+  // A switch without a default is off.
+  return normalized(wanted) === normalized(running) || (wanted === 'false' && normalized(running) === 'null');
 }
 
 function changeRefused(name: string, place: string, { flag, fallback }: SettingSpec, running?: string, wanted?: string): UsageError {

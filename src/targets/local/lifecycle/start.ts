@@ -4,11 +4,15 @@ import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { readMesosAccess } from '../../../adapters/mesos/access.ts';
 import { createClusterStore } from '../../../adapters/store/cluster-store.ts';
+import { readOidcClient } from '../../../adapters/oidc-settings.ts';
+import { loginKeyOf } from '../../../adapters/store/login-key.ts';
 import { routeSignerOf } from '../../../adapters/store/route-key.ts';
 import { MachineError, RegentError, UsageError, errorMessageOf } from '../../../domain/errors.ts';
 import { metricsPorts } from '../../../domain/metrics-ports.ts';
 import { defaultMemoryMib, parseInspect, parseListen, type Settings } from '../../../domain/settings.ts';
+import { withoutLogins } from '../../../domain/settings/topics/logins.ts';
 import { isOperational, type ClusterStatus } from '../../../domain/status.ts';
+import { replaceFile } from '../../../util/files.ts';
 import { waitUntil } from '../../../util/wait.ts';
 import { alignBootService } from '../boot-service.ts';
 import { brickOf, bricksOf } from '../bricks.ts';
@@ -47,7 +51,8 @@ export interface StartedCluster {
   /** The daemon's effective settings. */
   readonly settings: Settings;
   readonly status: ClusterStatus;
-  readonly token: string;
+  /** `null` while logins are on. */
+  readonly token: string | null;
 }
 
 export interface StartOptions {
@@ -121,6 +126,7 @@ export async function startCluster(
     // An earlier release refuses to take over a cluster with a setting that it does not know. It must do so only if the cache is on.
     shareCache: cluster.shareCache === true ? shareCacheOf(cluster) : undefined,
     notebookDir: cluster.notebookDir?.given,
+    ...(settings.logins !== true && withoutLogins),
     storageBricks: bricksOf(cluster).map((agent) => brickOf(cluster, agent)),
     stallMs: stalls === null ? settings.stallMs : stalls(),
   };
@@ -135,7 +141,7 @@ export async function startCluster(
   // The size can also be changed through the daemon's socket or the inspector.
   if (status.size !== settings.nodes) recordSize(name, status.size);
   progress.end();
-  const token = await readToken(cluster, keyPath(name));
+  const token = settings.logins === true ? null : await readToken(cluster, keyPath(name));
   for (const problem of [...(await storageProblems(cluster)), ...status.waitingFor]) warn(`warning: ${problem}`);
   return { cluster, settings: daemonSettings, status, token };
 }
@@ -143,6 +149,7 @@ export async function startCluster(
 /** Checks the settings' files and the machine, and changes nothing. */
 export async function checkStart(settings: Settings): Promise<void> {
   const access = readMesosAccess({ ...settings, mesos: settings.mesos ?? '' });
+  readOidcClient(settings);
   const { tlsCert, tlsKey } = settings;
   if (!hasOwnCertificate(settings) && tlsCert !== undefined && tlsKey !== undefined) checkCertificate(tlsCert, tlsKey);
   if (settings.mesos !== undefined && settings.masters > 1) {
@@ -189,7 +196,10 @@ function certificateFor({ name, hostNames = [], listen, inspect }: Settings): Pi
 /** Writes the services of the gateway and the daemons, and returns their names. Running services are not restarted. */
 export function addClusterServices(cluster: LocalCluster, runtime: Runtime, settings: Settings): readonly string[] {
   const access = { infraEtcd: infraEtcdOf(cluster, 'gateway'), pool: cluster.pool, signer: routeSignerOf(keyPath(cluster.name)) };
-  const services = clusterServices(runtime, { ...settings, ...access });
+  const loginKeyFile = settings.logins === true ? join(cluster.runDir, 'login-key') : undefined;
+  if (loginKeyFile !== undefined)
+    replaceFile(loginKeyFile, loginKeyOf({ name: cluster.name, keyFile: keyPath(cluster.name) }), { mode: 0o600 });
+  const services = clusterServices(runtime, { ...settings, ...access, loginKeyFile });
   for (const service of services) addService(servicesFolder(cluster), cluster.logDir, service);
   return services.map(({ name }) => name);
 }

@@ -36,7 +36,7 @@ import { openBackup, type RestoreRequest } from '../../backup/open-backup.ts';
 import { requireRoot } from '../../../util/require-root.ts';
 import { exitOnInterrupt } from '../../../util/interrupted.ts';
 import type { Options } from '../../../config/options.ts';
-import { labUrl } from '../../../daemon/lab-url.ts';
+import { labUrl, withToken } from '../../../daemon/lab-url.ts';
 
 /** The settings of `run` that describe the site's own Mesos, network and storage. */
 const siteFlags = /^(mesos.*|containerizer|image|pool|storage.*|stall-ms)$/;
@@ -71,7 +71,7 @@ async function restoreAndStart(job: RestoreJob, options: Options, output: Output
   rmSync(restoreRecordPath(name), { force: true });
   if (status.etcdRestore?.snapshot === null)
     throw new RegentError('REGENT_BACKUP_DAMAGED', `the files are restored, but etcd is empty: ${status.etcdRestore.skipped.join('; ')}`);
-  const jupyterUrl = `${labUrl(settings)}?token=${token}`;
+  const jupyterUrl = withToken(labUrl(settings), token);
   const text = `\nRestored ${describeBackup(backup)}.\n\nJupyter    ${jupyterUrl}\n\nCheck it with ${hint('verify', name)}.`;
   printResult(output, { name, backup, jupyterUrl, token }, text);
 }

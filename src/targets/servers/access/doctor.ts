@@ -11,6 +11,8 @@ import { askControlHost, deployedCluster } from './cluster.ts';
 import { probeFromHere } from './readiness.ts';
 import type { DeployedSelection } from './selection.ts';
 import type { Servers } from './servers.ts';
+import { checkSso } from '../../../provision/checks/sso.ts';
+import type { Settings } from '../../../domain/settings.ts';
 
 export async function examineDeployment(selection: DeployedSelection, { config }: Options, output: Output): Promise<readonly Finding[]> {
   const preflight = await runChecks({
@@ -18,12 +20,19 @@ export async function examineDeployment(selection: DeployedSelection, { config }
       typeof config === 'string' && selection.ssh !== null
         ? runPreflight(config, output)
         : skipped('clocks, ports and packages are not checked', 'Run this on a workstation, with --config FILE.'),
+    sso: () => (typeof config === 'string' && selection.ssh !== null ? checkProvider(readClusterFile(config).settings) : null),
   });
   const running = await examineHosts(selection).catch((cause: unknown): readonly Finding[] => {
     const isExplained = preflight[0]?.status === 'error' || (preflight[0]?.status === 'ok' && hasCode(cause, 'REGENT_NOT_UP'));
     return isExplained ? [] : [{ id: 'hosts', ...failure(cause) }];
   });
   return [...preflight, ...running];
+}
+
+function checkProvider(settings: Settings): Promise<Result | null> {
+  const { hostNames, floatingAddress = 'none', httpsPort, baseUrl } = settings;
+  const host = hostNames?.[0] ?? (floatingAddress === 'none' ? 'your-load-balancer' : floatingAddress);
+  return checkSso(settings, `https://${host}:${httpsPort}${baseUrl}lab`);
 }
 
 async function runPreflight(config: string, output: Output): Promise<Result> {

@@ -22,6 +22,7 @@ import { mesosAgentPort } from '../../../provision/mesos.ts';
 import { openSshView } from '../../verify/ssh-view.ts';
 import { readToken, withStore } from './stored.ts';
 import { runVerification } from '../../../verify/verification.ts';
+import { gatewayTokenOf } from '../../../adapters/store/login-key.ts';
 
 /** `inventory` is the error message if the host did not provide one. */
 type Inventories = readonly { readonly host: Host; readonly inventory: Inventory | string }[];
@@ -48,7 +49,7 @@ export function verifyDeployment(placement: Placement): Promise<Verification> {
         authority: await openAuthority(deployment.name, store),
         etcd: opened.adopt(createEtcdCluster(await openEtcdAuthority(deployment.name, store)), (etcd) => etcd.close()),
         size: (await store.load()).orders.size ?? settings.nodes,
-        token: await readToken(store),
+        token: gatewayTokenOf(settings, await readToken(store)),
         lostAgents: lost.map(({ name }) => name),
       },
     );

@@ -16,7 +16,7 @@ import { engineSettings } from './engines/daemon-settings.ts';
 import { infraEtcdAccess } from './etcd-access.ts';
 import { gatewayPem, publicNames } from './gateway-certificate.ts';
 import { glusterLayout, usesGluster } from './gluster/layout.ts';
-import { highPriority, seeLog } from './support.ts';
+import { highPriority, pickSecrets, seeLog } from './support.ts';
 
 const daemonFlags = new Set(settingSpecs.filter(({ commands }) => commands.includes('run')).map(({ flag }) => flag));
 
@@ -120,6 +120,7 @@ export const daemon: Part = {
           .toSorted(([one], [other]) => one.localeCompare(other)),
       ),
       ...['mesos-secret-file', 'mesos-ca'].map((flag) => secrets[`file/${flag}`] ?? ''),
+      ...Object.values(pickSecrets(secrets, 'file/oidc-secret-file')),
     ];
     return {
       files: [{ path: paths.daemonConfig, content: stringify(values, { sortMapEntries: true, lineWidth: 0 }) }],

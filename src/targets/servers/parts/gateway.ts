@@ -1,5 +1,6 @@
-/** An HTTPS gateway on each control host. It runs under its own account, and has only the public half of the route key. */
+/** An HTTPS gateway on each control host. It runs under its own account, and gets only keys that are derived from the key file. */
 import { join } from 'node:path';
+import { loginKeyOfContent } from '../../../adapters/store/login-key.ts';
 import { signerOfKey } from '../../../adapters/store/route-key.ts';
 import { gatewayProgram } from '../../../provision/gateway.ts';
 import { isControlHost, settingsOf } from '../deployment.ts';
@@ -38,6 +39,9 @@ export const gateway: Part = {
     const { deployment, paths, secrets } = context;
     const { name, ports, pool } = deployment;
     const etcd = etcdOf(context);
+    const key = Buffer.from(secretOf(secrets, 'key-file'), 'base64');
+    const loginKey = { path: join(gatewayFolder(paths), 'login-key'), content: loginKeyOfContent(name, key), mode: gatewayFileMode };
+    const loginKeys = settingsOf(deployment).logins === true ? [loginKey] : [];
     const { command } = gatewayProgram(paths.runtime, {
       ...settingsOf(deployment),
       name,
@@ -46,7 +50,8 @@ export const gateway: Part = {
       tlsCert: gatewayPem(paths),
       tlsKey: gatewayPem(paths),
       infraEtcd: etcd.access,
-      signer: signerOfKey(Buffer.from(secretOf(secrets, 'key-file'), 'base64')),
+      signer: signerOfKey(key),
+      loginKeyFile: loginKeys[0]?.path,
     });
     const commandFile = join(gatewayFolder(paths), 'command');
     const start = script(paths, 'start-gateway', String(ports.gateway), commandFile);
@@ -74,7 +79,7 @@ export const gateway: Part = {
       },
     });
     return {
-      files: [...etcd.files, { path: commandFile, content: `${command.join('\n')}\n`, mode: gatewayFileMode }],
+      files: [...etcd.files, ...loginKeys, { path: commandFile, content: `${command.join('\n')}\n`, mode: gatewayFileMode }],
       units: [{ name: unitName(name, 'gateway'), text, reloadOn: [commandFile, deployment.version] }],
     };
   },

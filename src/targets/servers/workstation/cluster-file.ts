@@ -6,6 +6,7 @@ import { maxHosts } from '../plan/identify.ts';
 import { UsageError } from '../../../domain/errors.ts';
 import { readSettings, type Settings, type SettingSource } from '../../../domain/settings.ts';
 import { parseHostEntry, type HostEntry } from '../../../domain/settings/host-list.ts';
+import { requireCompleteSso } from '../../../domain/settings/topics/logins.ts';
 import { isUrl } from '../../../domain/settings/topics/servers.ts';
 import { sourcesOf } from '../../../config/sources.ts';
 
@@ -92,6 +93,7 @@ export function requireDeployable(file: ClusterFile): void {
       'cannot be combined with storage',
       "Remove the key, and set the caching in the file system's mount options.",
     );
+  requireCompleteSso(settings);
   if (values['tls'] === 'false') refuse(file, 'tls', 'the gateways always use TLS', 'Remove the key.');
   for (const [one, other] of exclusive)
     if (one in values && other in values) refuse(file, other, `cannot be combined with ${one}`, 'Remove one of them.');

@@ -33,7 +33,7 @@ interface Request {
 export interface Deployed {
   readonly session: Session;
   readonly steps: readonly string[];
-  /** Jupyter's URL, including the token. */
+  /** Jupyter's URL, including the token while logins are off. */
   readonly url: string;
   /** The file with the gateways' CA certificate; `null` with the user's own certificate. */
   readonly authority: string | null;
@@ -89,7 +89,7 @@ export function converge(file: ClusterFile, options: Options, output: Output, re
     progress.end();
     const api = new RelayedApi(controlHosts(session).map((host) => session.serverOf(host)));
     const url = new URL((await api.status()).url ?? '');
-    url.searchParams.set('token', (await api.call(getTokens, undefined)).jupyter);
+    if (file.settings.logins !== true) url.searchParams.set('token', (await api.call(getTokens, undefined)).jupyter);
     const { deployment } = rememberDeployment(session.record.deployment, file.settings);
     return { session, steps, url: url.href, authority: saveAuthority(deployment, session.plan.secrets) };
   });

@@ -45,7 +45,11 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
   const { file, record } = request;
   const { name, floatingAddress = 'none', httpsPort, apiPort, meshPort, meshNetwork } = file.settings;
   const paths = hostPaths(name);
-  const release = { formats, etcdMinor: etcdMinorOf(installationRoot) };
+  // A release without logins does not have this format, and so refuses to take over.
+  const release = {
+    formats: { ...formats, ...(file.settings.logins === true && { logins: 1 }) },
+    etcdMinor: etcdMinorOf(installationRoot),
+  };
   requireCompatible(request, release);
   const secrets = readNamedFiles(request);
   const { tag, artifact, ...image } = await chooseImage(request, fromBase64(secrets['file/requirements'] ?? ''));
@@ -79,7 +83,8 @@ export async function resolveTarget(request: TargetRequest): Promise<Target> {
 
 function requireCompatible({ record }: TargetRequest, release: Target['release']): void {
   if (record === null) return;
-  const strategy = chooseStrategy({ id: record.deployment.version, ...record.release }, { id: commandVersion(), ...release }, []);
+  const supported = { id: commandVersion(), ...release, formats: { ...formats, logins: 1 } };
+  const strategy = chooseStrategy({ id: record.deployment.version, ...record.release }, supported, []);
   if (strategy === 'restart' && record.state === 'running')
     throw new RegentError(
       'REGENT_OTHER_VERSION',

@@ -26,6 +26,11 @@ def versions_bytes() -> int:
     return int(_read("versions-size") or DEFAULT_VERSIONS_MIB) << 20
 
 
+def identity_key() -> str:
+    """Empty while logins are off."""
+    return _read("identity-key")
+
+
 def timezone_environment() -> dict[str, str]:
     return {"TZ": zone} if (zone := _read("timezone")) else {}
 

@@ -6,8 +6,8 @@ from urllib.parse import unquote_plus
 from tornado.httputil import HTTPHeaders, HTTPServerRequest
 
 END = re.compile(rb"\r?\n\r?\n")
-# Tornado answers Expect itself.
-NOT_FORWARDED = ("Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Upgrade", "Expect")
+# Tornado answers Expect itself. The gateway's identity header is a credential.
+NOT_FORWARDED = ("Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Upgrade", "Expect", "X-Forwarded-Regent-Identity")
 # The names that jupyter-server-proxy uses.
 PREFIX_HEADERS = ("X-Forwarded-Prefix", "X-Forwarded-Context", "X-ProxyContextPath")
 

@@ -23,6 +23,9 @@ class Batch:
         """Takes versions oldest first."""
         others = self._of_path[version.path]
         for last in [each for each in others.values() if each.is_last_save and each.id < version.id and version.kind == "save"]:
+            # A replaced file does not say who wrote it, but the copy of its save does.
+            if last.blob == version.blob and not version.is_last_save:
+                version = version._replace(author=last.author)
             if last.blob == version.blob or is_repeated(last, others.values()):
                 self._drop(last)
             elif version.is_last_save:

@@ -29,6 +29,7 @@ class Copy(NamedTuple):
     mode: int
     # The id that the content gets as the first checkpoint of a notebook that has none. 0 for other files.
     checkpoint_id: int
+    author: str = ""
 
 
 class _Fingerprint(NamedTuple):
@@ -133,7 +134,8 @@ def _records(log: str) -> Iterator[tuple[Copy, int, int, IO[bytes]]]:
         while True:
             try:
                 fields = json.loads(file.readline(MAX_HEADER_BYTES))
-                copy, size, crc = Copy(*(fields[name] for name in Copy._fields)), int(fields["size"]), fields["crc"]
+                copy = Copy(**{name: fields[name] for name in Copy._fields if name in fields})
+                size, crc = int(fields["size"]), fields["crc"]
             except (ValueError, TypeError, KeyError):
                 return
             if (end := file.tell() + size) > length:

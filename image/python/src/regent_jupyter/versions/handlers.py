@@ -146,6 +146,7 @@ def _model(version: Version, is_same_as_file: bool) -> dict[str, Any]:
         "omittedFiles": version.omitted,
         "isSameAsFile": is_same_as_file,
         "isDeletedOutside": version.is_deleted_outside,
+        **({"author": version.author} if version.author else {}),
     }
 
 

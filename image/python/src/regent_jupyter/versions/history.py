@@ -9,6 +9,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from regent_jupyter.container.author import author
 from regent_jupyter.container.settings import versions_bytes
 from regent_jupyter.container.share import is_outage
 from regent_jupyter.contents.atomic import KeepPrevious, staged_path, sync_path
@@ -71,7 +72,7 @@ class History:
 
         def add(content: bytes) -> None:
             if len(content) < SLACK_BYTES or len(content) < spare_bytes():
-                copy = Copy(self.store.ids.new(), path, modified_s, mode, self.store.ids.new() if is_notebook else 0)
+                copy = Copy(self.store.ids.new(), path, modified_s, mode, self.store.ids.new() if is_notebook else 0, author.get())
                 self.store.copies.add(copy, content)
 
         try:
@@ -109,7 +110,8 @@ class History:
                 if version.blob and version.path == path:
                     found.append(version)
                 elif not version.blob and is_within(path, version.path) and (copy := self.store.trash.find(version, path)):
-                    found.append(version if version.path == path else _deletion(version.id, version.at_ms, path, copy[1]))
+                    inner = _deletion(version.id, version.at_ms, path, copy[1])._replace(author=version.author)
+                    found.append(version if version.path == path else inner)
                     files[version.id] = copy[0]
 
         def is_redundant(save: Version) -> bool:
@@ -163,7 +165,7 @@ class History:
         supersedes = next((copy.modified_s for copy in legacy.versions(self._root, path)), None)
         with self.store.open() as index:
             version = self.store.read_version(self.store.ids.new(), path, "checkpoint", os.path.join(self._root, path))
-            index.change([version._replace(supersedes=supersedes)])
+            index.change([version._replace(supersedes=supersedes, author=author.get())])
         self._changed.set()
         return version
 
@@ -202,7 +204,7 @@ class History:
 
     def _move_to_trash(self, path: str, source: str, status: os.stat_result, omitted: int = 0) -> bool:
         with self.store.open() as index:
-            deletion = _deletion(self.store.ids.new(), now_ms(), path, status)._replace(omitted=omitted)
+            deletion = _deletion(self.store.ids.new(), now_ms(), path, status)._replace(omitted=omitted, author=author.get())
             versions = [each for each in index.versions.values() if not each.deletion and is_within(each.path, path)]
             versions = [each._replace(deletion=deletion.id) for each in versions]
             # On a full share, users delete in order to free space.

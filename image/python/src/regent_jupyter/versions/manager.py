@@ -8,7 +8,7 @@ import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, cast, override
@@ -67,7 +67,7 @@ class VersionedContentsManager(AtomicContentsManager):
         return cast(VersionCheckpoints, self.checkpoints)
 
     async def in_history_thread[T](self, work: Callable[..., T], *args: Any) -> T:
-        return await asyncio.get_running_loop().run_in_executor(self._history_threads, work, *args)
+        return await asyncio.get_running_loop().run_in_executor(self._history_threads, copy_context().run, partial(work, *args))
 
     def os_path(self, path: str) -> str:
         return self._get_os_path(path)

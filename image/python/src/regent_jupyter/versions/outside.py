@@ -46,7 +46,7 @@ def deletions(root: str, top: str, versions: Iterable[Version]) -> list[Version]
         return path != "" and (names := names_in(folder)) is not None and name not in names
 
     newest = {each.path: each for each in sorted(versions) if each.blob and not each.deletion and is_within(each.path, top)}
-    files = sorted(each._replace(kind="deleted") for each in newest.values() if is_missing(each.path))
+    files = sorted(each._replace(kind="deleted", author="") for each in newest.values() if is_missing(each.path))
     folders: dict[str, Version] = {}
     for file in files:
         folder = file.path

@@ -282,6 +282,7 @@ class Store:
             blob, stored = self.objects.write(content)
             at_ms, size = time_of_id(copy.id), len(content)
             version = Version(copy.id, at_ms, copy.path, "save", copy.modified_s, size, copy.mode, blob=blob, stored=stored)
+            version = version._replace(author=copy.author)
             yield version._replace(is_last_save=True)
             if copy.checkpoint_id:
                 yield version._replace(id=copy.checkpoint_id, kind="checkpoint")

@@ -29,6 +29,8 @@ class Version(NamedTuple):
     supersedes: float | None = None
     # Marks the content that Jupyter saved last. It is listed only once another program has changed or removed the file.
     is_last_save: bool = False
+    # With logins, who saved this content, made the checkpoint or deleted the file. Empty if that is unknown.
+    author: str = ""
 
     @property
     def is_deleted_outside(self) -> bool:

@@ -12,7 +12,6 @@ from jupyter_server.utils import url_path_join
 from tornado.routing import PathMatches, Rule
 
 from ..link import Json, connect_locally
-from .authorizer import HoldingAuthorizer
 from .connection import Connection
 from .kernels import KernelsManager
 from .registry import registry
@@ -23,7 +22,6 @@ RETRY_S = 1
 
 CONFIG = {
     "ServerApp": {
-        "authorizer_class": HoldingAuthorizer,
         "kernel_manager_class": KernelsManager,
         "session_manager_class": SessionsManager,
         "kernel_websocket_connection_class": Connection,

@@ -85,6 +85,7 @@ def main():
     from regent_acceptor import Acceptor
     from regent_dashboards import handler as dashboards
     from regent_jupyter.container import name_cache
+    from regent_jupyter.logins import setup as logins
     from regent_jupyter.server import visibility
     from regent_jupyter.jobs import handlers as jobs_handlers
     from regent_kernels.server import setup
@@ -105,11 +106,12 @@ def main():
 
         def init_server_extensions(self):
             self.update_config(Config(setup.CONFIG | lab_page.server_config()))
+            self.update_config(Config(logins.CONFIG))
             super().init_server_extensions()
 
         def init_httpserver(self):
             self._http_server = regent_login.TrackingServer(
-                self.web_app, xheaders=self.trust_xheaders, max_body_size=self.max_body_size, max_buffer_size=self.max_buffer_size
+                logins.install(self), xheaders=self.trust_xheaders, max_body_size=self.max_body_size, max_buffer_size=self.max_buffer_size
             )
             self.io_loop.add_callback(self._stand_by)
 

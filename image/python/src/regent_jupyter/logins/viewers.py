@@ -1,0 +1,129 @@
+"""
+Everything that a viewer may request. A rule names both the path and the exact handler, so neither another spelling of a path nor a route
+that an extension puts in its place can pass. Earlier versions are closed: they may have been saved through a link that is gone.
+"""
+
+import json
+import os
+import re
+from typing import Any, NamedTuple, override
+from urllib.parse import unquote
+
+from jupyter_server.base import handlers as base
+from jupyter_server.services.api.handlers import APIStatusHandler, IdentityHandler
+from jupyter_server.services.contents.handlers import CheckpointsHandler, ContentsHandler
+from jupyter_server.services.events.handlers import SubscribeWebsocket
+from jupyterlab_server.handlers import LabHandler
+from jupyterlab_server.settings_handler import SettingsHandler
+from jupyterlab_server.themes_handler import ThemesHandler
+from jupyterlab_server.translations_handler import TranslationsHandler
+from jupyterlab_server.workspaces_handler import WorkspacesHandler
+from tornado.httputil import HTTPServerRequest
+from tornado.web import HTTPError, RequestHandler, authenticated
+
+from regent_jupyter.outputs.handlers import OutputsHandler
+from regent_jupyter.server.status import StatusHandler
+
+MAX_BODY_BYTES = 1 << 20
+# JupyterLab asks for these lists at its start. A real kernelspec may come from /shared/home, and hold secrets in its environment.
+EMPTY_LISTS = {
+    "api/kernels": [],
+    "api/nbconvert": {},
+    "api/sessions": [],
+    "api/terminals": [],
+    "lsp/status": {"version": 2, "sessions": {}, "specs": {}},
+    "api/kernelspecs": {
+        "default": "none",
+        "kernelspecs": {"none": {"name": "none", "resources": {}, "spec": {"display_name": "No Kernel", "language": "", "argv": []}}},
+    },
+}
+
+
+def is_visible(root: str, path: str) -> bool:
+    """False if a link leads out of the root, as one to /shared/home does, or to a hidden file."""
+    try:
+        relative = os.path.relpath(os.path.realpath(os.path.join(root, path.strip("/"))), os.path.realpath(root))
+    except (OSError, ValueError):
+        return False
+    # Jupyter resolves ".." before it follows links, so the path itself must have none.
+    return "/." not in f"/{path}" and (relative == "." or "/." not in f"/{relative}")
+
+
+class FixedHandler(base.APIHandler):
+    @override
+    def initialize(self, body: object) -> None:
+        self._body = body
+
+    @override
+    @authenticated
+    def get(self) -> None:
+        self.finish(json.dumps(self._body))
+
+
+class ReadOnlyContentsHandler(ContentsHandler):
+    """JupyterLab neither saves nor checkpoints a file that is not writable."""
+
+    @override
+    def _finish_model(self, model: Any, location: bool = True) -> None:
+        for each in [model, *((model.get("content") or []) if model["type"] == "directory" else [])]:
+            each["writable"] = False
+        super()._finish_model(model, location)
+
+
+class VisibleOutputsHandler(OutputsHandler):
+    @override
+    def get_json_body(self) -> dict[str, Any] | None:
+        body = super().get_json_body()
+        root, path = self.contents_manager.root_dir, body.get("path") if isinstance(body, dict) else None
+        if not (body and isinstance(path, str) and is_visible(root, path) and os.path.isfile(os.path.join(root, path.strip("/")))):
+            raise HTTPError(403)
+        return body | {"elsewhere": False}
+
+
+class Rule(NamedTuple):
+    methods: str
+    # Matches the decoded path below the base URL. The group `file` is a path in the root folder.
+    pattern: str
+    handler: type[RequestHandler]
+    substitute: type[RequestHandler] | None = None
+
+
+# These cannot name a parent folder or an absolute path.
+_NAME = r"[\w@-][\w@.~-]*"
+_ASSET = rf"{_NAME}(/{_NAME})*"
+RULES = (
+    Rule("GET", "", base.RedirectWithParams),
+    Rule("GET", "lab/", base.TrailingSlashHandler),
+    Rule("GET", "(lab|doc)(/.*)?", LabHandler),
+    Rule("GET HEAD", f"(static|lab/extensions)/{_ASSET}", base.FileFindHandler),
+    Rule("GET", f"lab/api/themes/{_ASSET}", ThemesHandler),
+    Rule("GET", f"lab/api/settings(/({_ASSET}:{_NAME})?)?", SettingsHandler),
+    Rule("GET", r"lab/api/translations(/[\w-]*)?", TranslationsHandler),
+    Rule("GET", r"lab/api/workspaces(/[\w-]*)?", WorkspacesHandler),
+    # The viewer's own layout, under the few names that JupyterLab chooses itself.
+    Rule("PUT", "lab/api/workspaces/(default|auto-[A-Za-z0-9])", WorkspacesHandler),
+    Rule("GET", "api", base.APIVersionHandler),
+    Rule("GET", "api/me", IdentityHandler),
+    Rule("GET", "api/status", APIStatusHandler),
+    Rule("GET", "api/events/subscribe", SubscribeWebsocket),
+    Rule("GET", "api/contents(?P<file>.*)/checkpoints", CheckpointsHandler),
+    Rule("GET", "api/contents(?P<file>.*)", ContentsHandler, ReadOnlyContentsHandler),
+    Rule("GET HEAD", "files/(?P<file>.*)", base.AuthenticatedFileHandler),
+    Rule("GET", "api/regent/status", StatusHandler),
+    Rule("POST", "api/regent/outputs/follow", OutputsHandler, VisibleOutputsHandler),
+)
+
+
+def handler_for(request: HTTPServerRequest, route: str, handler: object, root: str) -> type[RequestHandler] | None:
+    """`route` is the path below the base URL, and `handler` the class that Jupyter has chosen for it. None refuses the request."""
+    length = request.headers.get("Content-Length", "0")
+    if "Transfer-Encoding" in request.headers or not length.isdecimal() or int(length) > MAX_BODY_BYTES:
+        return None
+    for rule in RULES:
+        if (
+            rule.handler is handler
+            and request.method in rule.methods.split()
+            and (match := re.fullmatch(rule.pattern, unquote(route), re.S))
+        ):
+            return (rule.substitute or rule.handler) if all(is_visible(root, file) for file in match.groupdict().values()) else None
+    return None

@@ -1,0 +1,142 @@
+/**
+ * The keys under `logins/` in the infra etcd, all sealed with the login key. Gateways and the daemon change `accounts` by compare-and-swap.
+ * Each gateway reports under `gateways/` which accounts it enforces, and leaves its events for the daemon under `events/`.
+ */
+import { RegentError, errorMessageOf } from '../../domain/errors.ts';
+import type { RegentEvent } from '../../domain/events/catalog.ts';
+import { noLogins, type Logins } from '../../domain/logins/state.ts';
+import { digestOf, seal, unseal } from '../../protocols/sealed-json.ts';
+import { followPrefix } from './etcd-follow.ts';
+import type { EtcdJsonClient } from './etcd-json.ts';
+
+/** It has no lease: a gateway that is cut off from the infra etcd goes on serving, and a removal must be able to name it. */
+export interface GatewayRecord {
+  /** `HOSTNAME:PORT` */
+  readonly name: string;
+  readonly host: string;
+  readonly bootId: string;
+  readonly pid: number;
+  /** The `version` of the accounts that it enforces; `null` if it has none. */
+  readonly version: string | null;
+}
+
+export interface LoginSnapshot {
+  /** `null` if the key is missing or unreadable. */
+  readonly logins: Logins | null;
+  readonly version: string | null;
+  /** By gateway id. */
+  readonly gateways: ReadonlyMap<string, GatewayRecord>;
+}
+
+/** Below etcd's limit for a request. */
+const maxBytes = 1024 * 1024;
+const retryMs = 500;
+
+const loginsPrefix = (clusterName: string): string => `/regent/${clusterName}/logins/`;
+export const accountsKey = (clusterName: string): string => `${loginsPrefix(clusterName)}accounts`;
+
+export class LoginStore {
+  readonly #etcd: EtcdJsonClient;
+  readonly #prefix: string;
+  readonly #accounts: string;
+  readonly #key: string;
+
+  constructor(etcd: EtcdJsonClient, clusterName: string, loginKey: string) {
+    this.#etcd = etcd;
+    this.#prefix = loginsPrefix(clusterName);
+    this.#accounts = accountsKey(clusterName);
+    this.#key = loginKey;
+  }
+
+  /**
+   * Applies a change, which runs again if another writer came first. Resolves to the new state.
+   *
+   * @throws {RegentError} an error of `change`, `REGENT_STORE_UNREACHABLE`, `REGENT_STORE_CORRUPT` or `REGENT_NOT_NOW`
+   */
+  async update(change: (logins: Logins) => Logins): Promise<Logins> {
+    const key = this.#accounts;
+    for (;;) {
+      const stored = await this.#etcd.get(key).catch(unreachable);
+      const before = stored === null ? noLogins : this.#open(stored.value);
+      if (before === null)
+        throw new RegentError('REGENT_STORE_CORRUPT', `${key} in the infra etcd is damaged, or was written by a newer release`, {
+          next: 'Restore its previous value. Or delete the key, restart the daemon, and add the users again.',
+        });
+      const after = change(before);
+      if (JSON.stringify(after) === JSON.stringify(before)) return after;
+      const value = seal(this.#key, 'accounts', after);
+      if (value.length > maxBytes && after.accounts.length >= before.accounts.length && value.length > (stored?.value.length ?? 0))
+        throw new RegentError('REGENT_NOT_NOW', 'there is no room for more accounts or tokens', { next: 'Remove unused accounts.' });
+      const unchanged = stored === null ? { key, absent: true as const } : { key, modRevision: stored.modRevision };
+      if ((await this.#etcd.transaction([unchanged], [{ put: key, value }]).catch(unreachable)) !== null) return after;
+    }
+  }
+
+  async snapshot(): Promise<LoginSnapshot> {
+    const { keys } = await this.#etcd.list(this.#prefix).catch(unreachable);
+    return this.#snapshotOf(new Map(keys.map(({ key, value }) => [key, value])));
+  }
+
+  /** Reports the current snapshot, and every later one. */
+  follow(onSnapshot: (snapshot: LoginSnapshot) => void, onFailure: (reason: string) => void): { stop(): void } {
+    let values = new Map<string, string>();
+    return followPrefix(this.#etcd, this.#prefix, {
+      onList: (keys) => onSnapshot(this.#snapshotOf((values = new Map(keys.map(({ key, value }) => [key, value]))))),
+      onEvents: (events) => {
+        const relevant = events.filter(({ key }) => !key.startsWith(`${this.#prefix}events/`));
+        for (const { type, key, value } of relevant) void (type === 'put' ? values.set(key, value) : values.delete(key));
+        if (relevant.length > 0) onSnapshot(this.#snapshotOf(values));
+      },
+      onFailure: (reason) => (onFailure(reason), retryMs),
+    });
+  }
+
+  putGateway(id: string, record: GatewayRecord): Promise<void> {
+    return this.#etcd.put(`${this.#prefix}gateways/${id}`, seal(this.#key, 'gateway', record));
+  }
+
+  async deleteGateway(id: string): Promise<void> {
+    await this.#etcd.delete(`${this.#prefix}gateways/${id}`).catch(unreachable);
+  }
+
+  putEvent(slot: string, event: RegentEvent): Promise<void> {
+    return this.#etcd.put(`${this.#prefix}events/${slot}`, seal(this.#key, 'event', event));
+  }
+
+  /** Reports and deletes the gateways' events. One may be reported twice. */
+  takeEvents(onEvent: (event: RegentEvent) => void): { stop(): void } {
+    const take = (entries: readonly { readonly key: string; readonly value: string }[]): void => {
+      for (const { key, value } of entries) {
+        const event = unseal<RegentEvent>(this.#key, 'event', value);
+        if (event !== null) onEvent(event);
+        this.#etcd.delete(key).catch(() => undefined);
+      }
+    };
+    return followPrefix(this.#etcd, `${this.#prefix}events/`, {
+      onList: (keys) => take(keys.toSorted((one, other) => Number(one.modRevision) - Number(other.modRevision))),
+      onEvents: (events) => take(events.filter(({ type }) => type === 'put')),
+      onFailure: () => retryMs,
+    });
+  }
+
+  #open(sealed: string): Logins | null {
+    const logins = unseal<Logins>(this.#key, 'accounts', sealed);
+    return logins?.format === noLogins.format ? logins : null;
+  }
+
+  #snapshotOf(values: ReadonlyMap<string, string>): LoginSnapshot {
+    const sealed = values.get(this.#accounts);
+    const folder = `${this.#prefix}gateways/`;
+    const gateways = [...values].flatMap(([key, value]) => {
+      const record = key.startsWith(folder) ? unseal<GatewayRecord>(this.#key, 'gateway', value) : null;
+      return record === null ? [] : [[key.slice(folder.length), record] as const];
+    });
+    const [logins, version] = sealed === undefined ? [null, null] : [this.#open(sealed), digestOf(sealed)];
+    return { logins, version, gateways: new Map(gateways) };
+  }
+}
+
+function unreachable(cause: unknown): never {
+  if (cause instanceof RegentError) throw cause;
+  throw new RegentError('REGENT_STORE_UNREACHABLE', `cannot reach the accounts in the infra etcd: ${errorMessageOf(cause)}`, { cause });
+}

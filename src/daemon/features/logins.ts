@@ -1,0 +1,134 @@
+/** Publishes the login settings to the gateways, logs their events, and serves the API for users. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { digestOf, randomSecret } from '../../adapters/store/login-key.ts';
+import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole, type User } from '../../api/routes/users.ts';
+import { UsageError, errorMessageOf } from '../../domain/errors.ts';
+import { createEvent } from '../../domain/events/catalog.ts';
+import * as changes from '../../domain/logins/changes.ts';
+import { findAccount, roleOf, type Account, type Logins } from '../../domain/logins/state.ts';
+import type { DaemonContext } from '../context.ts';
+
+type Context = Pick<DaemonContext, 'accounts' | 'api' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'tokens'> & {
+  readonly settings: Pick<DaemonContext['settings'], 'logins'>;
+};
+
+const defaultLinkMs = 3 * 86_400_000;
+const retryMs = 1_000;
+
+export function logins(daemon: Context): void {
+  const { accounts, settings, tokens, emit, onActive, onStop, extendStatus } = daemon;
+  async function persist(work: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      try {
+        return void (await work());
+      } catch (error) {
+        emit(createEvent('store.write_failed', { record: 'login settings', reason: errorMessageOf(error) }));
+        await delay(retryMs, undefined, { ref: false });
+      }
+    }
+  }
+
+  const isOn = settings.logins === true;
+  /** A token that was known on one side of the switch must give no access on the other, whether to a removed editor or to a viewer. */
+  async function applySwitch(): Promise<void> {
+    // An update reports damaged accounts before any rotation. While logins are off, they do not matter.
+    const stored = isOn ? await accounts.store.update((all) => all) : (await accounts.store.snapshot()).logins;
+    const wasOn = stored?.config != null;
+    if (wasOn !== isOn) await tokens.rotate();
+    if (wasOn || isOn) await accounts.change();
+    if (wasOn !== isOn) emit(createEvent('token.rotated', {}));
+  }
+
+  serveUsers(daemon);
+  if (isOn) extendStatus(() => ({ hasLogins: true }));
+  onActive(async () => {
+    await persist(applySwitch);
+    if (!isOn) return;
+    tokens.onUpdate(() => void persist(() => accounts.change()));
+    const events = accounts.store.takeEvents(emit);
+    onStop(() => events.stop());
+  });
+}
+
+function describe(all: Logins, account: Account): User {
+  return {
+    name: account.name,
+    role: roleOf(all, account),
+    hasPassword: account.passwordHash !== null,
+    hasSso: account.sso !== null,
+    isInvited: Date.now() < (account.invitation?.expiresMs ?? 0),
+    tokens: account.tokens.flatMap(({ name, role, expiresMs }) => (Date.now() < expiresMs ? { name, role, expiresAtMs: expiresMs } : [])),
+  };
+}
+
+function serveUsers({ api, accounts, settings, emit, status }: Context): void {
+  function requireLogins(): void {
+    if (settings.logins !== true)
+      throw new UsageError('logins are off', { next: 'Set logins and restart the cluster: down and up --logins, or deploy.' });
+  }
+
+  function invite(lifetimeMs = defaultLinkMs): { stored: Account['invitation']; shown: { url: string; expiresAtMs: number } } {
+    const [code, expiresMs] = [randomSecret(), Date.now() + lifetimeMs];
+    const url = new URL(`login/invitation?code=${code}`, status().url).href;
+    return { stored: { digest: digestOf(code), expiresMs }, shown: { url, expiresAtMs: expiresMs } };
+  }
+
+  async function change(given: string, what: string, detail: string | null, apply: (all: Logins, name: string) => Logins) {
+    requireLogins();
+    const name = changes.requireName(given);
+    const all = await accounts.change((current) => apply(current, name));
+    emit(createEvent('user.changed', { user: name, change: what, detail }));
+    const account = findAccount(all, name);
+    return { name, user: account && describe(all, account), unconfirmed: await accounts.unconfirmed() };
+  }
+
+  api.handle(listUsers, async () => {
+    requireLogins();
+    const all = await accounts.change();
+    return { users: all.accounts.map((account) => describe(all, account)), removed: all.removed.map(({ name }) => name) };
+  });
+
+  api.handle(addUser, async ({ name: given, role, lifetimeMs }) => {
+    const { stored, shown } = invite(lifetimeMs);
+    const { user, unconfirmed } = await change(given, 'added', role, (all, name) =>
+      changes.addUser(all, name, role, stored, randomSecret()),
+    );
+    return { user: user as User, invitation: shown, unconfirmed };
+  });
+
+  api.handle(setUserRole, async ({ name: given, role }) => {
+    const { user, unconfirmed } = await change(given, 'role set', role, (all, name) => changes.setRole(all, name, role));
+    return { user: user as User, unconfirmed };
+  });
+
+  api.handle(resetUser, async ({ name: given, lifetimeMs }) => {
+    const { stored, shown } = invite(lifetimeMs);
+    let isLocal = false;
+    const { user, unconfirmed } = await change(given, 'reset', null, (all, name) => {
+      isLocal = findAccount(all, name)?.isLocal === true;
+      return changes.resetUser(all, name, stored, randomSecret());
+    });
+    return { user: user as User, invitation: isLocal ? shown : null, unconfirmed };
+  });
+
+  api.handle(removeUser, async ({ name: given }) => {
+    let hadAccount = false;
+    const { name: removed, unconfirmed } = await change(given, 'removed', null, (all, name) => {
+      hadAccount = findAccount(all, name) !== undefined;
+      return changes.removeUser(all, name);
+    });
+    const kernels = status().containers.flatMap(({ name, kernels: own = [] }) => own.map((kernel) => ({ ...kernel, container: name })));
+    return { removed, hadAccount, unconfirmed, kernels };
+  });
+
+  api.handle(forgetGateway, async ({ gateway }) => {
+    requireLogins();
+    const records = [...(await accounts.store.snapshot()).gateways];
+    if (!records.some(([, { name }]) => name === gateway))
+      throw new UsageError(`there is no gateway ${JSON.stringify(gateway)}`, {
+        next: `Known gateways: ${records.map(([, { name }]) => name).join(', ') || 'none'}.`,
+      });
+    for (const [id, { name }] of records) if (name === gateway) await accounts.store.deleteGateway(id);
+    return { forgotten: gateway };
+  });
+}

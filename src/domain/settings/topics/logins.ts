@@ -1,0 +1,34 @@
+import { UsageError } from '../../errors.ts';
+import { isRule } from '../../logins/allow-list.ts';
+import { setting, topic } from '../spec.ts';
+import { anyText, listOf, matching, onOff, path } from '../values.ts';
+
+const commands = ['up', 'run'] as const;
+/** Plain HTTP is safe only on loopback. With the URL of the discovery document, openid-client would not check the issuer. */
+const issuerUrl = matching(
+  /^(https:\/\/[^\s/?#@]+|http:\/\/(localhost|127\.0\.0\.1)(:\d+)?)(\/[^\s?#]*)?$/,
+  (text) => URL.canParse(text) && !text.includes('/.well-known/'),
+);
+const rules = { ...listOf(isRule), placeholder: 'RULES', allowed: 'EMAIL, @DOMAIN or group:NAME' };
+
+export const loginSettings = topic('Logins:', [
+  // It has no default, because an earlier release refuses to take over a cluster with a setting that it does not know.
+  setting('logins', onOff, { help: 'users log in, instead of sharing the token', commands: [...commands, 'gateway'] }),
+  setting('oidcIssuer', issuerUrl, { help: 'OpenID Connect issuer', placeholder: 'URL', allowed: 'an HTTPS URL', commands }),
+  setting('oidcClientId', anyText, { help: 'client id at that provider', commands }),
+  setting('oidcSecretFile', path(), { help: 'its client secret (mode 0600)', commands }),
+  setting('oidcEditors', rules, { help: 'who signs on as an editor', commands }),
+  setting('oidcViewers', rules, { help: 'who signs on as a viewer', commands }),
+]);
+
+export type LoginSettings = { readonly [S in (typeof loginSettings)[number] as S['key']]?: S['fallback'] };
+
+export const withoutLogins: LoginSettings = Object.fromEntries(loginSettings.map(({ key }) => [key, undefined]));
+
+/** @throws {UsageError} if single sign-on is configured only in part */
+export function requireCompleteSso(settings: LoginSettings): void {
+  if (settings.logins === false || !loginSettings.some(({ key }) => key !== 'logins' && settings[key] !== undefined)) return;
+  const missing = loginSettings.filter(({ key, isList }) => isList !== true && settings[key] === undefined).map(({ flag }) => flag);
+  if (missing.length > 0)
+    throw new UsageError(`single sign-on also needs ${missing.join(', ')}`, { next: 'Set them, or remove the oidc settings.' });
+}

@@ -1,0 +1,69 @@
+/** Finds a request's credentials, and removes them before it reaches Jupyter, where an editor's code could copy them. */
+import type { IncomingMessage } from 'node:http';
+import { tokenPrefix } from '../../protocols/login-keys.ts';
+import { deriveKey, seal, unseal } from '../../protocols/sealed-json.ts';
+
+/** Browsers send a hostname's cookies to all of its ports, so the cookies of other clusters are removed too. */
+const cookiePrefix = 'regent-login-';
+const inHeader = new RegExp(`^(?:token|bearer)\\s+(${tokenPrefix}.*)$`, 'i');
+const inQuery = `token=${tokenPrefix}`;
+
+function splitQuery(url: string): readonly [path: string, parameters: readonly string[]] {
+  const at = url.indexOf('?');
+  return at < 0 ? [url, []] : [url.slice(0, at), url.slice(at + 1).split('&')];
+}
+
+/** A personal or the operator's token, from where Jupyter's clients put theirs. */
+export function tokenOf({ headers, url = '' }: IncomingMessage): string | undefined {
+  const parameter = splitQuery(url)[1].find((each) => each.startsWith(inQuery));
+  return inHeader.exec(headers.authorization ?? '')?.[1] ?? parameter?.slice('token='.length);
+}
+
+export function urlWithout(url: string, parameterStart = inQuery): string {
+  if (!url.includes(parameterStart)) return url;
+  const [path, parameters] = splitQuery(url);
+  const kept = parameters.filter((each) => !each.startsWith(parameterStart));
+  return kept.length === 0 ? path : `${path}?${kept.join('&')}`;
+}
+
+/** @param headers alternating names and values */
+export function withoutCredentials(headers: readonly string[]): string[] {
+  const kept: string[] = [];
+  for (let k = 0; k < headers.length; k += 2) {
+    const [name = '', value = ''] = [headers[k], headers[k + 1]];
+    const kind = name.toLowerCase();
+    if (kind === 'cookie') {
+      const others = value.split(/\s*;\s*/).filter((pair) => !pair.startsWith(cookiePrefix));
+      if (others.length > 0) kept.push(name, others.join('; '));
+    } else if (kind !== 'authorization' || !inHeader.test(value)) kept.push(name, kind === 'referer' ? urlWithout(value) : value);
+  }
+  return kept;
+}
+
+/** A cookie whose value is sealed, and which expires on the server too. */
+export class SealedCookie<T extends { readonly expiresMs: number }> {
+  readonly #key: string;
+  readonly #purpose: string;
+  readonly #name: string;
+  readonly #sameSite: string;
+
+  constructor(loginKey: string, purpose: string, sameSite: 'Strict' | 'Lax' = 'Strict') {
+    this.#key = loginKey;
+    this.#purpose = purpose;
+    this.#name = `${cookiePrefix}${purpose}-${deriveKey(loginKey, 'cookie name').slice(0, 8)}`;
+    this.#sameSite = sameSite;
+  }
+
+  read({ headers }: IncomingMessage): T | null {
+    const pair = headers.cookie?.split(/\s*;\s*/).findLast((each) => each.startsWith(`${this.#name}=`));
+    const value = pair === undefined ? null : unseal<T>(this.#key, this.#purpose, pair.slice(this.#name.length + 1));
+    return value !== null && Date.now() < value.expiresMs ? value : null;
+  }
+
+  /** The value of a `Set-Cookie` header. `null` deletes the cookie. */
+  header(value: T | null, path: string, isSecure: boolean): string {
+    const [text, seconds] = value === null ? ['', 0] : [seal(this.#key, this.#purpose, value), (value.expiresMs - Date.now()) / 1_000];
+    const attributes = `Path=${path}; Max-Age=${Math.round(seconds)}; HttpOnly; SameSite=${this.#sameSite}${isSecure ? '; Secure' : ''}`;
+    return `${this.#name}=${text}; ${attributes}`;
+  }
+}

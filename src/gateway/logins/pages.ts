@@ -1,0 +1,92 @@
+/** The gateway's own pages. They have no script, and load nothing from Jupyter. */
+import type { PersonalToken, Role } from '../../domain/logins/state.ts';
+import { minPasswordLength } from './passwords.ts';
+
+export const maxTokenDays = 365;
+
+export class Html {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+type Part = Html | string | number | false | undefined | readonly Html[];
+
+/** Escapes every value that is not itself a result of this tag. */
+function markup(literals: TemplateStringsArray, ...parts: readonly Part[]): Html {
+  const render = (part: Part): string => {
+    if (part instanceof Html) return part.text;
+    if (typeof part === 'object') return part.map(render).join('');
+    return part === false ? '' : String(part ?? '').replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  };
+  return new Html(literals.map((literal, k) => literal + render(parts[k])).join(''));
+}
+
+const style = markup`:root{color-scheme:light dark;font:1rem/1.5 system-ui,sans-serif}main{max-width:30rem;margin:3rem auto;padding:0 1rem}
+label{display:block;margin:1rem 0}input,select{display:block;box-sizing:border-box;width:100%}
+input,select,button{font:inherit;padding:.4rem}
+table{width:100%;text-align:left}code{overflow-wrap:anywhere}[role=alert]{border-left:.25rem solid #c00;padding-left:.75rem}`;
+
+function page(title: string, problem: string | undefined, content: Html): Html {
+  return markup`<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
+<title>${title} · Jupyter</title><link rel="icon" href="data:,"><style>${style}</style>
+<main><h1>${title}</h1>${problem !== undefined && markup`<p role="alert">${problem}</p>`}${content}</main></html>`;
+}
+
+interface LoginForm {
+  readonly baseUrl: string;
+  readonly next: string;
+  readonly hasSso: boolean;
+  /** After a link from another site, the browser withholds the session cookie for one request. */
+  readonly isFromOtherSite: boolean;
+}
+
+export function loginPage({ baseUrl, next, hasSso, isFromOtherSite }: LoginForm, problem?: string): Html {
+  const query = `?next=${encodeURIComponent(next)}`;
+  const content = markup`${isFromOtherSite && markup`<p><a href="${next}">Continue, if you are already logged in</a></p>`}
+${hasSso && markup`<p><a href="${baseUrl}login/sso${query}">Log in with single sign-on</a></p>`}
+<form method="post" action="${baseUrl}login${query}">
+<label>Name <input name="name" autocomplete="username" autocapitalize="none" spellcheck="false" required></label>
+<label>Password <input name="password" type="password" autocomplete="current-password" required></label>
+<button>Log in</button></form>`;
+  return page('Log in', problem, content);
+}
+
+export function invitationPage(name: string, problem?: string): Html {
+  const content = markup`<form method="post"><label>Name <input name="name" value="${name}" autocomplete="username" readonly></label>
+<label>Password (at least ${minPasswordLength} characters)
+<input name="password" type="password" autocomplete="new-password" minlength="${minPasswordLength}" required></label>
+<button>Set password</button></form>`;
+  return page('Set your password', problem, content);
+}
+
+export function problemPage(baseUrl: string, problem: string): Html {
+  return page('Cannot continue', problem, markup`<p><a href="${baseUrl}login">Go to the login page</a></p>`);
+}
+
+interface AccountView {
+  readonly baseUrl: string;
+  readonly name: string;
+  readonly role: Role;
+  readonly tokens: readonly PersonalToken[];
+  readonly newToken?: string | undefined;
+}
+
+export function accountPage({ baseUrl, name, role, tokens, newToken }: AccountView, problem?: string): Html {
+  const rows = tokens.map(
+    (token) => markup`<tr><td>${token.name}<td>${role === 'editor' ? token.role : role}
+<td>${new Date(token.expiresMs).toISOString().slice(0, 10)}
+<td><button name="revoke" value="${token.name}" aria-label="Revoke ${token.name}">Revoke</button>`,
+  );
+  const table = markup`<form method="post"><table><tr><th>Name<th>Role<th>Expires<th>Action${rows}</table></form>`;
+  const content = markup`<p>You are <strong>${name}</strong> (${role}).
+<a href="${baseUrl}lab">Open JupyterLab</a> · <a href="${baseUrl}logout">Log out</a></p><h2>Personal tokens</h2>
+${newToken !== undefined && markup`<p role="status">Copy your new token now. It is not shown again: <code>${newToken}</code></p>`}
+${rows.length > 0 && table}<form method="post"><label>Token name <input name="name" maxlength="64" required></label>
+<label>Days until it expires <input name="days" type="number" min="1" max="${maxTokenDays}" value="30" required></label>
+<label>Role <select name="role">${role === 'editor' && markup`<option>editor`}<option>viewer</select></label>
+<button>Create token</button></form>`;
+  return page('Account', problem, content);
+}
