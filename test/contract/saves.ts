@@ -26,7 +26,9 @@ export function saveCases({ share, api, inside, failOver }: Server): void {
     api('PUT', url(name), { type: 'file', format: 'text', content, chunk });
   const asUser = (script: string): string =>
     inside(`chpst -u regent:regent sh -ec 'mkdir -p /shared/notebooks/saves; cd /shared/notebooks/saves; ${script}'`);
-  const stagedSaves = (): string[] => (existsSync(staging) ? readdirSync(staging).filter((name) => !/^(upload|replaced)-/.test(name)) : []);
+  // A save onto another file system leaves a record of that folder, until the next server has swept it.
+  const isRecord = (name: string): boolean => /^(upload|replaced|\.~save-\w+-folder)-/.test(name);
+  const stagedSaves = (): string[] => (existsSync(staging) ? readdirSync(staging).filter((name) => !isRecord(name)) : []);
 
   const writers: Record<string, { readonly file: RegExp; readonly write: (text: string) => Promise<unknown> }> = {
     'a text file': { file: /saves\/a\.py$/, write: (text) => save('a.py', text) },
