@@ -51,13 +51,14 @@ const hostFaults: readonly Fault[] = [
   { name: '20 ms delay', inject: ({ site }) => site.network.setDelay(20), revert: ({ site }) => site.network.setDelay(0) },
 ];
 
-/** A brick's restart and each kind of partition, on three seeds. */
+/** Each fault that affects the share, once for each of three seeds. */
 export const storageFaults: Scenario = {
   checksFiles: true,
   async run(stage) {
     const { site, cluster, user, log } = stage;
     const faults: readonly Fault[] = [
       { name: 'kill the brick', inject: signal('KILL', 'glusterd') },
+      { name: 'kill the storage client', inject: signal('KILL', 'share') },
       ...hostFaults.filter(({ name }) => name.startsWith('partition')),
     ];
     for (const seed of [stage.seed, stage.seed + 1, stage.seed + 2]) {

@@ -70,3 +70,14 @@ async def test_a_failed_lookup_does_not_make_an_operation_replace_an_existing_fi
         assert file.read_text() == "work", number
         if len(lookups) < number:
             break
+
+
+@pytest.mark.parametrize("path", ["a.txt", "folder/a.txt"])
+async def test_a_file_is_not_reported_as_missing_while_the_share_is_unmounted(notebooks, path):
+    manager = AtomicContentsManager(root_dir=str(notebooks))
+    with pytest.raises(HTTPError) as missing:
+        await manager.get(path)
+    notebooks.rmdir()
+    with pytest.raises(HTTPError) as unmounted:
+        await manager.get(path)
+    assert (missing.value.status_code, unmounted.value.status_code) == (404, 500)

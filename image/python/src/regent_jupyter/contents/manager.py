@@ -23,7 +23,7 @@ from jupyter_server.utils import ApiPath, to_os_path
 from tornado.web import HTTPError
 from traitlets import default
 
-from regent_jupyter.container.share import is_outage
+from regent_jupyter.container.share import HOME, is_outage
 
 from .atomic import KeepPrevious, replacement_file, replacing, staged_path
 from .listing import describe_file, list_folder
@@ -32,6 +32,7 @@ from .uploads import FIRST, LAST, OutOfOrderError, Upload
 Model = dict[str, Any]
 
 COPY_BYTES = 1 << 20
+UNAVAILABLE = "The shared storage is unavailable"
 
 
 class AtomicCheckpoints(AsyncFileCheckpoints):
@@ -145,7 +146,13 @@ class AtomicContentsManager(AsyncFileContentsManager):
             if is_plain and (model := describe_file(self._get_os_path(path), path)):
                 self.emit(data={"action": "get", "path": path})
                 return model
-        return await super().get(path, content, type, format, require_hash)
+        try:
+            return await super().get(path, content, type, format, require_hash)
+        except HTTPError as error:
+            # During a remount, the mount point is an empty folder.
+            if error.status_code == 404 and not any(map(os.path.lexists, (self.root_dir, HOME))):
+                raise HTTPError(500, UNAVAILABLE) from error
+            raise
 
     @override
     async def _dir_model(self, path: str, content: bool = True) -> Model:
@@ -252,7 +259,7 @@ def _mode_of(os_path: str, follow_symlinks: bool = True) -> int:
         return os.stat(os_path, follow_symlinks=follow_symlinks).st_mode
     except (OSError, ValueError) as error:
         if is_outage(error):
-            raise HTTPError(500, "The shared storage is unavailable") from error
+            raise HTTPError(500, UNAVAILABLE) from error
         return 0
 
 
