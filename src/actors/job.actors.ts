@@ -108,11 +108,14 @@ export function defineJobActors(port: JobStore, lease: { holdsLease(): boolean }
 
     /** Resolves when a time is due, a run has ended, or a queued run may fit. Unchanged poll results stay in here. */
     awaitWork: effect<void, View>(async (view, signal) => {
+      // XState does not abort the signal of an actor that has resolved, so the losers of the race would go on.
+      const ended = new AbortController();
+      const waiting = AbortSignal.any([signal, ended.signal]);
       await Promise.race([
-        awaitDueTime(view.ledger, signal),
-        ...view.hosts.map((host) => awaitEnd(view, host, signal)),
-        ...(view.ledger.runsThatAre('queued').length > 0 ? [pause(retryQueuedMs, signal)] : []),
-      ]);
+        awaitDueTime(view.ledger, waiting),
+        ...view.hosts.map((host) => awaitEnd(view, host, waiting)),
+        ...(view.ledger.runsThatAre('queued').length > 0 ? [pause(retryQueuedMs, waiting)] : []),
+      ]).finally(() => ended.abort());
     }),
   };
 }
