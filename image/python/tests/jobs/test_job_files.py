@@ -34,7 +34,9 @@ def test_a_pruned_ledger_still_opens_and_a_damaged_one_does_not(monkeypatch):
     for number in range(1, 7):
         files.append_commit(number, each := commit(str(number), is_full=number in (1, 5)), False)
         files.clean_up(number, each, [])
-    assert sorted(path.name for path in (files.FOLDER / "ledger").iterdir()) == ["4", "5", "6"]
+    assert sorted(path.name for path in (files.FOLDER / "ledger").iterdir()) == ["1", "4", "5", "6"]
+    with pytest.raises(FileExistsError):
+        files.append_commit(1, commit("fork", is_full=True), False)
     assert files.read_ledger()["jobs"] == [{"id": "5"}, {"id": "6"}]
     (files.FOLDER / "ledger/5").write_text("{")
     with pytest.raises(ValueError, match="ledger/5"):

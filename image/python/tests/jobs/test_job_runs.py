@@ -1,7 +1,9 @@
 """Runs under a real supervisor's job service, with the real runner and kernel."""
 
 import asyncio
+import signal
 import sys
+from contextlib import suppress
 
 import nbformat
 import psutil
@@ -51,6 +53,17 @@ def outputs(root):
     return [cell.outputs for cell in nbformat.read(root / ORDER["result"], 4).cells]
 
 
+def assert_ends(pid):
+    with suppress(psutil.NoSuchProcess):
+        process = psutil.Process(pid)
+        try:
+            process.wait(10)
+        except psutil.TimeoutExpired:
+            status = process.status()
+            process.kill()
+            assert status == psutil.STATUS_ZOMBIE
+
+
 def test_a_run_writes_a_copy_and_is_not_repeated_by_another_supervisor(run, root):
     append = "import os; print(region); open('log', 'a').write(os.environ['REGENT_JOB_DUE'])"
     outcome = run("region = ''", append, parameters={"region": '北方 "a"\nb'})
@@ -72,8 +85,30 @@ def test_input_fails_at_once_and_the_failure_names_the_cell(run, root):
 def test_a_cancelled_run_keeps_its_output_and_leaves_no_process(run, root):
     outcome = run(SLEEP, meanwhile=lambda runs: runs.report(["k"], ["k"]))
     assert (outcome["status"], outcome["reason"]) == ("cancelled", "cell 1: it was cancelled")
-    pid = int(outputs(root)[0][0].text)
-    assert not psutil.pid_exists(pid) or psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
+    assert_ends(int(outputs(root)[0][0].text))
+
+
+def test_a_killed_runner_leaves_no_process(run, root):
+    async def kill_runner(runs):
+        runs.active["k"].child.signal(signal.SIGKILL)
+
+    assert run(SLEEP, meanwhile=kill_runner)["status"] == "failed"
+    assert_ends(int(files.read_log("k", 0)["text"]))
+
+
+def test_a_check_that_is_given_up_ends_its_process(monkeypatch, root):
+    monkeypatch.setattr(job_runs, "RUNNER", ["sh", "-c", f"echo $$ > {root}/pid; exec sleep 600"])
+
+    async def give_up():
+        checking = asyncio.create_task(job_runs.JobRuns(Children(), lambda: asyncio.sleep(0), lambda: None).check({}))
+        while not (root / "pid").exists() or not (root / "pid").read_text():
+            await asyncio.sleep(0.05)
+        await asyncio.sleep(0.1)
+        checking.cancel()
+        await asyncio.wait([checking])
+
+    asyncio.run(give_up())
+    assert_ends(int((root / "pid").read_text()))
 
 
 @pytest.mark.slow

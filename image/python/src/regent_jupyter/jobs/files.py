@@ -133,7 +133,9 @@ def clean_up(number: int, commit: Json, expired: list[Json]) -> None:
             with suppress(OSError):
                 paths += [result] if result.lstat().st_mode == stat.S_IFREG | READ_ONLY else []
     if commit["isFull"]:
-        paths += [FOLDER / "ledger" / name for name in _names("ledger") if name.isdecimal() and int(name) < number - SUPERSEDED_COMMITS]
+        # The first commit stays, so that a falsely empty listing cannot begin a second ledger.
+        superseded = [name for name in _names("ledger") if name.isdecimal() and 1 < int(name) < number - SUPERSEDED_COMMITS]
+        paths += [FOLDER / "ledger" / name for name in superseded]
         for staged in (FOLDER / "staging" / name for name in _names("staging")):
             with suppress(OSError):
                 paths += [staged] if staged.stat().st_mtime < time.time() - ABANDONED_AFTER_S else []

@@ -9,6 +9,8 @@ from jupyter_server.serverapp import ServerApp
 from jupyter_server.utils import url_path_join
 from tornado.web import authenticated
 
+from regent_jupyter.container.author import author
+
 from .relay import ask_daemon
 
 MAX_REQUEST_BYTES = 100_000
@@ -27,7 +29,7 @@ class JobsHandler(APIHandler):
         if len(self.request.body) > MAX_REQUEST_BYTES or not isinstance(request, dict):
             response = {"status": 400, "body": {"message": "The request must be a JSON object of at most 100 kB."}}
         else:
-            response = await ask_daemon(action, request | {"owner": self.current_user.username} if action == "add" else request)
+            response = await ask_daemon(action, request | {"owner": author.get() or None} if action == "add" else request)
         self.set_status(response["status"])
         self.finish(json.dumps(response["body"]))
 

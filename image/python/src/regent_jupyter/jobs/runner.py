@@ -49,7 +49,7 @@ def prepare(order: Json) -> tuple[NotebookNode, str, list[str]]:
         kernel = notebook.metadata.get("kernelspec", {}).get("name") or "python3"
         for cell in notebook.cells:
             if cell.cell_type == "code":
-                cell.outputs, cell.execution_count = [], None
+                cell.update(outputs=[], execution_count=None)
     except OSError as error:
         raise JobError(f'cannot read "{order["notebook"]}": {error.strerror}') from error
     except Exception as error:

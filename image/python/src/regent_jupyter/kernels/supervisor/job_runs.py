@@ -23,6 +23,8 @@ from ..user_python import EXPENDABLE
 from .children import Child, Children, environment
 
 RUNNER = [EXPENDABLE, sys.executable, "-P", "-m", "regent_jupyter.jobs.runner"]
+# Marks every process of a run. The service's `finish` script kills those of a dead supervisor.
+KEY_VARIABLE = "REGENT_JOB_KEY"
 LEASE_TIMEOUT_S = 20
 # Time for a stopped runner to save its result.
 STOP_GRACE_S = 10
@@ -39,6 +41,14 @@ _threads = ThreadPoolExecutor(4)
 
 def on_share[T](work: Callable[..., T], *arguments: Any) -> Awaitable[T]:
     return asyncio.get_running_loop().run_in_executor(_threads, work, *arguments)
+
+
+def _kill_orphans(key: str) -> None:
+    """The processes that a killed runner leaves are adopted by the supervisor."""
+    for process in psutil.Process().children(recursive=True):
+        with suppress(psutil.Error):
+            if process.environ().get(KEY_VARIABLE) == key:
+                process.kill()
 
 
 @dataclass
@@ -99,7 +109,11 @@ class JobRuns:
         return {key: run.outcome or {"status": "running"} for key, run in runs.items() if run.outcome or run.child}
 
     async def check(self, order: Json) -> Json:
-        return await self._execute(Run(order), order, ["check"], {})
+        run = Run(order)
+        try:
+            return await self._execute(run, order, ["check"], {})
+        finally:
+            run.kill()
 
     def _track(self, key: str, run: Run, work: Coroutine[Any, Any, None]) -> None:
         async def track() -> None:
@@ -131,8 +145,9 @@ class JobRuns:
         started_ms, timeout_s = time.time_ns() // 10**6, order["timeoutMs"] / 1000
         timer = asyncio.get_running_loop().call_later(timeout_s, run.interrupt, "failed", f"it exceeded its timeout of {timeout_s:.0f} s")
         variables = {"REGENT_JOB": order["job"], "REGENT_JOB_RUN": str(order["number"]), "REGENT_JOB_DUE": order["due"]}
-        report = await self._execute(run, order, [], variables)
+        report = await self._execute(run, order, [], variables | {KEY_VARIABLE: key})
         timer.cancel()
+        await asyncio.to_thread(_kill_orphans, key)
         status, reason = ("succeeded", "") if report["error"] is None else run.stop or ("failed", report["error"])
         reason = f"cell {report['cell']}: {reason}" if report.get("cell") else reason
         has_result = False
@@ -154,7 +169,7 @@ class JobRuns:
             self._on_change()
             if run.stop:
                 run.kill()
-            code = await run.child.exited
+            code = await asyncio.shield(run.child.exited)
             stdout.seek(0)
             with suppress(ValueError):
                 return json.load(stdout)
