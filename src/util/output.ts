@@ -6,6 +6,8 @@ import { nameHints, nameHintsInJson } from '../domain/hint.ts';
 export interface Output {
   /** Writes the result: one JSON document with `--json`. */
   readonly out: (text: string) => void;
+  /** Like `out`, for a user's data: nothing in it is taken for a suggested command. */
+  readonly data?: (text: string) => void;
   /** Progress and errors. */
   readonly err: (text: string) => void;
   /** Writes a cursor control sequence. `out` and `err` cannot, because they strip control characters. */
@@ -41,6 +43,7 @@ export function createOutput(
 ): Output {
   return {
     out: (text) => void stdout.write(printable(withCommandName(text), json)),
+    data: (text) => void stdout.write(printable(text, json)),
     err: (text) => void stderr.write(printable(withCommandName(text))),
     move: (sequence) => void (sequence.startsWith('\r') ? stderr : stdout).write(sequence),
     json,
@@ -64,6 +67,9 @@ export function withClusterName(output: Output, name: string, environment: NodeJ
 export function printResult(output: Output, document: unknown, text: string): void {
   output.out(`${output.json ? JSON.stringify(document) : text}\n`);
 }
+
+/** For a result that consists of a user's data. */
+export const verbatim = (output: Output): Output => ({ ...output, out: output.data ?? output.out });
 
 /** Prints a warning, also with `--quiet`. */
 export const warn = (output: Output, message: string): void => output.err(`regent: warning: ${message}\n`);

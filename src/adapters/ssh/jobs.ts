@@ -14,6 +14,8 @@ import type { ConnectionPool } from './pool.ts';
 const socket = '/run/regent/kernels/jobs';
 const maxReplyLength = 1024 * 1024;
 const pollTimeoutMs = 5_000;
+/** No other run starts meanwhile. */
+const startTimeoutMs = 2_000;
 /** Stored like a secret, because only secrets outlive `down` in the infra etcd. */
 const markSecret = 'job-ledger-mark';
 
@@ -54,7 +56,8 @@ export function createJobStore(ask: AskJobs, secrets: Pick<ClusterStore, 'secret
     nowMs: Date.now,
     read: (node, signal) => readLedger((offset) => ask(node, { op: 'read', offset }, signal)),
     append: async (node, append, signal) => void (await ask(node, { op: 'append', ...append }, signal)),
-    start: async (node, order, signal) => void (await ask(node, { op: 'start', order }, signal)),
+    start: async (node, order, signal) =>
+      void (await ask(node, { op: 'start', order }, AbortSignal.any([signal, AbortSignal.timeout(startTimeoutMs)]))),
     saveMark: (mark) => secrets.replaceSecret(markSecret, JSON.stringify(mark)),
 
     async readMark() {

@@ -8,7 +8,7 @@ import { RegentError, UsageError } from '../../domain/errors.ts';
 import { isActive, jobLimits, type Job, type JobRun } from '../../domain/jobs/job.ts';
 import { durationMs } from '../../domain/settings/units.ts';
 import { findCluster } from '../../targets/find-target.ts';
-import { printResult, table, warn, type Output } from '../../util/output.ts';
+import { printResult, table, verbatim, warn, type Output } from '../../util/output.ts';
 import { integerOption } from '../integer-option.ts';
 
 type JobOptions = Options & Partial<Record<'schedule' | 'timezone' | 'as' | 'timeout' | 'deadline' | 'retries' | 'keep', string>>;
@@ -74,14 +74,18 @@ export const add: Command = async (options, output, [notebook = '']) => {
   const { job, nextTimesMs, warnings } = added;
   for (const warning of warnings) warn(output, warning);
   const next = nextTimesMs.map((atMs, k) => `${k === 0 ? 'Next:' : '     '} ${timeIn(job, atMs)}`);
-  printResult(output, added, [`Added the job "${job.name}". ${job.description}.`, ...next].join('\n'));
+  printResult(verbatim(output), added, [`Added the job "${job.name}". ${job.description}.`, ...next].join('\n'));
   return 0;
 };
 
 export const list: Command = async (options, output) => {
   const { jobs } = await (await connect(options)).call(jobRoutes.list, undefined);
   const rows = jobs.map((job) => [job.name, job.notebook, job.schedule ?? '-', nextOf(job), job.runs.map(describeRun)[0] ?? '-']);
-  printResult(output, { jobs }, jobs.length === 0 ? 'No jobs.' : table([['NAME', 'NOTEBOOK', 'SCHEDULE', 'NEXT', 'LATEST'], ...rows]));
+  printResult(
+    verbatim(output),
+    { jobs },
+    jobs.length === 0 ? 'No jobs.' : table([['NAME', 'NOTEBOOK', 'SCHEDULE', 'NEXT', 'LATEST'], ...rows]),
+  );
   return 0;
 };
 
@@ -108,7 +112,7 @@ function jobText(job: DescribedJob): string {
 
 export const show: Command = async (options, output, [name = '']) => {
   const { job } = await (await connect(options)).call(jobRoutes.show, { job: name });
-  printResult(output, { job }, jobText(job));
+  printResult(verbatim(output), { job }, jobText(job));
   return 0;
 };
 
@@ -123,7 +127,7 @@ async function printLog(api: ApiClient, output: Output, wanted: { job: string; r
     if (page !== null) {
       [query, answeredMs] = [{ ...wanted, run: page.run.number, offset: page.offset }, performance.now()];
       if (output.json) text += page.text;
-      else output.out(page.text.replaceAll(/\r(?!\n)/g, '\n'));
+      else verbatim(output).out(page.text.replaceAll(/\r(?!\n)/g, '\n'));
       if (page.text !== '') continue;
       if (!follows || !isActive(page.run)) return { run: page.run, text };
     }
@@ -134,7 +138,7 @@ async function printLog(api: ApiClient, output: Output, wanted: { job: string; r
 export const logs: Command = async (options, output, [job = '', number]) => {
   const wanted = { job, ...parseRun(number) };
   const log = await printLog(await connect(options), output, wanted, false);
-  if (output.json) printResult(output, log, '');
+  if (output.json) printResult(verbatim(output), log, '');
   else if (log.run.reason !== null) output.err(`${describeRun(log.run)}\n`);
   return 0;
 };
@@ -143,7 +147,7 @@ export const run: Command = async (options, output, [job = '']) => {
   const api = await connect(options);
   const queued = await api.call(jobRoutes.run, { job, requestId: randomUUID() });
   if (options['wait'] !== true) {
-    printResult(output, queued, `Run ${queued.run.number} of "${job}" is ${queued.run.status}.`);
+    printResult(verbatim(output), queued, `Run ${queued.run.number} of "${job}" is ${queued.run.status}.`);
     return 0;
   }
   for (let { number } = queued.run; ;) {
@@ -152,7 +156,7 @@ export const run: Command = async (options, output, [job = '']) => {
     const runs = status === 'lost' ? (await api.call(jobRoutes.show, { job })).job.runs : [];
     const retry = runs.find((each) => each.requestId === requestId && each.attempt > attempt);
     if (retry === undefined) {
-      printResult(output, log, `"${job}" ${describeRun(log.run)}${result === null ? '' : `\nResult: ${result}`}`);
+      printResult(verbatim(output), log, `"${job}" ${describeRun(log.run)}${result === null ? '' : `\nResult: ${result}`}`);
       return status === 'succeeded' ? 0 : 1;
     }
     warn(output, `${describeRun(log.run)}; run ${retry.number} retries it`);
@@ -162,14 +166,14 @@ export const run: Command = async (options, output, [job = '']) => {
 
 export const cancel: Command = async (options, output, [job = '', number]) => {
   const wanted = { job, ...parseRun(number) };
-  printResult(output, await (await connect(options)).call(jobRoutes.cancel, wanted), `Cancelling "${job}".`);
+  printResult(verbatim(output), await (await connect(options)).call(jobRoutes.cancel, wanted), `Cancelling "${job}".`);
   return 0;
 };
 
 function change(action: 'pause' | 'resume' | 'remove', describe: (job: Job) => string): Command {
   return async (options, output, [name = '']) => {
     const { job } = await (await connect(options)).call(jobRoutes[action], { job: name });
-    printResult(output, { job }, describe(job));
+    printResult(verbatim(output), { job }, describe(job));
     return 0;
   };
 }

@@ -94,10 +94,21 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
     },
 
     async cancel({ job: name, run: number }) {
-      const { id: jobId, runs } = await find(name);
-      if (!runs.some((run) => isActive(run) && run.number === (number ?? run.number)))
+      const job = await find(name);
+      const runs = job.runs.filter((run) => isActive(run) && run.number === (number ?? run.number));
+      if (runs.length === 0)
         throw new RegentError('REGENT_NOT_NOW', number === undefined ? `"${name}" is not running` : `run ${number} is not running`);
-      return { job: described(jobIn(await scheduler.submit({ kind: 'cancel', id: idOf(), jobId, number }), name)) };
+      try {
+        return { job: described(jobIn(await scheduler.submit({ kind: 'cancel', id: idOf(), jobId: job.id, number }), name)) };
+      } catch (error) {
+        // A run that has filled the share prevents every commit, and must still be stoppable.
+        for (const { key, taskId } of runs) {
+          const node = nodes().find((each) => each.taskId === taskId);
+          if (node === undefined) throw error;
+          await askJobs(node, { op: 'poll', keys: [], cancelled: [key], isProbe: false }, AbortSignal.timeout(askTimeoutMs));
+        }
+        return { job: described(job) };
+      }
     },
 
     async remove({ job: name }) {

@@ -7,6 +7,8 @@ export const jobEvents = {
   'job.lost': defineEvent('error', run, (f) => `run ${f.run} of "${f.job}" is lost: ${f.reason}`),
   'job.missed': defineEvent('error', run, (f) => `"${f.job}" missed ${f.due}: ${f.reason}`),
   'job.unknown': defineEvent('warning', run, (f) => `"${f.job}" may have run at ${f.due}: ${f.reason}`),
-  'job.restored': defineEvent('warning', { jobs: 'number' }, (f) => `paused the restored jobs: ${f.jobs}`),
+  'job.restored': defineEvent('warning', { jobs: 'number' }, (f) =>
+    f.jobs === 0 ? 'the share has returned to a state without jobs' : `paused the restored jobs: ${f.jobs}`,
+  ),
   'job.ledger_failed': defineFailure('error', 'no job can start'),
 };

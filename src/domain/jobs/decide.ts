@@ -88,7 +88,7 @@ export function decide(before: Ledger, observation: Observation, requests: reado
   if (changed.size === 0 && placed.length === before.size && newRenames.length === 0 && !before.isRestored)
     return { ledger: before, writer, starts, answers, events: [] };
   const events = [
-    ...(before.isRestored && before.size > 0 ? [createEvent('job.restored', { jobs: before.size })] : []),
+    ...(before.isRestored ? [createEvent('job.restored', { jobs: before.size })] : []),
     ...[...changed].flatMap((job) => problemsOf(job, earlier.get(job.id))),
   ];
   const after = placed.map((job) => (changed.has(job) ? compacted(job) : job));

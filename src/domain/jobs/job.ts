@@ -71,6 +71,7 @@ export const jobLimits = {
   runsPerContainer: 2,
   /** Of a job's parameters as JSON. */
   parameterCharacters: 8_192,
+  allParameterCharacters: 1_000_000,
   reasonCharacters: 300,
 } as const;
 

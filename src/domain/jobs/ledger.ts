@@ -115,7 +115,9 @@ export function parseJob(value: unknown): Job {
 }
 
 /** Why these jobs are too many; `null` if they are not. */
-export function excessOf(jobs: readonly Pick<Job, 'keep'>[]): string | null {
+export function excessOf(jobs: readonly Pick<Job, 'keep' | 'parameters'>[]): string | null {
   if (jobs.length > jobLimits.jobs) return `a cluster has at most ${jobLimits.jobs} jobs`;
+  if (jobs.reduce((sum, { parameters }) => sum + JSON.stringify(parameters).length, 0) > jobLimits.allParameterCharacters)
+    return `the parameters of all jobs have at most ${jobLimits.allParameterCharacters} characters`;
   return jobs.reduce((sum, { keep }) => sum + keep, 0) > jobLimits.keptRuns ? `all jobs keep at most ${jobLimits.keptRuns} runs` : null;
 }

@@ -43,7 +43,7 @@ const containerOf = async ({ taskId }: JobRun) => (await healthy()).containers.f
 export function jobTests(): void {
   test('a run gets its parameters, survives the daemon, and writes a copy of its notebook', async () => {
     const region = `北方 "a" 'b'\n$(id)`;
-    await asUser(writeNotebook('report.ipynb', 'region = ""', awaitFile('go'), 'open("region.txt", "w").write(region)'));
+    await asUser(writeNotebook('report.ipynb', 'region = ""', awaitFile('go'), 'open("region.txt", "w").write(region), "`./regent down`"'));
     const refused = await Promise.all([tryJobs('add', 'absent.ipynb'), tryJobs('add', 'report.ipynb', '--schedule', '0 25 * * *')]);
     for (const { exitCode, stderr } of refused) assert.equal(exitCode, 2, stderr);
     const added = await jobs(
@@ -63,7 +63,7 @@ export function jobTests(): void {
     process.kill((await healthy()).pid, 'SIGKILL');
     await asUser('touch go');
     const { run, text } = JSON.parse(await following) as { run: JobRun; text: string };
-    assert.deepEqual([run.number, run.status, text], [1, 'succeeded', `waiting\n${region.length}\n`]);
+    assert.deepEqual([run.number, run.status, text], [1, 'succeeded', `waiting\n(${region.length}, '\`./regent down\`')\n`]);
     assert.equal(await asUser('cat region.txt'), region);
     assert.equal(await asUser(`grep -c output_type ${run.result} report.ipynb || true`), `${run.result}:2\nreport.ipynb:0\n`);
     await jobs('remove', 'report');
@@ -89,6 +89,19 @@ export function jobTests(): void {
     await asUser('touch finish');
     assert.match(await following, /run 2 succeeded/);
     await jobs('remove', 'long');
+  });
+
+  slowTest("a run's subprocess does not outlive its supervisor", async () => {
+    await asUser(writeNotebook('parent.ipynb', 'import subprocess; subprocess.Popen(["sleep", "987"])', awaitFile('never')));
+    await jobs('add', 'parent.ipynb');
+    const following = tryJobs('run', 'parent', '--wait');
+    const { containerId } = await containerOf(await waitingRun('parent'));
+    const inside = (script: string) => docker('exec', containerId ?? '', 'sh', '-c', script);
+    assert.equal(await inside('pgrep -cfx "sleep 987"'), '1\n');
+    await inside('sv kill kernels');
+    assert.match((await following).stdout, /lost/);
+    assert.equal(await inside('pgrep -cfx "sleep 987" || true'), '0\n');
+    await jobs('remove', 'parent');
   });
 
   slowTest('when memory runs out, a run is killed before a larger interactive process', async () => {

@@ -116,6 +116,20 @@ test('a restored ledger pauses its jobs, and never makes up an uncertain time', 
   assert.deepEqual(scene.records, ['unknown 1', 'unknown 2-9', 'skipped 10-11', 'running 12']);
 });
 
+test('a rollback to a share without jobs is reported', () => {
+  const scene = new Scene();
+  scene.ledger = new Ledger({ head: 0, renames: [], restoredThroughMs: minute }, []);
+  assert.deepEqual([scene.step(2).codes, scene.step(3).codes], [['job.restored'], []]);
+});
+
+test('the parameters of all jobs together are limited', () => {
+  const scene = new Scene();
+  const definition = { ...everyMinute, parameters: { text: 'x'.repeat(8_000) } };
+  const commands = Array.from({ length: 200 }, (_, k) => ({ kind: 'add', definition: { ...definition, name: `j${k}` } }) as const);
+  assert.match(scene.step(0, { commands }).answers.at(-1)?.error?.message ?? '', /parameters of all jobs/);
+  assert.ok(scene.ledger.size > 100);
+});
+
 test('a repeated request has one effect, and a refused one has none', () => {
   const scene = new Scene({ schedule: null });
   const ask = (command: JobCommand, id = 'same') => scene.step(1, { commands: [command], id }).answers[0]?.error?.code;
