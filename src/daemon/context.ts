@@ -7,6 +7,7 @@ import type { ClusterActor } from './cluster-logic.ts';
 import type { EventLog } from './event-log.ts';
 import type { FeaturePorts } from './feature-ports.ts';
 import type { Inspection } from './inspector.ts';
+import type { Scheduler } from './jobs/scheduler.ts';
 import type { DaemonLog } from './log.ts';
 import type { DaemonSettings } from './settings.ts';
 
@@ -16,6 +17,7 @@ export interface DaemonContext extends FeaturePorts, DaemonLog, EventLog, Inspec
   readonly actor: ClusterActor;
   readonly api: ApiServer;
   readonly accounts: Accounts;
+  readonly scheduler: Scheduler;
   /** The containers that have an address. */
   readonly nodes: () => readonly Node[];
   readonly status: () => ClusterStatus;

@@ -13,6 +13,7 @@ import { createEventLog } from './event-log.ts';
 import { featurePorts, fencedLoginStore } from './feature-ports.ts';
 import { features, listeners } from './features.ts';
 import { createInspection } from './inspector.ts';
+import { Scheduler } from './jobs/scheduler.ts';
 import { createLog } from './log.ts';
 import { daemonSettings, type GivenSettings } from './settings.ts';
 import { statusOf } from './status.ts';
@@ -57,6 +58,7 @@ export async function runDaemon(given: GivenSettings, extraFeatures: readonly Fe
     actor,
     api: new ApiServer(settings.name, log),
     accounts: new Accounts(fencedLoginStore(settings, adapters.store), settings, adapters.secrets),
+    scheduler: new Scheduler(actor),
     nodes: () => Object.values(daemon.facts().containers).flatMap(({ taskId, address }) => (address === null ? [] : { taskId, address })),
     status: () => statusFields.reduce<ClusterStatus>((status, fields) => ({ ...status, ...fields() }), statusOf(daemon)),
     extendStatus: (fields) => void statusFields.push(fields),

@@ -16,6 +16,7 @@ import { clientId, clientSecret, startOidcProvider } from '../contract/users/pro
 import { until } from '../deadline.ts';
 import { slowTest } from '../extent.ts';
 import { prepareRelease } from '../hosts/releases.ts';
+import { notebookOf } from '../job-notebooks.ts';
 import { healthy, listen, name, regent, scratch, tryRegent } from '../rig/test-cluster.ts';
 
 const url = `http://${listen}/`;
@@ -60,7 +61,14 @@ export function loginTests(): void {
 
     const statusOfPage = async (): Promise<number> => (await page.request.get(`${url}api/me`)).status();
     assert.equal(await statusOfPage(), 200, 'the control');
-    assert.match(await regent('users', 'remove', 'ada@example.org'), /Removed ada@example.org/);
+    const xsrf = (await page.context().cookies()).find((cookie) => cookie.name === '_xsrf')?.value ?? '';
+    const headers = { 'X-XSRFToken': xsrf, origin: new URL(url).origin };
+    await page.request.put(`${url}api/contents/daily.ipynb`, { headers, data: { type: 'notebook', content: notebookOf('pass') } });
+    const job = { notebook: 'daily.ipynb', schedule: '0 0 29 2 *', owner: 'another' };
+    const added = await page.request.post(`${url}api/regent/jobs/add`, { headers, data: job });
+    assert.equal((await added.json()).job?.owner, 'ada@example.org', await added.text());
+    assert.match(await regent('users', 'remove', 'ADA@example.org'), /Removed ada@example.org\.\nPaused the job "daily"/);
+    assert.match(await regent('jobs', 'list'), /^daily .* paused /m);
     assert.equal(await statusOfPage(), 403);
     await page.context().close();
     const { decisions } = await healthy([killed]);

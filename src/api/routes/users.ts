@@ -71,6 +71,8 @@ export const removeUser = route({
       s.array(s.object({ id: s.string(), notebook: s.nullable(s.string()), busy: s.boolean(), container: s.nullable(s.string()) })),
       'All running kernels, because the user may have started code in any',
     ),
+    pausedJobs: s.array(s.string()),
+    jobsError: s.described(s.nullable(s.string()), "Why the user's jobs may not be paused"),
   }),
 });
 

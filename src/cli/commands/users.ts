@@ -1,6 +1,6 @@
 import { addUser, forgetGateway, listUsers, removeUser, resetUser, setUserRole, type User } from '../../api/routes/users.ts';
 import type { Options } from '../../config/options.ts';
-import { UsageError } from '../../domain/errors.ts';
+import { RegentError, UsageError } from '../../domain/errors.ts';
 import { labelOf } from '../../domain/kernels.ts';
 import { requireName } from '../../domain/logins/changes.ts';
 import { roles, type Role } from '../../domain/logins/state.ts';
@@ -16,22 +16,25 @@ type UsersOptions = Options & { readonly role?: string; readonly expires?: strin
 interface Outcome {
   readonly result: { readonly [field: string]: unknown; readonly unconfirmed?: readonly string[] };
   readonly text: string;
+  /** What is left to do, although the change is stored. */
+  readonly failure?: RegentError | undefined;
 }
 
 const usage = { next: 'Run `./regent users --help`.' };
 /** Longer than the daemon waits for the gateways. */
 const deadline = { timeoutMs: 30_000 };
 
-/** Exits with 1 if a gateway has not confirmed a change that takes access away. */
+/** Exits with 1 if a gateway has not confirmed a change that takes access away, or if a removed user's jobs may still run. */
 export async function users(options: UsersOptions, output: Output, args: readonly string[]): Promise<number> {
   const [action = 'list', name, role] = args;
   const run = prepare(action, name, role, options);
   const cluster = await findCluster(options);
-  const { result, text } = await run(cluster);
+  const { result, text, failure } = await run(cluster);
   printResult(output, { name: cluster.name, ...result }, text);
   const { unconfirmed = [] } = result;
   if (unconfirmed.length > 0) output.err(describeError(unconfirmedError(unconfirmed)));
-  return unconfirmed.length > 0 && action !== 'add' ? 1 : 0;
+  if (failure !== undefined) output.err(describeError(failure));
+  return failure !== undefined || (unconfirmed.length > 0 && action !== 'add') ? 1 : 0;
 }
 
 /** Checks the arguments before any cluster is contacted. */
@@ -63,9 +66,10 @@ function prepare(action: string, given: string | undefined, third: string | unde
         const kernels = result.kernels.map((kernel) => [`  ${labelOf(kernel)}`, kernel.container ?? '', kernel.busy ? 'busy' : 'idle']);
         const lines = [
           result.hadAccount ? `Removed ${name}.` : `${name} has no account, and is blocked from single sign-on.`,
+          ...result.pausedJobs.map((job) => `Paused the job "${job}".`),
           kernels.length === 0 ? 'No kernel is running.' : `These kernels of all users keep running:\n${table(kernels)}`,
         ];
-        return { result, text: lines.join('\n') };
+        return { result, text: lines.join('\n'), failure: result.jobsError === null ? undefined : unpausedError(result.jobsError) };
       }
       case 'forget-gateway':
         return { result: await api.call(forgetGateway, { gateway: name }), text: `Forgot the gateway ${name}.` };
@@ -78,6 +82,9 @@ function prepare(action: string, given: string | undefined, third: string | unde
     }
   };
 }
+
+const unpausedError = (why: string): RegentError =>
+  new RegentError('REGENT_NOT_DONE', `cannot pause the user's jobs: ${why}`, { next: 'Repeat this command when that is resolved.' });
 
 function readRole(text: string | undefined): Role {
   const role = roles.find((each) => each === text?.toLowerCase());

@@ -13,7 +13,6 @@ import { validateInput } from '../api-request.ts';
 import { onSnapshot } from '../cluster-logic.ts';
 import type { DaemonContext, Feature } from '../context.ts';
 import type { JobActions } from '../jobs/actions.ts';
-import { Scheduler } from '../jobs/scheduler.ts';
 
 /** The supervisor responds within 20 s even if it has no request. */
 const fetchTimeoutMs = 30_000;
@@ -25,8 +24,7 @@ const fetchRetryMs = 2_000;
 type Perform = (action: keyof JobActions, input: unknown) => Promise<unknown>;
 
 export const jobs: Feature = (daemon) => {
-  const { actor, api, shell, settings } = daemon;
-  const scheduler = new Scheduler(actor);
+  const { actor, api, scheduler, shell, settings } = daemon;
   const nodes = (): readonly Node[] => (actor.getSnapshot().context.roster?.hosts ?? []).toSorted((a, b) => +b.accepts - +a.accepts);
   const perform: Perform = async (action, input) => {
     // A daemon whose jobs are never used does not load this code.

@@ -10,6 +10,7 @@ import type { DaemonContext } from '../context.ts';
 
 type Context = Pick<DaemonContext, 'accounts' | 'api' | 'emit' | 'extendStatus' | 'onActive' | 'onStop' | 'status' | 'tokens'> & {
   readonly settings: Pick<DaemonContext['settings'], 'logins'>;
+  readonly scheduler: Pick<DaemonContext['scheduler'], 'pauseJobsOf'>;
 };
 
 const defaultLinkMs = 3 * 86_400_000;
@@ -61,7 +62,7 @@ function describe(all: Logins, account: Account): User {
   };
 }
 
-function serveUsers({ api, accounts, settings, emit, status }: Context): void {
+function serveUsers({ api, accounts, scheduler, settings, emit, status }: Context): void {
   function requireLogins(): void {
     if (settings.logins !== true)
       throw new UsageError('logins are off', { next: 'Set logins and restart the cluster: down and up --logins, or deploy.' });
@@ -118,7 +119,11 @@ function serveUsers({ api, accounts, settings, emit, status }: Context): void {
       return changes.removeUser(all, name);
     });
     const kernels = status().containers.flatMap(({ name, kernels: own = [] }) => own.map((kernel) => ({ ...kernel, container: name })));
-    return { removed, hadAccount, unconfirmed, kernels };
+    const jobs = await scheduler.pauseJobsOf(removed).then(
+      (pausedJobs) => ({ pausedJobs, jobsError: null }),
+      (error: unknown) => ({ pausedJobs: [], jobsError: errorMessageOf(error) }),
+    );
+    return { removed, hadAccount, unconfirmed, kernels, ...jobs };
   });
 
   api.handle(forgetGateway, async ({ gateway }) => {

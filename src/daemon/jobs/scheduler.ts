@@ -1,4 +1,5 @@
 /** Access to the jobs statechart, which exists only while the cluster statechart serves, and is created again when that reloads. */
+import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ActorRefFrom, SnapshotFrom } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
@@ -59,6 +60,13 @@ export class Scheduler {
     }, ' The change may still take effect.');
     if (error !== null) throw error;
     return this.ledger();
+  }
+
+  /** Resolves to the names of this user's jobs, once they are paused. */
+  async pauseJobsOf(user: string): Promise<readonly string[]> {
+    const owned = (await this.ledger()).jobs.filter(({ owner }) => owner?.toLowerCase() === user);
+    await Promise.all(owned.map(({ id }) => this.submit({ kind: 'pause', id: randomUUID(), jobId: id })));
+    return owned.map(({ name }) => name);
   }
 
   async #until<T>(found: () => T | null, caveat: string): Promise<T> {

@@ -141,6 +141,14 @@ export function accountTests(world: World): void {
     assert.deepEqual((await world.api.call(removeUser, { name: 'late' })).unconfirmed, []);
   });
 
+  test('a removal takes effect but exits with 1 if the jobs are unavailable', async () => {
+    const hugo = await world.user('hugo');
+    world.jobsError = new Error('no share');
+    const { exitCode, stderr } = await world.regent('users', 'remove', 'hugo').finally(() => (world.jobsError = null));
+    assert.deepEqual([exitCode, await hugo.name()], [1, null]);
+    assert.match(stderr, /cannot pause the user's jobs: no share/);
+  });
+
   test('a new gateway clears the record of a dead one on its host, and a stopped one its own', async () => {
     const ports = async () => [...(await world.accounts.store.snapshot()).gateways.values()].map(({ name }) => name.split(':')[1]).sort();
     const crashed = await world.addGateway();

@@ -101,6 +101,7 @@ export class World {
     logins({
       accounts: this.accounts,
       api,
+      scheduler: { pauseJobsOf: async () => (this.jobsError === null ? [] : Promise.reject(this.jobsError)) },
       settings,
       status,
       tokens: { ...this.tokens, onUpdate: (listener) => this.tokens.onUpdate(() => void (isStopped || listener())) },
@@ -123,6 +124,8 @@ export class World {
 
   /** What the daemon's status reports as running. */
   kernels: readonly object[] = [];
+  /** This daemon has no jobs. test/attacks/logins-cluster.ts pauses real ones. */
+  jobsError: Error | null = null;
 
   useSso(issuer: string, rules: Pick<LoginSettings, 'oidcEditors' | 'oidcViewers'>): Promise<void> {
     return this.startDaemon({ oidcIssuer: issuer, oidcClientId: clientId, oidcSecretFile: join(this.folder, 'secret'), ...rules });
