@@ -121,6 +121,24 @@ print(sum(locked(writer, os.pwrite, b"%04d" % k, 0) and int(locked(reader, os.pr
     assert.equal(await asUser(one, script), '640\n750\nread-only\nruns\n');
   });
 
+  // If a later GlusterFS fails this, remove "A partial partition" from docs/storage.md.
+  slowTest('known limit: an unlock overtakes the record that a brick has missed a write', async () => {
+    const option = (text: string): string => `--xlator-option=*-${text}`;
+    const writer = await volume.mountAgain([...mountOptions, option('client-0.remote-subvolume=/nonexistent')], [1, 2]);
+    const reader = await volume.mountAgain([
+      ...mountOptions,
+      ...['read-subvolume-index=0', 'choose-local=off'].map((each) => option(`replicate-0.${each}`)),
+    ]);
+    const program = `
+import fcntl, os, sys
+for k in range(10):
+    reader = os.open(f"{sys.argv[2]}/missed-{k}", os.O_RDWR | os.O_CREAT | os.O_SYNC); os.pwrite(reader, b"old", 0); os.close(os.dup(reader))
+    writer = os.open(f"{sys.argv[1]}/missed-{k}", os.O_RDWR); os.pread(reader, 3, 0)
+    fcntl.lockf(writer, fcntl.LOCK_EX); os.pwrite(writer, b"new", 0); os.fsync(writer); fcntl.lockf(writer, fcntl.LOCK_UN)
+    fcntl.lockf(reader, fcntl.LOCK_EX); print(os.pread(reader, 3, 0))`;
+    assert.match(await volume.run('python3', '-IBS', '-c', program, writer, reader), /old/);
+  });
+
   slowTest('control: write-behind would lose increments under a lock', async () => {
     await volume.sh('gluster --mode=script volume set share performance.write-behind on');
     const shares = [await volume.mountAgain(nameCachingMountOptions), await volume.mountAgain(nameCachingMountOptions)];

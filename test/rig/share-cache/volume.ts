@@ -28,7 +28,7 @@ export interface Volume {
   /** Runs the service as runit would. */
   mount(): Promise<void>;
   /** Mounts the volume through another client, by default with the same options. No client learns of its changes. Returns the path. */
-  mountAgain(options?: readonly string[]): Promise<string>;
+  mountAgain(options?: readonly string[], reachableBricks?: readonly number[]): Promise<string>;
   killBrick(brick: number): Promise<void>;
   restartBricks(): Promise<void>;
   /** Runs the self-heal daemon until all bricks agree. */
@@ -96,10 +96,10 @@ export async function createVolume(cleanup: AsyncDisposableStack, shareCache: Sh
       await awaitConnections();
     },
     killClient: `kill -KILL $(cat ${root}/client.pid); while stat --file-system ${shares[0]} >/dev/null 2>&1; do sleep 0.05; done`,
-    async mountAgain(mountOptions = cachedMountOptions(3)): Promise<string> {
+    async mountAgain(mountOptions = cachedMountOptions(3), reachable = [0, 1, 2]): Promise<string> {
       const otherShare = mkdtempSync(join(root, 'other-'));
       await sh(`glusterfs ${mountOptions.map(shellQuote).join(' ')} -s ${server} --volfile-id=/${volume} ${otherShare}`);
-      await eventually('the other client is connected', [0, 1, 2].map((brick) => isConnected(brick, 1, otherShare)).join(' && '));
+      await eventually('the other client is connected', reachable.map((brick) => isConnected(brick, 1, otherShare)).join(' && '));
       return otherShare;
     },
     async killBrick(brick: number): Promise<void> {
