@@ -4,16 +4,20 @@ import { settingSpecs } from '../src/domain/settings.ts';
 import { pathOf, visibleCommands } from '../src/cli/command-tree.ts';
 
 /** An option that this many commands define identically is listed once, as a common option. */
-const commonFrom = 4;
+const commonFrom = 3;
 /** A command with more settings links to their reference instead. */
 const maxListedSettings = 8;
+const maxColumns = 140;
 
 const code = (text: string): string => `\`${text}\``;
 const row = (...cells: readonly string[]): string =>
   `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replaceAll('\n', ' ')).join(' | ')} |`;
 const tableOf = (heading: readonly string[], rows: readonly string[]): string =>
   [row(...heading), row(...heading.map(() => '---')), ...rows].join('\n');
-const namesOf = (commands: readonly Command[]): string => commands.map((command) => pathOf(command).replace('regent ', '')).join(', ');
+const capitalized = (text: string): string => text.replace(/^./, (first) => first.toUpperCase());
+const usageOf = (command: Command): string => code(`${pathOf(command)} ${command.usage().replace(/\[options\] ?/, '')}`.trim());
+/** The top-level command, such as `jobs` for `jobs add`. */
+const groupOf = (command: Command): string => pathOf(command).split(' ')[1] ?? '';
 const isSetting = (option: Option): boolean =>
   settingSpecs.some(
     ({ flag, help }) =>
@@ -22,6 +26,13 @@ const isSetting = (option: Option): boolean =>
 const linksToSettings = (command: Command): boolean => command.options.filter(isSetting).length > maxListedSettings;
 const ownOptions = (command: Command): readonly Option[] =>
   command.options.filter((option) => !option.hidden && !(isSetting(option) && linksToSettings(command)));
+
+/** Wraps a list item of the given depth. */
+function item(depth: number, text: string): string {
+  const indent = '  '.repeat(depth);
+  const lines = text.replaceAll('\n', ' ').match(new RegExp(`\\S.{0,${maxColumns - indent.length - 3}}(?= |$)`, 'g')) ?? [];
+  return `${indent}- ${lines.join(`\n${indent}  `)}`;
+}
 
 export function renderCommands(program: Command): string {
   const help = program.createHelp();
@@ -36,26 +47,34 @@ export function renderCommands(program: Command): string {
       .sort(([, a], [, b]) => b.length - a.length),
   );
 
+  const groups = Map.groupBy(commands, groupOf);
+  const namesOf = (some: readonly Command[]): string =>
+    [...Map.groupBy(some, groupOf)]
+      .flatMap(([name, members]) =>
+        members.length === groups.get(name)?.length ? name : members.map((command) => pathOf(command).replace('regent ', '')),
+      )
+      .join(', ');
   const describeUsers = (users: readonly Command[]): string => {
     const others = commands.filter((command) => !users.includes(command));
-    return others.length < users.length / 2 ? `All but ${namesOf(others)}` : namesOf(users);
+    return others.length < users.length ? `All but ${namesOf(others)}` : namesOf(users);
   };
   const commonRows = [...common].map(([text, group]) => ({ text, users: describeUsers(group.map(({ command }) => command)) }));
   const commonTable = [...Map.groupBy(commonRows, ({ users }) => users)].flatMap(([users, group]) =>
     group.map(({ text }, k) => `${text} ${k === 0 ? users : 'The same'} |`),
   );
 
-  const sections = commands.map((command) => {
-    const rows = [
-      ...command.registeredArguments.map((argument) => row(code(argument.name()), help.argumentDescription(argument))),
-      ...uses.filter((use) => use.command === command).map(({ cells }) => row(...cells)),
-      ...(linksToSettings(command) ? [row('[Settings](settings.md)', 'those that list this command')] : []),
-    ].filter((text) => !common.has(text));
-    return [
-      `## ${code(`${pathOf(command)} ${command.usage().replace(/\[options\] ?/, '')}`.trim())}`,
-      `${command.description().replace(/^./, (first) => first.toUpperCase())}.`,
-      ...(rows.length > 0 ? [tableOf(['Argument', 'Meaning'], rows)] : []),
-    ].join('\n\n');
+  const argumentsOf = (command: Command, depth: number): readonly string[] =>
+    [
+      ...command.registeredArguments.map((argument) => [code(argument.name()), help.argumentDescription(argument)]),
+      ...uses.filter((use) => use.command === command && !common.has(row(...use.cells))).map(({ cells }) => cells),
+      ...(linksToSettings(command) ? [['The [settings](settings.md) that list this command']] : []),
+    ].map((cells) => item(depth, cells.join(': ')));
+  const sections = [...groups].map(([name, members]) => {
+    const [only] = members;
+    if (only !== undefined && members.length === 1)
+      return [`## ${usageOf(only)}`, `${capitalized(only.description())}.`, argumentsOf(only, 0).join('\n')].join('\n\n').trimEnd();
+    const items = members.flatMap((command) => [item(0, `${usageOf(command)}: ${command.description()}`), ...argumentsOf(command, 1)]);
+    return `## ${code(`regent ${name}`)}\n\n${items.join('\n')}`;
   });
   return `# Commands
 

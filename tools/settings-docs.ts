@@ -16,11 +16,14 @@ export function renderSettings(): ReadonlyMap<string, string> {
   ]);
 }
 
+/** Drops what the page's table of values says once for all sizes, times and lists. */
+const withoutSyntax = (allowed: string): string => allowed.replace(/, such as (512 or 2G|500 or 2s)$|, separated by commas/, '');
+
 function page(): string {
   const rows = settingSpecs.map(({ flag, help, allowed, fallback, commands }) => {
-    const names = commands.map((command) => `\`${command === 'rig' ? 'rig up' : command}\``).join(', ');
+    const names = commands.map((command) => (command === 'rig' ? 'rig up' : command)).join(', ');
     const usedBy = commands.includes('deploy') ? 'cluster.yaml only' : names || '[operator commands](operations.md)';
-    return [`\`${flag}\``, usedBy, help, allowed, fallback === undefined ? '' : `\`${textOf(fallback)}\``];
+    return [`\`${flag}\``, usedBy, help, withoutSyntax(allowed), fallback === undefined ? '' : `\`${textOf(fallback)}\``];
   });
   const heading = ['key', 'option of', 'description', 'allowed', 'default'];
   const lines = [heading, heading.map(() => '---'), ...rows].map(
