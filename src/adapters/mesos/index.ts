@@ -1,4 +1,4 @@
-/** The Mesos client as a library: see docs/mesos-client.md. */
+/** The Mesos client as a library: see README.md in this folder. */
 export { createMesosClient, type MesosClient, type MesosClientOptions } from './client.ts';
 export type { MesosSubscription, SubscriptionNews } from './subscription.ts';
 export { keepSubscribed, type KeepSubscribedOptions, type KeptNews } from './keep-subscribed.ts';
