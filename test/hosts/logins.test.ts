@@ -1,38 +1,25 @@
 /** Logins on three servers, in Chromium. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type NetConnectOpts, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream';
-import { listening } from '../contract/servers.ts';
 import { startGlewlwyd } from '../contract/users/glewlwyd.ts';
 import { assertCellRuns, newPage, openOfflineBrowser, signOn } from '../contract/users/pages.ts';
 import { clientId, clientSecret, startOidcProvider } from '../contract/users/providers.ts';
 import { slowTest } from '../extent.ts';
 import { DeployedCluster } from './site/deployed-cluster.ts';
-import { closeInput } from './site/namespace.ts';
+import { browserRuleFor, relay, runIn } from './site/relay.ts';
 import { floatingAddress, Site } from './site/site.ts';
 import { arrangeWorstHost } from './site/worst-host.ts';
 
 const url = `https://${floatingAddress}/`;
-
-const relay = (to: NetConnectOpts): Server =>
-  createServer((client) => void pipeline(client, connect(to), client, () => client.destroy())).unref();
 
 /** Arguments: a port on loopback, and the UNIX socket to which it leads. */
 const reverseRelay = `const net = require('node:net'), [, port, path] = process.argv;
 net.createServer((client) => require('node:stream').pipeline(client, net.connect(path), client, () => client.destroy()))
   .listen(port, '127.0.0.1', () => console.log('ready'));
 process.stdin.on('end', () => process.exit()).resume();`;
-
-/** Runs Node in the network namespace of a process, and resolves when it has printed a line. */
-async function runIn(cleanup: AsyncDisposableStack, pid: number, ...args: readonly string[]): Promise<void> {
-  const child = spawn('nsenter', [`--target=${pid}`, '--net', process.execPath, ...args], { stdio: ['pipe', 'pipe', 'inherit'] });
-  await once(cleanup.adopt(child, closeInput).stdout, 'data');
-}
 
 slowTest('with either provider, a session outlives a power cut of the host with every leading role', async () => {
   await using cleanup = new AsyncDisposableStack();
@@ -41,9 +28,7 @@ slowTest('with either provider, a session outlives a power cut of the host with 
   const cluster = new DeployedCluster(site);
   const secretFile = join(site.workstation.home, 'oidc-secret');
   writeFileSync(secretFile, clientSecret);
-  const front = join(folder, 'front');
-  await runIn(cleanup, site.workstation.namespace.pid, join(import.meta.dirname, 'site/forward.ts'), front, floatingAddress, '443');
-  const mapping = `MAP ${floatingAddress} 127.0.0.1:${await listening(relay({ path: front }))}`;
+  const mapping = await browserRuleFor(cleanup, site, floatingAddress, '443');
   const browser = cleanup.adopt(await openOfflineBrowser(mapping), (opened) => opened.close());
 
   for (const [index, start] of [startOidcProvider, startGlewlwyd].entries()) {
