@@ -1,7 +1,7 @@
 /** The stored incidents, within their limits. Only the active daemon writes them, so it reads the index once. Calls must not overlap. */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { RegentError } from '../../domain/errors.ts';
-import { formats, requireKnownFormat } from '../../domain/formats.ts';
+import { optionalFormats, requireKnownFormat } from '../../domain/formats.ts';
 import { incidentLimits, withIncident, type Incident } from '../../domain/incidents.ts';
 import type { IncidentRecord, IncidentStore } from '../../ports/incident-store.ts';
 
@@ -112,7 +112,7 @@ export class IncidentArchive {
   async #load(): Promise<Index> {
     if (this.#index === null) {
       const stored = await this.#read('index');
-      const empty = { format: formats.incidents, incidents: [], baseline: null };
+      const empty = { format: optionalFormats.incidents, incidents: [], baseline: null };
       this.#index = stored === null ? empty : (JSON.parse(gunzipSync(stored).toString()) as Index);
       this.#written = { ...(this.#index.written ?? this.#written) };
     }

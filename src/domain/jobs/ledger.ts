@@ -3,7 +3,7 @@
  * a backup. Each number can be created once, so a commit succeeds only if its author has seen all earlier ones.
  */
 import { RegentError, errorMessageOf } from '../errors.ts';
-import { formats } from '../formats.ts';
+import { optionalFormats } from '../formats.ts';
 import { jobLimits, jobRules, runRules, validated, type Job, type JobRun } from './job.ts';
 import { checkSchedule } from './schedule.ts';
 
@@ -90,7 +90,7 @@ export class Ledger {
         .filter((run) => run.key !== null && !kept.has(run.number))
         .map(({ key, result }) => ({ key, result: after ? result : null }));
     });
-    return { number, commit: { format: formats.jobs, isFull, jobs, removed, renames }, clearsRestore: before.isRestored, expired };
+    return { number, commit: { format: optionalFormats.jobs, isFull, jobs, removed, renames }, clearsRestore: before.isRestored, expired };
   }
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RegentError } from '../../../src/domain/errors.ts';
+import { formats } from '../../../src/domain/formats.ts';
 import { installationRoot } from '../../../src/util/installation.ts';
 import { chooseStrategy, etcdMinorOf, type Release } from '../../../src/provision/versions/compatibility.ts';
 import type { UpgradeRecord } from '../../../src/targets/local/upgrade/record.ts';
@@ -71,6 +72,12 @@ test('the services are not rolled back while the outcome of the rollout is unkno
   cluster.failures = { containers: 'REGENT_TIMEOUT' };
   assert.equal(await cluster.upgrade('new'), 'REGENT_TIMEOUT');
   assert.deepEqual([cluster.parts.services, cluster.record?.step], ['new', 'containers']);
+});
+
+test('a rollback to 0.4.0 is a rolling upgrade', () => {
+  const etcdMinor = etcdMinorOf(installationRoot);
+  const earlier = { id: '0.4.0', formats: { stateFolder: 2, keyFile: 2, store: 2, backup: 1 }, etcdMinor };
+  assert.equal(chooseStrategy({ id: 'this', formats, etcdMinor }, earlier, []), 'rolling');
 });
 
 test('newer stored formats need a restart, and older ones or unknown settings are refused', () => {
