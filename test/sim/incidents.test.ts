@@ -9,6 +9,9 @@ import { incidentLimits, incidentOf } from '../../src/domain/incidents.ts';
 import { fencingDelayMs } from '../../src/domain/right-to-serve.ts';
 import { clusterIn } from '../../src/inspector/facts.ts';
 import { clusterAt } from '../../src/inspector/web/cluster-at.ts';
+import { IncidentSummary } from '../../src/daemon/incidents/summary.ts';
+import { frameOf } from '#inspector/feed-state.ts';
+import { clusterIn } from '../../src/inspector/facts.ts';
 import { gapsOf, incidentsOf } from '../../src/inspector/web/incidents.ts';
 import { isFullRun, slowTest } from '../extent.ts';
 import { assertPhasesAddUp } from '../phases.ts';
@@ -57,6 +60,13 @@ test('a failover and a lost follower are replayed after a restart of the cluster
   assert.equal(clusterAt(store, store.last)?.whole, true);
   assert.partialDeepStrictEqual(incidentsOf(store), [{ silentMs: failover.downtimeMs, failovers: [failover] }]);
   assert.deepEqual([gapsOf(store), site.errors, restarted.errors], [[], [], []]);
+});
+
+test('a failed job or a refused login is not the cause of an incident', async () => {
+  await using site = await RecordedSite.start(1);
+  const summary = new IncidentSummary(clusterIn(frameOf(site.daemon.inspector.feed.state)) ?? assert.fail(), 0, false);
+  const causeAfter = (code: string) => (summary.noteDecision({ code, severity: 'warning', sentence: code }), summary.at(1).causeCode);
+  assert.deepEqual(['job.failed', 'login.refused', 'store.write_failed'].map(causeAfter), [null, null, 'store.write_failed']);
 });
 
 test('the phases show what each kind of failover waited for, and add up to its downtime', async () => {

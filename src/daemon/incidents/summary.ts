@@ -13,6 +13,8 @@ const minUnexplainedMs = 10_000;
 /** The kinds of cause, the most telling first. A failover's cause precedes them all. */
 const ranks = { loss: 0, takeover: 1, warning: 2, symptom: 3 } as const;
 const lossCodes: ReadonlySet<string> = new Set(['quorum.lost', 'container.evicting', 'container.lost']);
+/** A failed job or a mistyped password may coincide with an incident, but never causes one. */
+const userCodes = /^(job|login|user)\./;
 
 type Cause = Pick<Incident, 'cause' | 'causeCode' | 'hostnames'>;
 
@@ -39,6 +41,7 @@ export class IncidentSummary {
   }
 
   noteDecision({ code = '', severity, sentence, displayNames: hostnames = {} }: DecisionEvent): void {
+    if (userCodes.test(code)) return;
     const rank = lossCodes.has(code) ? ranks.loss : severity === 'warning' || severity === 'error' ? ranks.warning : Infinity;
     if (rank < this.#cause.rank) this.#cause = { rank, ...quote({ code, sentence }), hostnames };
   }
