@@ -49,7 +49,7 @@ notebook: full
 # (0 to 1048576 MiB, such as 512 or 2G)
 #versions-size: MIB
 
-# time zone of kernels, terminals and logins (default: UTC)
+# time zone of kernels, terminals and jobs (default: UTC)
 # (a named time zone, such as UTC or Europe/Berlin)
 #timezone: ZONE
 

@@ -15,6 +15,7 @@ export interface Job {
   readonly notebook: string;
   readonly description: string;
   readonly parameters: Readonly<Record<string, string>>;
+  readonly owner: string | null;
   readonly isPaused: boolean;
   readonly nextMs: number | null;
   readonly runs: readonly Run[];

@@ -76,7 +76,7 @@ export class JobsPanel extends Widget {
     [...this.#tables.querySelectorAll('button')].find(({ ariaLabel }) => ariaLabel === focused)?.focus();
   }
 
-  #jobRow({ name, notebook, description, isPaused, nextMs, runs }: Job): readonly Cell[] {
+  #jobRow({ name, notebook, description, owner, isPaused, nextMs, runs }: Job): readonly Cell[] {
     const change = (label: string, action: 'run' | 'pause' | 'resume'): Node =>
       this.#button(label, name, async () => {
         this.selected = name;
@@ -90,7 +90,7 @@ export class JobsPanel extends Widget {
     return [
       this.#button(name, 'runs', async () => (this.selected = name)),
       this.#button(notebook, `of ${name}`, () => this.#open(notebook)),
-      description,
+      owner === null ? description : `${description}, added by ${owner}`,
       isPaused ? 'paused' : nextMs === null ? '' : formatTime(nextMs),
       statusOf(runs.at(-1)),
       element('span', {}, change('Run Now', 'run'), isPaused ? change('Resume', 'resume') : change('Pause', 'pause'), remove),

@@ -15,6 +15,7 @@ const passwordInUrl = /(?<=:\/\/[^\s:@/]*:)(?:(?!:\/\/)\S)+(?=@)/g;
 const passwordsInFile: Readonly<Record<string, RegExp>> = {
   'mesos-secret-file': /.+/g,
   'infra-etcd-login': /(?<=:).+/g,
+  'oidc-secret-file': /.+/g,
   'backup-password-file': /.+/g,
   'backup-credentials-file': new RegExp(String.raw`(?<=(?:KEY|KEY_ID|TOKEN)\s*=\s*["']?)[^\s"']+|${passwordInUrl.source}`, 'g'),
   requirements: passwordInUrl,

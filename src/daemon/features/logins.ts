@@ -113,17 +113,18 @@ function serveUsers({ api, accounts, scheduler, settings, emit, status }: Contex
   });
 
   api.handle(removeUser, async ({ name: given }) => {
-    let hadAccount = false;
+    let dropped: readonly string[] = [];
     const { name: removed, unconfirmed } = await change(given, 'removed', null, (all, name) => {
-      hadAccount = findAccount(all, name) !== undefined;
-      return changes.removeUser(all, name);
+      const after = changes.removeUser(all, name);
+      dropped = all.accounts.flatMap((account) => (after.accounts.includes(account) ? [] : account.name));
+      return after;
     });
     const kernels = status().containers.flatMap(({ name, kernels: own = [] }) => own.map((kernel) => ({ ...kernel, container: name })));
-    const jobs = await scheduler.pauseJobsOf(removed).then(
+    const jobs = await scheduler.pauseJobsOf([removed, ...dropped]).then(
       (pausedJobs) => ({ pausedJobs, jobsError: null }),
       (error: unknown) => ({ pausedJobs: [], jobsError: errorMessageOf(error) }),
     );
-    return { removed, hadAccount, unconfirmed, kernels, ...jobs };
+    return { removed, hadAccount: dropped.includes(removed), unconfirmed, kernels, ...jobs };
   });
 
   api.handle(forgetGateway, async ({ gateway }) => {

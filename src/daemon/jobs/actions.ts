@@ -102,11 +102,10 @@ export function createJobActions(scheduler: Scheduler, askJobs: AskJobs, nodes: 
         return { job: described(jobIn(await scheduler.submit({ kind: 'cancel', id: idOf(), jobId: job.id, number }), name)) };
       } catch (error) {
         // A run that has filled the share prevents every commit, and must still be stoppable.
-        for (const { key, taskId } of runs) {
-          const node = nodes().find((each) => each.taskId === taskId);
-          if (node === undefined) throw error;
-          await askJobs(node, { op: 'poll', keys: [], cancelled: [key], isProbe: false }, AbortSignal.timeout(askTimeoutMs));
-        }
+        const hosts = nodes().filter((node) => runs.some(({ taskId }) => taskId === node.taskId));
+        if (hosts.length === 0) throw error;
+        const poll = { op: 'poll', keys: [], cancelled: runs.flatMap(({ key }) => key ?? []), isProbe: false };
+        await Promise.all(hosts.map((node) => askJobs(node, poll, AbortSignal.timeout(askTimeoutMs))));
         return { job: described(job) };
       }
     },

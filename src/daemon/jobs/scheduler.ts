@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ActorRefFrom, SnapshotFrom } from 'xstate';
 import { RegentError } from '../../domain/errors.ts';
 import type { Ledger } from '../../domain/jobs/ledger.ts';
-import type { JobRequest } from '../../domain/jobs/requests.ts';
+import type { JobCommand, JobRequest } from '../../domain/jobs/requests.ts';
 import type { jobsMachine } from '../../machines/jobs.machine.ts';
 import type { ClusterActor } from '../cluster-logic.ts';
 
@@ -13,6 +13,10 @@ type JobsActor = ActorRefFrom<typeof jobsMachine>;
 /** Twice this is below the deadline of the API's client. */
 const waitMs = 7_000;
 const checkEveryMs = 20;
+
+/** Parameters may be passwords. The inspector, its recordings and `report` copy only enumerable fields. */
+const withHiddenDefinition = (request: JobRequest): JobRequest =>
+  request.kind === 'add' ? Object.defineProperty({ ...request }, 'definition', { enumerable: false }) : request;
 
 export class Scheduler {
   readonly #cluster: ClusterActor;
@@ -55,17 +59,21 @@ export class Scheduler {
         subscription.unsubscribe();
         if (answer === null && actor === this.#actor) actor.send({ type: 'job.withdraw', id: request.id });
       });
-      actor.send({ type: 'job.request', request });
+      actor.send({ type: 'job.request', request: withHiddenDefinition(request) });
       return answer;
     }, ' The change may still take effect.');
     if (error !== null) throw error;
     return this.ledger();
   }
 
-  /** Resolves to the names of this user's jobs, once they are paused. */
-  async pauseJobsOf(user: string): Promise<readonly string[]> {
-    const owned = (await this.ledger()).jobs.filter(({ owner }) => owner?.toLowerCase() === user);
-    await Promise.all(owned.map(({ id }) => this.submit({ kind: 'pause', id: randomUUID(), jobId: id })));
+  /** Resolves to the names of these users' jobs, once they are paused and have no queued run. */
+  async pauseJobsOf(users: readonly string[]): Promise<readonly string[]> {
+    const owned = (await this.ledger()).jobs.filter(({ owner }) => owner !== null && users.includes(owner.toLowerCase()));
+    const commands = owned.flatMap(({ id: jobId, runs }): JobCommand[] => [
+      { kind: 'pause', jobId },
+      ...runs.filter(({ status }) => status === 'queued').map(({ number }) => ({ kind: 'cancel', jobId, number }) as const),
+    ]);
+    await Promise.all(commands.map((command) => this.submit({ ...command, id: randomUUID() })));
     return owned.map(({ name }) => name);
   }
 

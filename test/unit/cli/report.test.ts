@@ -129,6 +129,7 @@ test("the passwords in the settings' URLs and files are removed from any line, a
   assertSections(text, { settings: /egress-proxy +http:\/\/\S+@proxy:3128/, 'daemon log': /eu-west-1/ });
   assert.match(missingFrom(text), /daemon log: .*eu-west-1/);
   assert.doesNotMatch(text, /xy-word|horse|bucket-word|etcd\W+word|mesos-word/);
+  assert.ok(passwordsOf({ 'oidc-secret-file': file('client-word\n') }).includes('client-word'));
   assert.deepEqual(passwordsOf({ 'backup-password-file': '/dev/zero', 'mesos-secret-file': folder }), []);
 });
 

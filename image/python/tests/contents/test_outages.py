@@ -73,7 +73,8 @@ async def test_a_failed_lookup_does_not_make_an_operation_replace_an_existing_fi
 
 
 @pytest.mark.parametrize("path", ["a.txt", "folder/a.txt"])
-async def test_a_file_is_not_reported_as_missing_while_the_share_is_unmounted(notebooks, path):
+async def test_a_file_is_not_reported_as_missing_while_the_share_is_unmounted(notebooks, path, monkeypatch):
+    monkeypatch.setattr("regent_jupyter.contents.manager.HOME", str(notebooks / "../home"))
     manager = AtomicContentsManager(root_dir=str(notebooks))
     with pytest.raises(HTTPError) as missing:
         await manager.get(path)

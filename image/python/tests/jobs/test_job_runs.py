@@ -3,6 +3,8 @@
 import asyncio
 import signal
 import sys
+import threading
+import time
 from contextlib import suppress
 
 import nbformat
@@ -109,6 +111,21 @@ def test_a_check_that_is_given_up_ends_its_process(monkeypatch, root):
 
     asyncio.run(give_up())
     assert_ends(int((root / "pid").read_text()))
+
+
+@pytest.mark.slow
+def test_a_run_that_ends_during_a_remount_succeeds(run, root):
+    share, away = files.FOLDER.parent.parent, root / "away"
+
+    def remount():
+        while not away.exists():
+            time.sleep(0.05)
+        time.sleep(3)
+        away.rename(share)
+
+    threading.Thread(target=remount, daemon=True).start()
+    assert run(f"import os; os.rename({str(share)!r}, {str(away)!r}); print('done')")["status"] == "succeeded"
+    assert files.read_log("k", 0)["text"] == "done\n"
 
 
 @pytest.mark.slow

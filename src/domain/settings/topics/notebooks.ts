@@ -34,7 +34,7 @@ export const notebookSettings = topic('Notebooks:', [
     help: 'space on the share for earlier versions and deleted files, in MiB; 0 keeps none (default: 1024)',
     commands,
   }),
-  setting('timezone', timeZone, { help: 'time zone of kernels, terminals and logins (default: UTC)', commands }),
+  setting('timezone', timeZone, { help: 'time zone of kernels, terminals and jobs (default: UTC)', commands }),
 ]);
 
 /** @throws {UsageError} if the setting is given, for the modes whose containers run on other machines */

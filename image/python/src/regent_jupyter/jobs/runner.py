@@ -23,7 +23,7 @@ from nbclient.exceptions import CellExecutionError, DeadKernelError
 from nbformat import NotebookNode
 
 from regent_jupyter.container.settings import notebook_root
-from regent_jupyter.container.share import wait_for_mount
+from regent_jupyter.container.share import RETRY_S, is_outage
 from regent_jupyter.packages import layout
 from regent_jupyter.packages.jupyter import find_data
 
@@ -116,6 +116,17 @@ class Execution(NotebookClient):
             self._is_changed = True
             raise
 
+    async def _save_through_remount(self) -> None:
+        deadline = time.monotonic() + MOUNT_TIMEOUT_S
+        while True:
+            try:
+                return await self._save()
+            except OSError as error:
+                # Between two mounts, the share is an empty folder.
+                if time.monotonic() > deadline or (not is_outage(error) and os.path.isdir(files.FOLDER)):
+                    raise
+            await asyncio.sleep(RETRY_S)
+
     async def _execute(self) -> str | None:
         """Returns the error, if there is one."""
         try:
@@ -151,8 +162,7 @@ class Execution(NotebookClient):
             with suppress(psutil.Error):
                 process.kill()
         try:
-            await asyncio.to_thread(wait_for_mount, MOUNT_TIMEOUT_S)
-            await self._save()
+            await self._save_through_remount()
         except OSError as failure:
             report["error"] = error or f'cannot write "{self._order["result"]}": {failure.strerror}'
         return report
